@@ -114,7 +114,7 @@ test("the incident's false leads, ignored votes, time and causes are those of it
   );
   assert.deepEqual(
     rejoin?.causes.map(({ kind }) => kind),
-    ["rejoinerWithHigherTerm", "falseLeadLivelock", "staleCandidate", "lostQuorum"],
+    ["rejoinerWithHigherTerm", "falseLeadLivelock", "staleCandidate"],
   );
 });
 
@@ -257,6 +257,12 @@ test("what PreVote gains is computed for the cluster's own timing, and can be le
   } finally {
     rmSync(folder, { recursive: true });
   }
+});
+
+test("a campaign that the others are seen to refuse is not called unanswered", async () => {
+  const { out } = await quorate("explain", incident, "--quiet", "--full", "--no-model");
+  assert.match(out, /rejects mn-1's request of term 156/);
+  assert.doesNotMatch(out, /got no answer/);
 });
 
 test("logs of Nomad get no odds, as those are etcd's, and validate refuses them", async () => {

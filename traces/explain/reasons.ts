@@ -373,12 +373,27 @@ function electedAlone({ raft, lost, scene: { history } }: Context): readonly Mom
   return lost === null && !hasAsked && isCandidate ? own : [];
 }
 
-function lostQuorum({ gaps, facts }: Context): FoundCause | null {
+/** The campaigns of a gap that no quorum is seen to have refused, granted or ignored. */
+function unheardIn({ member, campaigns }: Gap, { facts, scene }: Context): readonly Moment[] {
+  const othersNeeded = Math.max(1, Math.floor((scene.history.clusterSize ?? 3) / 2));
+  const heard = facts.filter(
+    (fact) => "candidate" in fact && fact.candidate === member && fact.member !== member,
+  );
+  const byCampaign = grouped(heard, ({ moment }) =>
+    campaigns.findLast(({ position }) => position < moment.position),
+  );
+  return campaigns.filter((one) => new Set(byCampaign.get(one)?.map((fact) => fact.member)).size < othersNeeded);
+}
+
+function lostQuorum(context: Context): FoundCause | null {
+  const { gaps, facts } = context;
   const stepped = ofKind("lostQuorum", facts).map(({ moment }) => moment);
   const won = new Set(ofKind("elected", facts).map(({ member, term }) => `${member} ${term}`));
   // The campaign that wins is the last one of its gap.
   const hasWon = ({ member, termAfter }: Gap): boolean => won.has(`${member} ${termAfter}`);
-  const asked = gaps.flatMap((gap) => (hasWon(gap) ? gap.campaigns.slice(0, -1) : gap.campaigns));
+  const asked = gaps.flatMap((gap) =>
+    unheardIn(gap, context).filter((one) => !hasWon(gap) || one !== gap.campaigns.at(-1)),
+  );
   if (stepped.length === 0 && asked.length < 2) return null;
   const members = stepped.map(({ member }) => member.id);
   return found("lostQuorum", members, [...stepped, ...asked]);

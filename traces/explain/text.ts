@@ -152,7 +152,7 @@ function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly P
   const now = remedies.find(({ model }) => model !== null)?.model?.now;
   const helps = remedies.map(
     ({ says: what, model }) =>
-      [model === null ? what : `${what} The model's odds then: ${oddsText(model.then)}.`] as const,
+      [model === null ? what : `${what} If a higher term still comes back: ${oddsText(model.then)}.`] as const,
   );
   return [
     { heading: `${number}. ${says}` },
@@ -193,7 +193,7 @@ function oddsText(odds: ModelOdds): string {
   const { variant, meanMs, p99Ms, expectedDepositions, atLeastAsLong, electionTick, tickMs } = odds;
   const mean = meanMs === null ? "not known" : seconds(meanMs);
   const most = p99Ms === null ? "" : `, 99 % within ${seconds(p99Ms)}`;
-  const fallen = expectedDepositions === null ? "" : `, ${round(expectedDepositions)} depositions`;
+  const fallen = expectedDepositions === null ? "" : `, ${expectedDepositions.toFixed(1)} depositions`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
   const unlucky = share === null ? "" : `; so long or longer: ${share}`;
   return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${most}${fallen}${unlucky}`;
