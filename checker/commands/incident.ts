@@ -132,7 +132,7 @@ function cure(proof: Proof, late: Late): readonly string[] {
   const says = isWhole(proof)
     ? "Yes: with etcd 3.4 or later and --pre-vote, the default from 3.5 on. Then mn-1 never raises its term " +
       "while it is away, so nobody campaigns and no leader is deposed. Proved for every order of messages, " +
-      `ticks and failures (${states})${late.isProved ? `; also with messages a tick late${late.source}` : ""}.`
+      `ticks, one cut and one reboot (${states})${late.isProved ? `; also with messages a tick late${late.source}` : ""}.`
     : `Not decided: the search ended after ${states}.`;
   return [colours.bold("Can it be improved?"), ...paragraph(says)];
 }
@@ -215,7 +215,7 @@ const more = (page: string, full: boolean): readonly string[] => [
   `Traces to step through, also as JSON: ${page}`,
   `The proof alone${full ? "" : "; and this with all that is recorded, in some minutes"}:`,
   `  ${commandHint("check etcd-3.4+prevote --scenario partition \\")}`,
-  '    --property "AF stable,Depositions,Rounds"',
+  '    --delay 0 --property "AF stable,Depositions,Rounds"',
   ...(full ? [] : [`  ${commandHint("incident --full")}`]),
 ];
 
