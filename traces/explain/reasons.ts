@@ -382,7 +382,8 @@ function unheardIn({ member, campaigns }: Gap, { facts, scene }: Context): reado
   const byCampaign = grouped(heard, ({ moment }) =>
     campaigns.findLast(({ position }) => position < moment.position),
   );
-  return campaigns.filter((one) => new Set(byCampaign.get(one)?.map((fact) => fact.member)).size < othersNeeded);
+  const listenersOf = (one: Moment): number => new Set(byCampaign.get(one)?.map((fact) => fact.member)).size;
+  return campaigns.filter((one) => listenersOf(one) < othersNeeded);
 }
 
 function lostQuorum(context: Context): FoundCause | null {
