@@ -104,7 +104,7 @@ export async function drillCluster(
     ? await machineNetwork()
     : await relayNetwork((member) => idIn(heard, member), (member) => join(folder, peerSocket(member)), gate);
   // From here on nothing is awaited, so that the caller can clean up, whatever happens.
-  mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
+  const removeFolder = guardedFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
   const running = new Map<MemberName, Server>();
   const kill = async (member: MemberName): Promise<void> => {
@@ -138,8 +138,25 @@ export async function drillCluster(
     close: () => {
       for (const server of running.values()) server.process.kill("SIGKILL");
       network.close();
-      rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+      removeFolder();
     },
+  };
+}
+
+/**
+ * Makes the folder; the result removes it. If the drill is killed, a guard does so once the servers are gone.
+ * The guard starts first, so that the folder is never without one.
+ */
+export function guardedFolder(folder: string): () => void {
+  const guard = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
+    env: { ...process.env, FOLDER: folder }, stdio: ["pipe", "ignore", "ignore"],
+  });
+  // Without a shell no server starts either, and that is reported.
+  guard.on("error", () => undefined).unref();
+  mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
+  return () => {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+    guard.kill("SIGKILL");
   };
 }
 
@@ -201,11 +218,11 @@ export interface Server {
 
 /**
  * Runs the server, and a guard beside it. The guard waits on a pipe that the system closes when the drill
- * has ended, in whatever way (a SIGKILL cannot be caught). Then it stops the server and removes the folder.
+ * has ended, in whatever way (a SIGKILL cannot be caught). Then it stops the server.
  * It also learns when the server has ended by itself, as another process may get its number.
  */
 const guarded = `
-( read -r over <&3 || { kill -9 $$; sleep 1; rm -rf -- "$0"; } ) >/dev/null 2>&1 &
+( read -r over <&3 || kill -9 $$ ) >/dev/null 2>&1 &
 exec "$@" 3<&-
 `;
 

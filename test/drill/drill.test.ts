@@ -446,7 +446,8 @@ test("a machine is cut off, loses one link, or reboots, and comes back as it was
 /** Starts a server that says its number and sleeps, and is killed before it can clean up. */
 async function killedWithServer(folder: string): Promise<number> {
   const script = `
-    import { serverOf } from "./checker/drill/servers.ts";
+    import { guardedFolder, serverOf } from "./checker/drill/servers.ts";
+    guardedFolder(${JSON.stringify(folder)});
     serverOf(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
   `;
   const drill = await running(script);

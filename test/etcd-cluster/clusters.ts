@@ -71,6 +71,25 @@ async function stopped(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): Promise<boolea
   return isWell;
 }
 
+/** A drill is killed when a cluster has its folder, but no server yet. */
+async function killedEarly(): Promise<boolean> {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-stopped-"));
+  const script = `
+    import { drillCluster } from "./checker/drill/servers.ts";
+    await drillCluster({}, {}, false);
+    process.kill(process.pid, "SIGKILL");`;
+  const { signal } = spawnSync(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
+    cwd: root,
+    env: { ...process.env, TMPDIR: folder },
+  });
+  const isLeft = (): boolean => readdirSync(folder).some((name) => name.startsWith("quorate-drill-"));
+  for (let tries = 0; isLeft() && tries < 200; tries += 1) await pause(50);
+  const isWell = signal === "SIGKILL" && !isLeft();
+  say(`SIGKILL before any server ran: exit ${signal}, ${isLeft() ? "A FOLDER IS LEFT" : "nothing is left"}`);
+  rmSync(folder, { recursive: true, force: true });
+  return isWell;
+}
+
 async function main(): Promise<number> {
   if (spawnSync(values.etcd, ["--version"]).error !== undefined) {
     say(`test:etcd-cluster skipped: there is no ${values.etcd} (Debian: apt-get install etcd-server).`);
@@ -80,6 +99,7 @@ async function main(): Promise<number> {
   const results = [
     drilled(["--fault", values.fault, "--runs", values.runs, "--out", values.out]),
     drilled([...capnslog, "--out", join(values.out, "capnslog")]),
+    await killedEarly(),
   ];
   if (existsSync("/proc/self/cmdline")) {
     results.push(...(await Promise.all((["SIGTERM", "SIGKILL"] as const).map(stopped))));
