@@ -265,6 +265,17 @@ test("a campaign that the others are seen to refuse is not called unanswered", a
   assert.doesNotMatch(out, /got no answer/);
 });
 
+test("the short answer says that it leaves out the lines of another program", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-journal-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const lines = [
+    "2021-03-04 10:00:01.000000 I | raft: raft.node: a1c74e5f60718293 elected leader b2d85f607182934e at term 4",
+    '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
+  ];
+  writeFileSync(join(folder, "journal.log"), lines.join("\n"));
+  assert.match((await quorate("explain", folder, "--quiet")).out, /^Also .* the logs of Consul/m);
+});
+
 test("logs of Nomad get no odds, as those are etcd's, and validate refuses them", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-nomad-"));
   const log = join(folder, "mill-1.log");

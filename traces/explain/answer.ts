@@ -15,6 +15,7 @@ import type { Answer } from "./explanation.ts";
 import { causeOf, hasFailed, haveRequestsFailed, requestMs } from "./first-cause.ts";
 import { isHealthy, leaderOf } from "./leader.ts";
 import { electionMsOf, lengthOf, withoutQuorum } from "./outages.ts";
+import { aboutOneCluster } from "./text.ts";
 import { namesLeader } from "../history/moments.ts";
 import type { Moment } from "../history/moments.ts";
 import { duration, listed } from "../trace/narrate.ts";
@@ -61,7 +62,7 @@ export function answerFor(diagnosis: Diagnosis): Answer {
       ...(data === null ? [] : [data]),
       ...(strangers.length === 0
         ? []
-        : [`This is about one cluster; the logs of ${listed(strangers)} belong to another: explain them separately.`]),
+        : [`${aboutOneCluster}; the logs of ${listed(strangers)} belong to another: explain them separately.`]),
     ].map((says) => oneLine(says).replace(ownBeginning, (letter) => letter.toUpperCase())),
   };
 }

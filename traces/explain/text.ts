@@ -6,8 +6,11 @@ import type {
   Evidence, ExplainedEpisode, ExplainedSettings, Explanation, ModelOdds, TimelineEntry,
 } from "./explanation.ts";
 
-/** The label of each sentence of the answer. */
-const labels = ["", "Cause", "Do", "Data", "Also"] as const;
+/** The label of each sentence of the answer. That about data may be missing. */
+const labels = ["", "Cause", "Do", "Data"] as const;
+
+/** How the last sentence begins, where some logs are left out. */
+export const aboutOneCluster = "This is about one cluster";
 
 export interface Sentence {
   /** "": none. */
@@ -20,7 +23,9 @@ export interface Sentence {
  * read may have returned old data.
  */
 export function sentencesOf({ answer, gain, oldReads }: Explanation): readonly Sentence[] {
-  const said = answer.says.map((text, at) => ({ label: labels[at] ?? "", text }));
+  const said = answer.says.map((text, at) => ({
+    label: text.startsWith(aboutOneCluster) ? "Also" : (labels[at] ?? ""), text,
+  }));
   const own = (label: string, found: { readonly says: string } | null): readonly Sentence[] =>
     found === null ? [] : [{ label, text: found.says }];
   return [
@@ -57,14 +62,14 @@ export const explanationLines = (explanation: Explanation): readonly string[] =>
 /** The same as Markdown. */
 export function markdownOf(explanation: Explanation): string {
   const { answer: { says, actions }, gain, oldReads } = explanation;
-  const [leader = "", cause = "", , data] = says;
+  const [leader = "", cause = "", , ...rest] = says;
   const answer: readonly Part[] = [
     { heading: "What happened" },
     { says: leader },
     { says: `Cause: ${cause}` },
     { title: "To do", items: actions.map((action) => [action.says]) },
     ...(gain === null ? [] : [{ says: gain.says }]),
-    ...(data === undefined ? [] : [{ says: data }]),
+    ...rest.map((text) => ({ says: text })),
     ...(oldReads === null ? [] : [{ says: oldReads.says }]),
   ];
   return [...answer, ...reportOf(explanation)].flatMap((part) => [...inMarkdown(part), ""]).join("\n").trimEnd();

@@ -11,7 +11,7 @@ export interface History {
   readonly members: readonly Member[];
   /** Ids that lines name (peers, candidates, leaders) but that have no lines. */
   readonly absent: readonly AbsentMember[];
-  /** Members whose logs were given too, but which belong to other clusters. */
+  /** Members or programs whose logs were given too, but which belong to other clusters. */
   readonly ofOtherClusters?: readonly string[];
   /** The number of voters, from newRaft, a configuration or vote requests; null: unknown. */
   readonly clusterSize: number | null;

@@ -63,25 +63,27 @@ export async function readLogs(
     }
     bytes.end();
   }
-  const own = ofOneLibrary(logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0));
+  const { own, leftOut } = ofOneLibrary(
+    logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
+  );
   const product = productOf(own);
-  const history = historyOf(ofOneGroup(inEtcdsWords(own)), product, odd, options);
+  const read = historyOf(ofOneGroup(inEtcdsWords(own)), product, odd, options);
+  const history =
+    leftOut === null ? read : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
   if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0)) return { ok: true, value: history };
   return refused(refusalOf(logs, odd));
 }
 
 /** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
-function ofOneLibrary(logs: readonly LogFile[]): readonly LogFile[] {
+function ofOneLibrary(logs: readonly LogFile[]): { own: readonly LogFile[]; leftOut: string | null } {
   const all = logs.flatMap(({ drafts }) => drafts);
   const ofEtcd = all.filter(({ said, event }) => said !== null || (event !== null && "peer" in event)).length;
-  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null)) return logs;
+  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null)) return { own: logs, leftOut: null };
   const isEtcd = ofEtcd > all.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
-  const says = `lines of ${isEtcd ? (productOf(logs) ?? "") : "etcd"} are left out: explain them separately`;
-  return logs.map((log) => {
-    const drafts = log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd);
-    const report = { ...log.report, warnings: [...log.report.warnings, says] };
-    return drafts.length === log.drafts.length ? log : { ...log, drafts, report };
-  });
+  const own = logs.map((log) => ({
+    ...log, drafts: log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
+  }));
+  return { own, leftOut: isEtcd ? (productOf(logs) ?? "hashicorp/raft") : "etcd" };
 }
 
 /**
