@@ -62,7 +62,7 @@ export function oddsOf(setup: Setup, options: OddsOptions = {}): Odds {
   };
 }
 
-const wholeAppends =
+export const wholeAppends =
   "Not exact: here an append holds all entries that a member lacks, not one as in this scenario. " +
   "That matters where a leader is deposed while a member catches up.";
 

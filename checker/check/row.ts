@@ -41,7 +41,7 @@ export async function progressRowOf(
   const analyses = await analysesOf({ ...setup, regime: forProgress(regime) }, run);
   const [{ progress, explored: one }] = analyses;
   note("odds");
-  const odds = hasOdds(setup) && !scenario.oneEntryPerAppend ? oddsOf(setup) : noOdds;
+  const odds = hasOdds(setup) ? oddsOf(setup) : noOdds;
   run.progress.done();
   const worstFinding = (name: WorstName) =>
     decidingFor(name, analyses).progress.worst.find((found) => found.name === name);
@@ -98,9 +98,10 @@ const withSearches = (
   depth: Math.max(row.depth, ...searches.map(({ depth }) => depth)),
 });
 
-/** The prompt schedule has no faults, so odds mean nothing for a scenario that needs them. */
+/** Odds assume no faults, no changes of membership, and appends of any size. */
 const hasOdds = ({ scenario }: Setup): boolean =>
   scenario.steps === undefined &&
+  !scenario.oneEntryPerAppend &&
   Object.values(scenario.budgets).every((budget) => budget === 0);
 
 const noOdds: Pick<Odds, "mean" | "p99" | "atLeast"> = { mean: null, p99: null };

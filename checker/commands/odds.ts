@@ -4,7 +4,7 @@ import { lanRegime } from "../../model/cluster/regime.ts";
 import type { Odds } from "../../traces/formats/document.ts";
 import { exactness } from "../analysis/odds/distribution.ts";
 import { instant, networkText, timingText } from "../check/network.ts";
-import { oddsOf } from "../check/odds.ts";
+import { oddsOf, wholeAppends } from "../check/odds.ts";
 import { setupOf, setupOptions } from "../check/setup.ts";
 import type { FlatOptions } from "../check/setup.ts";
 
@@ -37,6 +37,7 @@ function oddsLines(odds: Odds): readonly string[] {
   const cut = isBound ? percent(cutMass) : cutMass > 0 ? cutMass.toExponential(1) : "0";
   return [
     start.join(", "),
+    ...(assumptions.includes(wholeAppends) ? ["  Not exact for this scenario: see the last assumption below."] : []),
     ...(odds.atLeast ?? []).map(({ seconds, probability }) => {
       const rarity = probability > 0 && probability < 0.5 ? ` (1 in ${rounded(1 / probability)})` : "";
       const chance = `${isBound ? "at most " : ""}${percent(probability)}${rarity}`;

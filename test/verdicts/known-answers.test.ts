@@ -127,6 +127,7 @@ test("odds say that they are not exact where an append holds one entry", () => {
   const [one, many] = [true, false].map((oneEntryPerAppend) =>
     odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
   );
+  assert.deepEqual({ ...one, assumptions: [] }, { ...many, assumptions: [] });
   assert.match(one?.assumptions?.join() ?? "", /Not exact: here an append holds all/);
   assert.doesNotMatch(many?.assumptions?.join() ?? "", /Not exact/);
 });
