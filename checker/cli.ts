@@ -197,7 +197,7 @@ const addSimulate: Add = (quorate, setExit, out) => {
 
 const addLogs: Add = (quorate, setExit, out) => {
   withQuiet(quorate.command("explain"))
-    .description("etcd, Consul, Nomad, Vault: what is wrong, what to do")
+    .description("logs of etcd, Consul, Nomad, Vault: cause and advice")
     .argument("[log...]", "files (also gzip) or folders; default: what is piped in, or this machine's logs")
     .option("--member <name=id>", "a member's name, if the logs do not have it; may be repeated", collect, [])
     .option("--etcd-version <version>", "etcd's version, if the logs do not have it")

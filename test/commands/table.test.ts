@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { fitted } from "../../checker/commands/table.ts";
+import { fitted, terminalTable } from "../../checker/commands/table.ts";
 
 const head = ["variant", "ticks", "safety", "seconds, worst"];
 const rows = ["3", "4", "5"].map((ticks) => ["etcd-3.4", ticks, "holds", "∞"]);
@@ -21,4 +21,5 @@ test("many rows stay rows, and each part of the table names them", () => {
     [["variant", "ticks", "safety"], ["etcd-3.4", "5", "holds"]],
     [["variant", "ticks", "seconds, worst"], ["etcd-3.4", "5", "∞"]],
   ]);
+  for (const line of parts.flatMap((part) => terminalTable(part).split("\n"))) assert.ok(line.length <= 34, line);
 });

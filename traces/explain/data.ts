@@ -1,5 +1,6 @@
 /** Who holds which data, and the only advice after which a member's data are gone from it. */
 
+import { quorumOf } from "../history/members.ts";
 import type { Breach } from "../history/checks.ts";
 import type { History, Member } from "../history/history.ts";
 import { listed } from "../trace/narrate.ts";
@@ -10,7 +11,7 @@ import type { ActionKind } from "./explanation.ts";
 /** Advice that empties a data directory or forces a list of members: a wrong guess may destroy data. */
 type Emptying = "removeAndAddMember" | "recoverPeers";
 
-/** After all other advice each member still has its data. */
+/** After all other advice each member still has its data; only `unionOf`, below, also empties one side. */
 export type HarmlessKind = Exclude<ActionKind, Emptying>;
 
 declare const isCopiedFirst: unique symbol;
@@ -174,7 +175,7 @@ export function dataSays(breaches: readonly Breach[], kinds: readonly Kind[], to
 
 /** A lost or conflicting entry shows where the logs of a quorum tell how far they reach. */
 function couldShowLoss({ members, clusterSize }: History): boolean {
-  const quorum = Math.floor((clusterSize ?? Infinity) / 2) + 1;
+  const quorum = quorumOf(clusterSize ?? Infinity);
   const own = members.filter(({ id, raft }) =>
     raft.some(({ said }) => entriesIn(said).some(({ member }) => member === id)),
   );

@@ -1,7 +1,7 @@
 /** Troubles that only Consul, Nomad and Vault have. */
 
 import { isBehind } from "../etcd-lines/log-lines.ts";
-import { grouped } from "../history/members.ts";
+import { grouped, quorumOf } from "../history/members.ts";
 import type { ServerEvent } from "../history/history.ts";
 import type { Moment } from "../history/moments.ts";
 import type { View } from "../history/views.ts";
@@ -57,7 +57,7 @@ function movedIn(scene: Scene): readonly Trouble[] {
   const [first] = moved;
   if (first === undefined) return [];
   const voters = first.event.servers.filter(({ isVoter }) => isVoter).length;
-  const quorum = Math.floor(voters / 2) + 1;
+  const quorum = quorumOf(voters);
   const isAlone = scene.views.length === 1;
   if (!isAlone && voters - moved.length >= quorum) return [];
   if (isAlone && first.view.lead !== null) return [];

@@ -1,5 +1,6 @@
 /** Who leads when the logs end. Terms decide, not clocks, and a member's log speaks only for that member. */
 
+import { quorumOf } from "../history/members.ts";
 import type { History } from "../history/history.ts";
 import type { View } from "../history/views.ts";
 import type { Answer } from "./explanation.ts";
@@ -60,6 +61,6 @@ function hasNoQuorum(views: readonly View[], { clusterSize }: History, electionM
       view.isVoter &&
       (view.hasEnded || (view.lead === null && !endsEarly(view, views, electionMs))),
   );
-  const quorum = Math.floor(clusterSize / 2) + 1;
+  const quorum = quorumOf(clusterSize);
   return clusterSize - leaderless.length < quorum;
 }

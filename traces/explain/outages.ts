@@ -1,5 +1,6 @@
 /** Times in which members had no leader, grouped into outages. */
 
+import { quorumOf } from "../history/members.ts";
 import type { History, ServerLine } from "../history/history.ts";
 import type { Moment } from "../history/moments.ts";
 import { silentTimeouts } from "../history/views.ts";
@@ -178,7 +179,7 @@ export function timesWithoutQuorum(
   quietMs: number,
 ): readonly Span[] {
   const size = history.clusterSize ?? Infinity;
-  const bearable = size - (Math.floor(size / 2) + 1);
+  const bearable = size - quorumOf(size);
   const changes = views
     .filter(({ isVoter }) => isVoter)
     .flatMap((view) => {

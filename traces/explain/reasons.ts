@@ -2,7 +2,7 @@
 
 import { namesLeader } from "../history/moments.ts";
 import type { RaftLine, ServerEvent } from "../history/history.ts";
-import { grouped } from "../history/members.ts";
+import { grouped, quorumOf } from "../history/members.ts";
 import type { Moment } from "../history/moments.ts";
 import { candidateIn, found, refusedIn, slowFound, unreachedFound } from "./cause.ts";
 import type { FoundCause, Scene } from "./cause.ts";
@@ -375,7 +375,7 @@ function electedAlone({ raft, lost, scene: { history } }: Context): readonly Mom
 
 /** The campaigns of a gap that no quorum is seen to have refused, granted or ignored. */
 function unheardIn({ member, campaigns }: Gap, { facts, scene }: Context): readonly Moment[] {
-  const othersNeeded = Math.max(1, Math.floor((scene.history.clusterSize ?? 3) / 2));
+  const othersNeeded = Math.max(1, quorumOf(scene.history.clusterSize ?? 3) - 1);
   const heard = facts.filter(
     (fact) => "candidate" in fact && fact.candidate === member && fact.member !== member,
   );

@@ -104,7 +104,11 @@ function bindingsIn(stream: Stream): readonly Binding[] {
   });
   // Most lines repeat the one before them.
   const latest = new Map<string, string>();
-  const news = shown.filter(({ address, who }) => latest.get(address) !== who && latest.set(address, who));
+  const news = shown.filter(({ address, who }) => {
+    const before = latest.get(address);
+    latest.set(address, who);
+    return before !== who;
+  });
   return news.length > 0 ? news : onlyMissed(stream);
 }
 

@@ -195,3 +195,6 @@ export function readMemberName(text: string): Read<MemberName> {
   }
   return { ok: true, value: { name, id: id.toLowerCase() } };
 }
+
+/** How many of so many voters are a majority. */
+export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;

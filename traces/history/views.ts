@@ -1,5 +1,6 @@
 /** What each member's log shows: whom it followed, whom it reached, what it did in elections. */
 
+import { quorumOf } from "./members.ts";
 import { readingOf, stateBefore } from "./life.ts";
 import { isOfRaft, momentsOf, onlyLeadersSay } from "./moments.ts";
 import type { History, Member, RaftLine, ServerEvent } from "./history.ts";
@@ -186,7 +187,7 @@ function viewOf(
 /** A log may end between the deciding vote and the line that says who has won. */
 function countVotes(walk: MemberSoFar, voters: number): void {
   const { id, heard, is: { role, term = 0, votes = [] } } = walk;
-  if (heard === null || role !== "candidate" || 2 * votes.filter(({ granted }) => granted).length <= voters) return;
+  if (heard === null || role !== "candidate" || votes.filter(({ granted }) => granted).length < quorumOf(voters)) return;
   follow(walk, heard, id, term, null);
   leads(walk);
 }
