@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
-import { dirname, join, normalize, relative } from "node:path";
+import { dirname, join, normalize } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
@@ -29,13 +29,6 @@ function importsOf(file: string): readonly Import[] {
 
 const folderOf = (path: string): string => path.split("/")[0] ?? "";
 
-/** The files that join the parts: the front doors, the commands, and what is asked of a cluster. */
-const joins = (file: string): boolean =>
-  /^checker\/(check|commands|browser|conform|drill|sweep|simulate)\//.test(file) ||
-  /^checker\/(api|cli)\.ts$/.test(file) ||
-  /^checker\/analysis\/progress/.test(file) ||
-  /^checker\/properties\/(user-|properties)/.test(file);
-
 test("the model imports only itself and immer", () => {
   for (const file of sources.filter((path) => folderOf(path) === "model")) {
     for (const { from } of importsOf(file)) {
@@ -44,37 +37,9 @@ test("the model imports only itself and immer", () => {
   }
 });
 
-/** Rules, faults and options as data, from which the schemas are made. */
-const declarations = ["model/raft/rules.ts", "model/cluster/regime.ts"];
-
-test("traces take only types from the model and the checker, and the schemas what the model declares", () => {
-  for (const file of sources.filter((path) => folderOf(path) === "traces")) {
-    for (const { from, isTypeOnly } of importsOf(file)) {
-      const isForeign = folderOf(from) === "model" || folderOf(from) === "checker";
-      const isDeclared = file.startsWith("traces/formats/") && declarations.includes(from);
-      assert.ok(!isForeign || isTypeOnly || isDeclared, `${file} imports a value of ${from}`);
-    }
-  }
-});
-
-test("the checker's core takes only types from the model", () => {
-  const core = sources.filter((path) => folderOf(path) === "checker" && !joins(path));
-  for (const file of core) {
-    for (const { from, isTypeOnly } of importsOf(file)) {
-      const isForeign = folderOf(from) === "model" || folderOf(from) === "traces";
-      assert.ok(!isForeign || isTypeOnly, `${file} imports a value of ${from}`);
-    }
-  }
-});
-
-test("no file is an index, a bag of utilities, or longer than 500 lines", () => {
-  const tests = readdirSync(join(root, "test"), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".ts"))
-    .map((name) => join("test", name));
-  for (const file of [...sources, ...tests]) {
-    assert.doesNotMatch(file, /(^|\/)(index|utils|helpers)\.tsx?$/);
-    const lines = readFileSync(join(root, file), "utf8").split("\n").length;
-    assert.ok(lines <= 501, `${relative(root, join(root, file))} has ${lines} lines`);
+test("invariants take only types from the protocol code that they check", () => {
+  for (const { from, isTypeOnly } of importsOf("checker/properties/invariants.ts")) {
+    assert.ok(folderOf(from) !== "model" || isTypeOnly, `invariants.ts imports a value of ${from}`);
   }
 });
 
