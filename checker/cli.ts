@@ -110,7 +110,7 @@ const addLinks: Add = (quorate, setExit, out) => {
     .option("--election-tick <ticks>", "in ticks; default: 10, or 5 for five members", wholeNumber(1))
     .option("--broken <links>", "only these links: 1--2 both ways, '1->2' one way", listOf(String))
     .option("--one-way", "also links that are broken one way; three members only", false)
-    .option("--max-states <n>", "stop after so many states for each pattern (cut)", wholeNumber(1), 200_000)
+    .option("--max-states <n>", "stop after so many states for each pattern (verdict unknown)", wholeNumber(1), 200_000)
     .addOption(formats("table", "text", "json", "md"))
     .action(async (names: string[], options: LinksOptions) => {
       const { links } = await import("./commands/links.ts");
@@ -127,7 +127,7 @@ const addCompare: Add = (quorate, setExit, out) => {
   withRows(quorate.command("compare"))
     .description("compare variants: safety, worst cases, liveness, odds")
     .argument("[variant...]", "names or .json files; default: all variants")
-    .option("--property <name>", "FreshReads: only which way to read is safe in which network")
+    .option("--property <name>", "LinearizableReads: only which way to read is safe in which network")
     .action(async (names: string[], options: CompareOptions) => {
       const { compare } = await import("./commands/compare.ts");
       setExit(await compare(names, options, out));
@@ -170,7 +170,7 @@ const addOdds: Add = (quorate, setExit, out) => {
 
 const simulationHelp = `
 A simulation proves nothing, as it sees only some behaviours. A property that no walk violates is
-"cut", never "holds", and the exit code is 3. For CI, add --expect ElectionSafety=cut.
+"unknown", never "holds", and the exit code is 3. For CI, add --expect ElectionSafety=unknown.
 By default everything may fail, at any member and as often as a walk has steps; messages may take any
 time and any order. The same seed and options give the same walks and traces.`;
 
@@ -220,7 +220,7 @@ const addLogs: Add = (quorate, setExit, out) => {
       [],
     )
     .option("--election-tick <ticks>", "election timeout in ticks, if the logs do not have it", wholeNumber(2))
-    .option("--max-seconds <time>", "stop after this time (cut), such as 90s", seconds, 10)
+    .option("--max-seconds <time>", "stop after this time (verdict unknown), such as 90s", seconds, 10)
     .addOption(formats("answer", "text", "json"))
     .action(async (paths: string[], options: ValidateOptions) => {
       const { validateLogs } = await import("./commands/validate.ts");
@@ -399,7 +399,7 @@ function grouped(quorate: Command): void {
 const examples = `
 Examples:
   quorate explain mn-0.log mn-1.log sn-2.log
-  quorate check etcd-3.4+prevote --scenario partition --property "AF stable"
+  quorate check etcd-3.4+prevote --scenario partition --property "EventuallyStableLeader"
 
 Exit codes: 0 all holds, or the logs are explained; 1 something is violated;
 2 wrong usage or unreadable input; 3 not decided, as a limit stopped the search;

@@ -30,10 +30,10 @@ export interface Figure {
 }
 
 export const figures: readonly Figure[] = [
-  { name: "prompt", args: [...promptVariants, "--delay", "prompt"] },
+  { name: "prompt", args: [...promptVariants, "--network", "sync"] },
   {
     name: "incident",
-    args: [...incidentVariants, "--delay", "prompt,0", "--max-states", "80000000"],
+    args: [...incidentVariants, "--network", "sync", "--delay", "0", "--max-states", "80000000"],
   },
   {
     name: "regimes",
@@ -44,7 +44,7 @@ export const figures: readonly Figure[] = [
   },
   {
     name: "partition",
-    args: [...incidentVariants, "--scenario", "partition", "--delay", "prompt,0", "--max-states", "6000000"],
+    args: [...incidentVariants, "--scenario", "partition", "--network", "sync", "--delay", "0", "--max-states", "6000000"],
   },
   {
     name: "partition-prevote",
@@ -55,7 +55,7 @@ export const figures: readonly Figure[] = [
   },
   {
     name: "election-ticks",
-    args: ["etcd-3.1.4", "etcd-3.4+prevote", "--delay", "prompt", "--election-tick", "3..10"],
+    args: ["etcd-3.1.4", "etcd-3.4+prevote", "--network", "sync", "--election-tick", "3..10"],
   },
 ];
 

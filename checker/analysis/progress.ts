@@ -1,6 +1,6 @@
 /**
  * Progress of an explored cluster: exact worst cases, liveness, and the paths that show them. If a bound
- * could hide something, what is not refuted is "cut", never "holds".
+ * could hide something, what is not refuted is "unknown", never "holds".
  */
 
 import { marks, senderOf } from "../../model/cluster/environment.ts";
@@ -77,7 +77,7 @@ export function progressOf(explored: ClusterExplored, asked: readonly string[] =
       worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
     ),
     liveness: [
-      afOf("AF stable", graph, stable, { isWhole, isTelling: isLeaderless }),
+      afOf("EventuallyStableLeader", graph, stable, { isWhole, isTelling: isLeaderless }),
       agEfStable(graph, stable, isWhole),
       ...aboutEveryone
         .filter(({ name }) => asked.includes(name))
@@ -142,20 +142,20 @@ function worstOf(
   const counting = (weights: Weights): Worst =>
     worstCase(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
-    case "Rounds":
+    case "ElectionRounds":
       return counting(countMarks(marks.campaign));
     case "Elections":
       return counting(countMarks(marks.election));
-    case "Depositions":
+    case "StepDowns":
       return counting(countMarks(marks.deposition));
-    case "Ticks":
+    case "TimeToStableLeader":
       return worstCase(graph, {
         weights: countMarks(marks.time),
         until: stable,
         endsWith: marks.election,
         isTelling: isLeaderless,
       });
-    case "Disturbances":
+    case "Disruptions":
       return counting(disturbances(graph, explored));
   }
 }
@@ -188,8 +188,8 @@ interface AboutEveryone {
 
 /** What all members that can reach the leader do, again and again. */
 export const aboutEveryone: readonly AboutEveryone[] = [
-  { name: "AF followed", isTrue: isFollowedByAll, never: "somebody never follows" },
-  { name: "AF caught up", isTrue: isHeldByAll, never: "somebody never has the leader's log" },
+  { name: "EventuallyFollowed", isTrue: isFollowedByAll, never: "somebody never follows" },
+  { name: "EventuallyCaughtUp", isTrue: isHeldByAll, never: "somebody never has the leader's log" },
 ];
 
 function afOfEveryone(
@@ -219,7 +219,7 @@ function afOf(
   });
   switch (found.kind) {
     case "holds": {
-      const verdict = isWhole ? "holds" : "cut";
+      const verdict = isWhole ? "holds" : "unknown";
       return { name, verdict, reason: null, shown: null };
     }
     case "violated": {
@@ -227,7 +227,7 @@ function afOf(
     }
     case "stuck": {
       const reason = `from ${found.states} states time cannot pass, as the environment's budgets are spent`;
-      return { name, verdict: "cut", reason, shown: { kind: "witness", path: found.path } };
+      return { name, verdict: "unknown", reason, shown: { kind: "witness", path: found.path } };
     }
   }
 }
@@ -238,11 +238,11 @@ function agEfStable(
   isWhole: boolean,
 ): LivenessFinding {
   const found = alwaysEventuallyPossible(graph, stable, { without: marks.fault });
-  const name = "AG EF stable";
+  const name = "StableLeaderReachable";
   if (found.kind === "holds") {
-    return { name, verdict: isWhole ? "holds" : "cut", reason: null, shown: null };
+    return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
   }
   const reason = `from ${found.states} states no execution becomes stable`;
-  const verdict = isWhole ? "violated" : "cut";
+  const verdict = isWhole ? "violated" : "unknown";
   return { name, verdict, reason, shown: { kind: "witness", path: found.path } };
 }

@@ -44,7 +44,7 @@ export async function evaluateAll(
 ): Promise<Pick<Report, "results" | "explorations">> {
   if (asked.properties.includes(freshReads) && (setup.scenario.budgets.reads ?? 0) === 0) {
     const { scenario } = setup;
-    throw new UsageError(`FreshReads: nobody reads in ${titleOf(scenario)}. Add --reads 2, or use --scenario reads.`);
+    throw new UsageError(`LinearizableReads: nobody reads in ${titleOf(scenario)}. Add --reads 2, or use --scenario reads.`);
   }
   const all = begun(given);
   const results: Result[] = [];
@@ -98,7 +98,7 @@ export async function analysesOf(
   const hasMore = (regime.delay ?? 0) > 0 || regime.order === "any" || regime.loss > 0 || regime.dup > 0;
   const isLoose = hasMore && regime.lockStep !== true;
   const own = await analysed(regime, isLoose ? 3 : 2);
-  const isOpen = [...worstNames, "AF stable" as const].some((name) => isUndecided(name, own.progress));
+  const isOpen = [...worstNames, "EventuallyStableLeader" as const].some((name) => isUndecided(name, own.progress));
   if (!isOpen || !isLoose || run.isInterrupted()) return [own];
   return [own, await analysed({ ...regime, delay: 0, order: "fifo", loss: 0, dup: 0 }, 2)];
 }
@@ -115,12 +115,12 @@ export function decidingFor(
 
 const isUndecided = (name: ProgressProperty["finding"], { worst, liveness }: ProgressFindings): boolean =>
   worst.some((one) => one.name === name && one.worst === null) ||
-  liveness.some((one) => one.name === name && one.verdict === "cut");
+  liveness.some((one) => one.name === name && one.verdict === "unknown");
 
-/** "AG EF stable" is no such question: a looser network may have a way out. */
+/** "StableLeaderReachable" is no such question: a looser network may have a way out. */
 const isEndless = (name: ProgressProperty["finding"], { worst, liveness }: ProgressFindings): boolean =>
   worst.some((one) => one.name === name && one.worst === "unbounded") ||
-  liveness.some((one) => one.name === name && name !== "AG EF stable" && one.verdict === "violated");
+  liveness.some((one) => one.name === name && name !== "StableLeaderReachable" && one.verdict === "violated");
 
 /** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */
 export async function evaluate(
@@ -176,7 +176,7 @@ const graphInMemory =
   "progress needs the whole graph in memory; safety alone (--property safety) needs less";
 
 const mayBeLonger =
-  "the counterexample may not be the shortest; --deliveries interleaved finds that, but takes longer";
+  "the counterexample may not be the shortest; --no-por finds that, but takes longer";
 
 /** A violation, and the search that found it. */
 interface Counterexample extends Searched {
@@ -256,7 +256,7 @@ function resultOf(
 ): Result {
   const hiding = trace === null ? hidingBounds(explored, property.name) : [];
   const isComplete = explored.cut === null && hiding.length === 0;
-  const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "cut";
+  const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "unknown";
   const notes = [
     ...furtherNotes,
     ...(verdict === "holds" && relevant === 0 ? ["vacuous: no state exercises it"] : []),
@@ -272,8 +272,8 @@ function resultOf(
 /** Bounds of the search, not of the question, that refused steps which might lead to a violation. */
 const hidingBounds = (explored: ClusterExplored, property: string): readonly SearchBound[] =>
   searchBounds.filter((bound) => {
-    // RoundsBounded:k is violated one campaign before its own bound refuses any.
-    const isItsOwn = bound === "campaigns" && property.startsWith("RoundsBounded:");
+    // ElectionRounds:k is violated one campaign before its own bound refuses any.
+    const isItsOwn = bound === "campaigns" && property.startsWith("ElectionRounds:");
     return (explored.boundHits[bound] ?? 0) > 0 && !isItsOwn;
   });
 
@@ -283,7 +283,7 @@ function hidingNote(bound: SearchBound, hits: number, { campaigns, capacity }: R
     case "campaigns":
       return (
         `no violation within ${campaigns} campaign${campaigns === 1 ? "" : "s"}; the limit was ` +
-        `reached ${times}: raise --campaigns to search further`
+        `reached ${times}: raise --max-campaigns to search further`
       );
     case "capacity":
       return (
@@ -293,7 +293,7 @@ function hidingNote(bound: SearchBound, hits: number, { campaigns, capacity }: R
     case "farGap":
       return (
         `logs were so far apart that different states may count as one (${times}): ` +
-        "--labels absolute with --campaigns tells them apart"
+        "--no-term-normalization with --max-campaigns tells them apart"
       );
   }
 }

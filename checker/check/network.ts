@@ -36,20 +36,20 @@ export const timingText = ({ tickMs, electionTick }: Pick<Scenario, "tickMs" | "
 
 /* Long searches have shown which answers differ if messages race with ticks: test/searches/network.test.ts */
 
-const ofDepositions = ["Elections", "Depositions", "Disturbances"];
-const all = [...ofDepositions, "Rounds", "Ticks", "AF stable"];
+const ofDepositions = ["Elections", "StepDowns", "Disruptions"];
+const all = [...ofDepositions, "ElectionRounds", "TimeToStableLeader", "EventuallyStableLeader"];
 
 /** From the scenario rejoin: what holds with instant messages only. */
 export const onlyIfInstant: Readonly<Record<string, readonly string[]>> = {
   "etcd-3.1.4+lead-fix": ofDepositions,
   "etcd-3.4": ofDepositions,
   "etcd-3.4+prevote": all,
-  "etcd-3.5": all.filter((name) => name !== "Disturbances"),
+  "etcd-3.5": all.filter((name) => name !== "Disruptions"),
 };
 
 /** From the scenario partition, what holds with instant messages also holds with messages a tick late. */
 export const alsoIfLate: Readonly<Record<string, readonly string[]>> = {
-  "etcd-3.4+prevote": ["Depositions", "Rounds", "AF stable"],
+  "etcd-3.4+prevote": ["StepDowns", "ElectionRounds", "EventuallyStableLeader"],
 };
 
 /** Says what is known of these results, of one variant on one network, on another network; null: nothing. */
@@ -87,5 +87,5 @@ function ifOther(results: readonly Result[], isInstant: boolean): string | null 
   return isInstant
     ? `If messages race with ticks (--delay 0), ${names} ${isOne ? "is" : "are"} violated ` +
         "(recorded: it takes a minute to find)."
-    : `With instant messages (--delay prompt), ${names} ${isOne ? "holds" : "hold"}.`;
+    : `With instant messages (--network sync), ${names} ${isOne ? "holds" : "hold"}.`;
 }

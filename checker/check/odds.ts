@@ -29,7 +29,7 @@ export const incidentSeconds = 13;
 /**
  * The odds of a setup. Its regime and faults are ignored: the schedule is prompt.
  * Ticks are rounds, in which every member ticks once. An election takes as many ticks as rounds have begun
- * up to it, its own included; a start that is stable takes none. The worst case of "Ticks"
+ * up to it, its own included; a start that is stable takes none. The worst case of "TimeToStableLeader"
  * (analysis/progress.ts) counts how often the slowest clock advanced before the election. That is one less,
  * unless the last member to tick in its round is elected by that tick.
  */

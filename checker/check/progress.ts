@@ -39,7 +39,7 @@ export function evaluateProgress(
   const hiding = Object.keys(progress.hiding);
   const notes = [
     ...(livenessNames.some((name) => name === property.finding) ? [`fairness assumed: ${fairness}`] : []),
-    ...(verdict === "cut" && hiding.length > 0
+    ...(verdict === "unknown" && hiding.length > 0
       ? [`not proved: the search reached its bounds (${hiding.join(", ")}), and may have missed more`]
       : []),
   ];
@@ -81,7 +81,7 @@ function findingFor(
   if (most !== null && seen > most) {
     return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
   }
-  if (worst === null) return { verdict: "cut", worst, reason: `${counted(seen)} found so far`, shown };
+  if (worst === null) return { verdict: "unknown", worst, reason: `${counted(seen)} found so far`, shown };
   return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
 }
 
@@ -99,7 +99,7 @@ export function confirmed(progress: ProgressFindings, searched: Searched): Progr
       isReal(one) ? one : { ...one, worst: null, atLeast: null, shown: null },
     ),
     liveness: progress.liveness.map((one) =>
-      isReal(one) ? one : { ...one, verdict: "cut", reason: null, shown: null },
+      isReal(one) ? one : { ...one, verdict: "unknown", reason: null, shown: null },
     ),
   };
 }

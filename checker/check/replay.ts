@@ -64,8 +64,8 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
   const taken = marksAlong(trace, cluster, states);
   if (kind === "witness") {
     const why = unseenIn(property, reason, countIn(property.finding, taken, states));
-    if (why === null || property.finding !== "Ticks") return why;
-    return unseenIn(property, reason, countIn("Ticks", withoutCalm(taken, cluster, states), states));
+    if (why === null || property.finding !== "TimeToStableLeader") return why;
+    return unseenIn(property, reason, countIn("TimeToStableLeader", withoutCalm(taken, cluster, states), states));
   }
   const end = loop + (steps.length - loop) / laps;
   const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
@@ -112,7 +112,7 @@ const disturbances = (taken: readonly number[], states: readonly MachineState[])
 const isRestless: Repeats = (cycle, states) =>
   has(marks.election | marks.deposition)(cycle) || states.some(({ parts }) => !hasUsableLeader(parts));
 
-const aboutStability: readonly ProgressProperty["finding"][] = ["Ticks", "AF stable"];
+const aboutStability: readonly ProgressProperty["finding"][] = ["TimeToStableLeader", "EventuallyStableLeader"];
 
 /** Of a search for the end of a leadership. */
 const statesMax = 20_000;
@@ -143,16 +143,16 @@ const neverShared = (name: LivenessName): Repeats => (_cycle, states) => {
 
 /** Would a cycle, repeated for ever, refute this? */
 const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
-  Rounds: has(marks.campaign),
+  ElectionRounds: has(marks.campaign),
   Elections: has(marks.election),
-  Depositions: has(marks.deposition),
-  Disturbances: (cycle, states) => disturbances(cycle, states) > 0,
-  Ticks: isRestless,
-  "AF stable": isRestless,
-  "AF followed": neverShared("AF followed"),
-  "AF caught up": neverShared("AF caught up"),
+  StepDowns: has(marks.deposition),
+  Disruptions: (cycle, states) => disturbances(cycle, states) > 0,
+  TimeToStableLeader: isRestless,
+  "EventuallyStableLeader": isRestless,
+  "EventuallyFollowed": neverShared("EventuallyFollowed"),
+  "EventuallyCaughtUp": neverShared("EventuallyCaughtUp"),
   // Refuted by a state from which nothing leads on, not by a cycle.
-  "AG EF stable": () => false,
+  "StableLeaderReachable": () => false,
 };
 
 /** How much of what is counted an execution has; null: this finding is no count. */
@@ -163,15 +163,15 @@ function countIn(
 ): number | null {
   const count = (mark: number, of = taken): number => of.filter((own) => (own & mark) !== 0).length;
   switch (finding) {
-    case "Rounds":
+    case "ElectionRounds":
       return count(marks.campaign);
     case "Elections":
       return count(marks.election);
-    case "Depositions":
+    case "StepDowns":
       return count(marks.deposition);
-    case "Disturbances":
+    case "Disruptions":
       return disturbances(taken, states);
-    case "Ticks": {
+    case "TimeToStableLeader": {
       const last = taken.findLastIndex((own) => (own & marks.election) !== 0);
       return count(marks.time, taken.slice(0, 1 + last));
     }

@@ -47,13 +47,13 @@ export async function progressRowOf(
     decidingFor(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstName) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessName) =>
-    decidingFor(name, analyses).progress.liveness.find((found) => found.name === name)?.verdict ?? "cut";
+    decidingFor(name, analyses).progress.liveness.find((found) => found.name === name)?.verdict ?? "unknown";
   const seconds = (ticks: number | null) => (ticks === null ? null : (ticks * scenario.tickMs) / 1000);
   const row: ComparisonRow = {
-    variant: variant.name, safety: "cut",
-    rounds: worst("Rounds"), elections: worst("Elections"), depositions: worst("Depositions"),
-    ticks: worst("Ticks"), disturbances: worst("Disturbances"),
-    afStable: liveness("AF stable"), agEfStable: liveness("AG EF stable"),
+    variant: variant.name, safety: "unknown",
+    rounds: worst("ElectionRounds"), elections: worst("Elections"), depositions: worst("StepDowns"),
+    ticks: worst("TimeToStableLeader"), disturbances: worst("Disruptions"),
+    afStable: liveness("EventuallyStableLeader"), agEfStable: liveness("StableLeaderReachable"),
     meanSeconds: seconds(odds.mean), p99Seconds: seconds(odds.p99),
     atLeast13s: odds.atLeast?.[0]?.probability ?? null,
     states: 0, transitions: 0, depth: 0,
@@ -108,7 +108,7 @@ const noOdds: Pick<Odds, "mean" | "p99" | "atLeast"> = { mean: null, p99: null }
 
 function verdictOf(results: readonly Pick<Result, "verdict">[]): Verdict {
   const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);
-  return has("violated") ? "violated" : has("cut") ? "cut" : "holds";
+  return has("violated") ? "violated" : has("unknown") ? "unknown" : "holds";
 }
 
 const shown = (analyses: readonly [Analysis, ...Analysis[]]): readonly Evaluated[] =>

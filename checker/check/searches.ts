@@ -84,7 +84,7 @@ export function searchesFor(
   const counted = properties.filter(
     (property) => !isSafety(property) && !isUserProperty(property) && !ofReads.includes(property),
   );
-  const ofLogs = progress.filter(({ finding }) => finding === "AF caught up");
+  const ofLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
   const ofLeaders = progress.filter((one) => !ofLogs.includes(one));
   const search = (asked: Partial<AskedProperties>, own: Regime): PlannedSearch => ({
     properties: [], progress: [], ...asked, regime: own,

@@ -45,7 +45,7 @@ export interface SetupOptions {
   readonly broken?: readonly string[] | undefined;
   readonly flapping?: readonly string[] | undefined;
   /** A target is stalled for so many ticks instead of cut off. */
-  readonly stallTicks?: number | undefined;
+  readonly pauseTicks?: number | undefined;
   /** The steps that replace a member, in order, in scenarios about that. */
   readonly changes?: readonly OperatorStep[] | undefined;
   /** The network and the clocks; `{ prompt: true }` is a network without delay. */
@@ -85,14 +85,14 @@ export function setupOf(given: string | VariantFile | Variant, options: SetupOpt
   };
 }
 
-function breakagesAsked({ broken, flapping, stallTicks }: SetupOptions, members: number): Breakages {
+function breakagesAsked({ broken, flapping, pauseTicks }: SetupOptions, members: number): Breakages {
   const names = identities(members).map(({ name }) => name);
   const linksIn = (links: readonly string[], flag: string): readonly Link[] =>
     links.map((link) => linkIn(link, names, flag));
   return {
     ...(broken && { broken: linksIn(broken, "--broken") }),
     ...(flapping && { loose: linksIn(flapping, "--flapping"), endless: true }),
-    ...(stallTicks !== undefined && { stallTicks }),
+    ...(pauseTicks !== undefined && { pauseTicks }),
   };
 }
 
@@ -195,7 +195,7 @@ function regimeOf(given: Partial<Regime>, { reads = 0 }: Budgets): Regime {
 
 /** By default reads are asked about where clients read, and messages and clocks may take any time. */
 export function withReadsFor(properties: readonly string[], options: SetupOptions): SetupOptions {
-  if (!properties.includes("FreshReads") || options.scenario !== undefined) return options;
+  if (!properties.includes("LinearizableReads") || options.scenario !== undefined) return options;
   const { regime = {} } = options;
   const hasNetwork = ["delay", "prompt", "skew"].some((name) => name in regime);
   const anyTime = hasNetwork ? {} : { delay: null, skew: null };
@@ -214,7 +214,7 @@ export interface FlatOptions
 
 const startOptions = [
   "scenario", "members", "term", "electionTick", "tickMs", "electionTimeout", "preVote",
-  "broken", "flapping", "stallTicks", "changes",
+  "broken", "flapping", "pauseTicks", "changes",
 ];
 const regimeOptions = Object.keys(regimeSays);
 const budgetOptions = [...Object.keys(clusterBudgets), ...Object.keys(readBudgets)];

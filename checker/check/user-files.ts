@@ -96,7 +96,7 @@ function madeScenario(text: string, where: string): Scenario {
 }
 
 function breakagesOf(
-  { broken, loose, stallTicks, endless, ownRules }: ScenarioFile,
+  { broken, loose, pauseTicks, endless, ownRules }: ScenarioFile,
   names: readonly string[],
   where: string,
 ): Partial<Scenario> {
@@ -107,7 +107,7 @@ function breakagesOf(
   return {
     ...(broken && { broken: broken.map((text) => linkIn(text, names, `${where}: broken`)) }),
     ...(loose && { loose: loose.map((text) => linkIn(text, names, `${where}: loose`)) }),
-    ...(stallTicks !== undefined && { stallTicks }),
+    ...(pauseTicks !== undefined && { pauseTicks }),
     ...(endless && { endless }),
     ...(ownRules && { ownRules: Object.fromEntries(own) }),
   };

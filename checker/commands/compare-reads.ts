@@ -1,4 +1,4 @@
-/** `quorate compare --property FreshReads`: which way to read is safe in which network? */
+/** `quorate compare --property LinearizableReads`: which way to read is safe in which network? */
 
 import { leaseReads, withLeaseReads } from "../../model/cluster/variants.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
@@ -69,7 +69,7 @@ export async function compareReads(
   else if (options.format === "md") out(markdownTable(table));
   else out([...fitted(table, widthOfOutput()).map(terminalTable), legend.join("\n")].join("\n\n"));
   if (results.some(({ verdict }) => verdict === "violated")) return 1;
-  return results.some(({ verdict }) => verdict === "cut") ? 3 : 0;
+  return results.some(({ verdict }) => verdict === "unknown") ? 3 : 0;
 }
 
 const legend = [
@@ -80,14 +80,14 @@ const legend = [
 ];
 
 function refuseOthers({ property, ...others }: CompareReadsOptions): void {
-  if (property !== "FreshReads") {
-    throw new UsageError(`compare --property ${property}: only FreshReads can be compared so. For others use check.`);
+  if (property !== "LinearizableReads") {
+    throw new UsageError(`compare --property ${property}: only LinearizableReads can be compared so. For others use check.`);
   }
   const options: object = others;
   const [name] = Object.keys(flatIn(options));
   if (name !== undefined) {
     const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new UsageError(`--${flag}: compare --property FreshReads has its own networks. For yours use check.`);
+    throw new UsageError(`--${flag}: compare --property LinearizableReads has its own networks. For yours use check.`);
   }
 }
 
@@ -98,4 +98,4 @@ const waysOf = (variant: Variant): readonly Variant[] =>
 const isByLease = ({ rules }: Variant): boolean => rules.readOnly === "leaseBased";
 
 const cellOf = ({ verdict, depth }: Result): string =>
-  verdict === "holds" ? "fresh" : verdict === "cut" ? "cut" : `stale (${depth ?? 0} steps)`;
+  verdict === "holds" ? "fresh" : verdict === "unknown" ? "unknown" : `stale (${depth ?? 0} steps)`;

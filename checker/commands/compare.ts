@@ -44,7 +44,7 @@ export async function compare(names: readonly string[], options: CompareOptions,
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
   const { rows } = await compared(jobsFor(names, { delay: ["prompt"], ...options }), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
-  return rows.some(({ cut, safety }) => cut !== null || safety === "cut") ? 3 : 0;
+  return rows.some(({ cut, safety }) => cut !== null || safety === "unknown") ? 3 : 0;
 }
 
 export const incidentVariants = ["etcd-3.1.4", "etcd-3.1.4+lead-fix", "etcd-3.4", "etcd-3.4+prevote"];
@@ -162,8 +162,8 @@ interface Cut {
 
 const wasCut = (answer: SweepAnswer): boolean =>
   answer.format === "quorate-report"
-    ? answer.explorations.some(({ cut }) => isLimit(cut))
-    : answer.format === "quorate-comparison" && answer.rows.some(({ cut }) => isLimit(cut));
+    ? answer.explorations.some(({ cut }) => isLimit(incomplete))
+    : answer.format === "quorate-comparison" && answer.rows.some(({ cut }) => isLimit(incomplete));
 
 const isLimit = (cut: string | null): boolean => cut === "states" || cut === "time" || cut === "memory";
 
@@ -181,7 +181,7 @@ function cutToo(answer: SweepAnswer, { setup: { regime } }: Job): SweepAnswer {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
-    return { ...row, regime, agEfStable: "cut", cut: `${row.cut} on a stricter network` };
+    return { ...row, regime, agEfStable: "unknown", cut: `${row.cut} on a stricter network` };
   });
   return { ...answer, rows };
 }
@@ -218,7 +218,7 @@ const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
 
 function summaryOf(found: readonly FoundRow[], elapsedMs: number, folder: string | null): readonly string[] {
   const traces = found.reduce((sum, { row }) => sum + Object.keys(row.traces).length, 0);
-  const undecided = found.filter(({ row }) => row.safety === "cut");
+  const undecided = found.filter(({ row }) => row.safety === "unknown");
   return [
     ...undecided.slice(0, 1).flatMap(({ job, row }) => [
       `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,

@@ -53,7 +53,7 @@ type Histories = readonly (readonly Operation[])[];
 function told({ version }: Program, runs: number, stale: Histories): readonly string[] {
   const isKnown = variantNamed(version).rules.repeatedRead === "sameId";
   const model = isKnown
-    ? `The model has this bug too: quorate check etcd-${version} --property FreshReads`
+    ? `The model has this bug too: quorate check etcd-${version} --property LinearizableReads`
     : "By the model this version cannot do so.";
   const [history = []] = stale;
   return [

@@ -119,7 +119,7 @@ interface Proof {
 /** `delay`: how many ticks late a message may be. */
 async function proved(delay: number, run: SearchRun): Promise<Proof> {
   const setup = setupOf("etcd-3.4+prevote", { scenario: "partition", regime: { delay } });
-  const asked = propertiesNamed(["AF stable", "Depositions", "Rounds"]);
+  const asked = propertiesNamed(["EventuallyStableLeader", "StepDowns", "ElectionRounds"]);
   const { results, explorations } = await evaluateAll(setup, asked, run);
   return { results, states: explorations.reduce((sum, { states }) => sum + states, 0) };
 }
@@ -154,7 +154,7 @@ export const recorded: Late = { isProved: true, isBounded: false, source: " (rec
 async function lateFound(stepped: (step: number, title: string) => SearchRun): Promise<Late> {
   const proof = await proved(1, stepped(1, "PreVote from the start, late messages"));
   const run = stepped(2, "PreVote, a higher term comes back, late messages");
-  const { results } = await evaluateAll(setupOf("etcd-3.4+prevote"), propertiesNamed(["AF stable"]), run);
+  const { results } = await evaluateAll(setupOf("etcd-3.4+prevote"), propertiesNamed(["EventuallyStableLeader"]), run);
   return { isProved: isWhole(proof), isBounded: results.every(({ verdict }) => verdict === "holds"), source: "" };
 }
 
@@ -177,9 +177,9 @@ async function rowOf({ variant, title }: (typeof compared)[number], run: SearchR
     traces.push(trace);
     return null;
   };
-  const { results } = await evaluateAll(setup, propertiesNamed(["Depositions", "Ticks"]), run, keep);
+  const { results } = await evaluateAll(setup, propertiesNamed(["StepDowns", "TimeToStableLeader"]), run, keep);
   const trace = traces.find(({ kind }) => kind === "lasso") ?? traces.at(-1) ?? null;
-  const worst = results.find(({ property }) => property === "Ticks")?.worst;
+  const worst = results.find(({ property }) => property === "TimeToStableLeader")?.worst;
   return { title, odds: oddsOf(setup), worst, trace };
 }
 
@@ -215,7 +215,7 @@ const more = (page: string, full: boolean): readonly string[] => [
   `Traces to step through, also as JSON: ${page}`,
   `The proof alone${full ? "" : "; and this with all that is recorded, in some minutes"}:`,
   `  ${commandHint("check etcd-3.4+prevote --scenario partition \\")}`,
-  '    --delay 0 --property "AF stable,Depositions,Rounds"',
+  '    --delay 0 --property "EventuallyStableLeader,StepDowns,ElectionRounds"',
   ...(full ? [] : [`  ${commandHint("incident --full")}`]),
 ];
 

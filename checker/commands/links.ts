@@ -44,7 +44,7 @@ export function links(names: readonly string[], options: LinksOptions, out: (tex
   const electionTick = options.electionTick ?? electionTicks[members] ?? 0;
   refuseSizes(members, electionTick, oneWay);
   const shown = options.broken?.join() ?? "mn-0--sn-2";
-  const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5-prevote"] : names;
+  const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
   const variants = asked.map((name) => variantAsked(name, shown, electionTick));
   const nameOf = identities(members).map(({ name }) => name);
   const links = options.broken?.map((link) => linkIn(link, nameOf, "--broken"));
@@ -77,10 +77,10 @@ function variantAsked(name: string, broken: string, electionTick: number): Varia
   }
   const unknown = ruleUnknownTo("timers", variant.rules);
   if (unknown === null) return variant;
-  const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --delay prompt`;
+  const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
     `${variant.name}: links knows "${unknown}" only as etcd has it. Ask about one pattern of links: ` +
-      commandHint(`${asks} --election-tick ${electionTick} --property "AG EF stable,Ticks" --broken ${broken}`),
+      commandHint(`${asks} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`),
   );
 }
 

@@ -97,7 +97,7 @@ function setupFor({ name, says, start, regime }: Exhibit, variant: Variant): Set
 export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): Promise<ShownExhibit> {
   const { property } = exhibit;
   const { progress } = propertiesNamed([property]);
-  const also = progress.length === 0 ? [] : ["AF stable", "Ticks"].filter((name) => name !== property);
+  const also = progress.length === 0 ? [] : ["EventuallyStableLeader", "TimeToStableLeader"].filter((name) => name !== property);
   const traces = new Map<string, Trace>();
   const keep = (trace: Trace): null => {
     traces.set(trace.property, trace);
@@ -108,9 +108,9 @@ export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): 
   const by = (name: string) => results.find((result) => result.property === name);
   const result = by(property);
   if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);
-  const worst = by("Ticks")?.worst;
-  const cycle = property === "AG EF stable" ? traces.get("AF stable") : undefined;
-  const slowest = result.verdict === "holds" ? traces.get("Ticks") : undefined;
+  const worst = by("TimeToStableLeader")?.worst;
+  const cycle = property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
+  const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
     exhibit, explorations, result,
     ticks: typeof worst === "number" ? worst : null,
@@ -120,7 +120,7 @@ export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): 
 
 /** null: there is nothing to step through. */
 const pageOf = (one: ShownExhibit): string | null =>
-  one.trace === null || one.result.verdict === "cut"
+  one.trace === null || one.result.verdict === "unknown"
     ? null
     : `${isCure(one) ? curedName(one.exhibit) : one.exhibit.name}.html`;
 
@@ -183,7 +183,7 @@ const isCure = ({ exhibit, result }: ShownExhibit): boolean => result.variant ==
 
 /** If Raft has no cure for a bug, a user's own rules are not to blame for it. */
 function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
-  if (shown.some(({ result }) => result.verdict === "cut")) return 3;
+  if (shown.some(({ result }) => result.verdict === "unknown")) return 3;
   const isAsWanted = (one: ShownExhibit): boolean =>
     isOwn
       ? one.result.verdict === "holds" || one.exhibit.cure === null
@@ -258,30 +258,30 @@ function comparedWith(shown: readonly ShownExhibit[], { name }: Variant): readon
       ...wrapped(`Cure there: ${one.exhibit.cureSays}`, "  ", "  "),
     ]),
     ...named("Proved not to fail", by("holds")),
-    ...named("Not decided, as the search was cut", by("cut")),
+    ...named("Not decided, as the search was cut", by("unknown")),
   ];
 }
 
 /** In a few words. */
 function inWords({ result, ticks }: ShownExhibit): string {
   const { verdict, property, worst, depth } = result;
-  if (verdict === "cut") return "stopped early: not all states were searched";
+  if (verdict === "unknown") return "stopped early: not all states were searched";
   if (verdict === "violated") {
-    if (property === "DepositionsBounded:0") return "a healthy leader is deposed";
-    if (property === "FreshReads") return "a client reads old data";
+    if (property === "StepDowns:0") return "a healthy leader is deposed";
+    if (property === "LinearizableReads") return "a client reads old data";
     if (worst === "unbounded") return `${nounOf(property)} without end`;
-    if (property === "AF followed") return "a member that never follows";
-    if (property === "AF caught up") return "a member that never gets the log";
+    if (property === "EventuallyFollowed") return "a member that never follows";
+    if (property === "EventuallyCaughtUp") return "a member that never gets the log";
     return property.endsWith("stable") ? "never a leader that stays" : `${property} breaks in ${depth} steps`;
   }
-  if (property === "DepositionsBounded:0") return "the leader stays";
-  if (property === "FreshReads") return "clients read fresh data";
-  if (property === "AF caught up") return "everyone gets the log";
+  if (property === "StepDowns:0") return "the leader stays";
+  if (property === "LinearizableReads") return "clients read fresh data";
+  if (property === "EventuallyCaughtUp") return "everyone gets the log";
   if (ticks !== null) return `a leader within ${ticks} ticks`;
-  if (property === "AG EF stable") return "a leader can always be elected";
+  if (property === "StableLeaderReachable") return "a leader can always be elected";
   return worst === undefined
     ? "holds"
     : `at most ${worst} ${nounOf(property).slice(0, worst === 1 ? -1 : undefined)}`;
 }
 
-const nounOf = (property: string): string => (property === "Rounds" ? "campaigns" : property.toLowerCase());
+const nounOf = (property: string): string => (property === "ElectionRounds" ? "campaigns" : property.toLowerCase());

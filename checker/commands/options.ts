@@ -133,12 +133,12 @@ const withFaultOptions = (command: Command): Command => {
     .option("--skew <ticks>", regimeSays.skew, ticksOrAsync(1))
     .option("--capacity <n>", regimeSays.capacity, wholeNumber(1))
     .optionsGroup("What happens, and how often at most (members that fail are the scenario's):")
-    .option("--campaigns <n>", "campaigns", count);
+    .option("--max-campaigns <n>", "campaigns", count);
   for (const [name, says] of Object.entries({ ...clusterBudgets, ...readBudgets })) {
     command.option(`--${flagOf(name)} <n>`, says, count);
   }
   command
-    .option("--stall-ticks <n>", "a member stalls for so many ticks, instead of a cut", wholeNumber(1))
+    .option("--pause-ticks <n>", "a member stalls for so many ticks, instead of a cut", wholeNumber(1))
     .option("--broken <links>", "links that are broken: 1--2 both ways, '1->2' one way", listOf(String))
     .option("--flapping <links>", "links that break and heal for ever", listOf(String))
     .option("--changes <list>", `steps that replace a member: ${operatorSteps.join(", ")}`, changes);
@@ -148,7 +148,7 @@ const withFaultOptions = (command: Command): Command => {
 /** All are on where they are sound; these switch them off. */
 const withReductionOptions = (command: Command): Command =>
   command
-    .optionsGroup("Reductions (quorate list regimes):")
+    .optionsGroup("Reductions (quorate list options):")
     .addOption(new Option("--timeouts <when>", "when timeouts are drawn").choices(["lazy", "eager"]))
     .addOption(new Option("--labels <how>", "numbers of terms").choices(["canonical", "absolute"]))
     .addOption(
@@ -160,6 +160,6 @@ const withReductionOptions = (command: Command): Command =>
 /** Where each search is cut. */
 export const withLimits = (command: Command): Command =>
   command
-    .optionsGroup('Limits, at which a search stops with the verdict "cut" (always at half of the memory):')
+    .optionsGroup('Limits, at which a search stops with the verdict "unknown" (always at half of the memory):')
     .option("--max-states <n>", "after so many states", wholeNumber(1))
     .option("--max-seconds <time>", "after this time, such as 90s or 10m (compare: for each row)", seconds);

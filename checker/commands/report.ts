@@ -15,7 +15,7 @@ import { colours } from "./terminal.ts";
 
 export type Expectations = ReadonlyMap<string, Verdict>;
 
-const verdicts: readonly Verdict[] = ["holds", "violated", "cut"];
+const verdicts: readonly Verdict[] = ["holds", "violated", "unknown"];
 
 /** Parses `NAME=verdict` (`--expect`) for the given properties. */
 export function expectationsOf(given: readonly string[], asked: readonly string[]): Expectations {
@@ -53,14 +53,14 @@ const isAsExpected = ({ verdict, expected }: Result): boolean => verdict === (ex
 export function exitCodeOf(results: readonly Result[]): 0 | 1 | 3 {
   const wrong = results.filter((result) => !isAsExpected(result));
   if (wrong.length === 0) return 0;
-  return wrong.every(({ verdict }) => verdict === "cut") ? 3 : 1;
+  return wrong.every(({ verdict }) => verdict === "unknown") ? 3 : 1;
 }
 
 const countsOf = (results: readonly Result[]): string => {
   const count = (verdict: Verdict): number => results.filter((result) => result.verdict === verdict).length;
-  const [holding, violated, cut] = [count("holds"), count("violated"), count("cut")];
+  const [holding, violated, cut] = [count("holds"), count("violated"), count("unknown")];
   if (results.length > 1 && holding === results.length) return `all ${holding} hold`;
-  return `${holding} hold, ${violated} violated, ${cut} cut`;
+  return `${holding} hold, ${violated} violated, ${cut} unknown`;
 };
 
 /* Text for people: the verdicts, the story of what is violated, and how to open it. */
@@ -86,8 +86,8 @@ export function linesOf(
   return [
     ...groupsOf(results).flatMap((group) => [...groupLines(group, folder, { verbose, traces, scenarios }), ""]),
     ...(verbose ? explorations.flatMap(explorationLines) : stopped.map(stoppedLine)),
-    ...(stopped.length > 0 && results.some(({ verdict, regime }) => verdict === "cut" && !regime.prompt)
-      ? ["With instant messages (--delay prompt) there are far fewer states."]
+    ...(stopped.length > 0 && results.some(({ verdict, regime }) => verdict === "unknown" && !regime.prompt)
+      ? ["With instant messages (--network sync) there are far fewer states."]
       : []),
     `${countsOf(results)}; ${grouped(states)} states${seconds}`,
     ...(isTold ? ["To step through a violation, add: --out traces-out"] : []),
@@ -191,7 +191,7 @@ export function resultLines(
   more: readonly string[] = [],
 ): readonly string[] {
   const { property, verdict, reason, depth, trace, expected, notes = [] } = result;
-  const paint = isAsExpected(result) ? colours.green : verdict === "cut" ? colours.yellow : colours.red;
+  const paint = isAsExpected(result) ? colours.green : verdict === "unknown" ? colours.yellow : colours.red;
   const steps = depth === undefined || verdict !== "violated" ? "" : ` after ${depth} steps`;
   const why = reason === undefined ? "" : `: ${reason}`;
   const asked =
@@ -289,7 +289,7 @@ function annotation(result: Result): string {
   ];
   // A comma or a colon would end the title.
   const escapedTitle = escapedData(title).replaceAll(":", "%3A").replaceAll(",", "%2C");
-  return `::${verdict === "cut" ? "warning" : "error"} title=${escapedTitle}::${escapedData(said.join("\n"))}`;
+  return `::${verdict === "unknown" ? "warning" : "error"} title=${escapedTitle}::${escapedData(said.join("\n"))}`;
 }
 
 const escapedData = (text: string): string =>

@@ -117,7 +117,7 @@ function resultOf(
 ): SimulationResult {
   const { variant, scenario, regime } = setup;
   const asked = { variant: variant.name, scenario: titleOf(scenario), regime, property: property.name };
-  if (found === null) return { ...asked, verdict: "cut", seed: null, walkSteps: null };
+  if (found === null) return { ...asked, verdict: "unknown", seed: null, walkSteps: null };
   const cluster = clusterOf(setup);
   const machine = machineOf(cluster);
   const violation: Judge = (before, after) => violationOf(cluster, property, before, after);
@@ -140,7 +140,7 @@ function linesOf(simulation: Simulation, folder: string | null): readonly string
   const { variant, scenario, seed, walks, walksAsked, steps, stepsOfWalk, cut, results } = simulation;
   const grouped = (value: number): string => value.toLocaleString("en");
   const stopped = cut === null ? "" : colours.yellow(`; ${cut}, of ${grouped(walksAsked)} walks asked for`);
-  const unbroken = results.filter(({ verdict }) => verdict === "cut").length;
+  const unbroken = results.filter(({ verdict }) => verdict === "unknown").length;
   return [
     colours.bold(`${variant}, ${scenario}: random walks from seed ${seed}`),
     `  ${grouped(walks)} walks of at most ${grouped(stepsOfWalk)} steps, ${grouped(steps)} steps${stopped}`,

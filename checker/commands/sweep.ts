@@ -145,11 +145,11 @@ function measuresOf(answer: SweepAnswer): Found {
       const safety = answer.results.filter(isSafety).map(({ verdict }) => verdict);
       const others = answer.results.filter((result) => !isSafety(result));
       const states = answer.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
-      const worst = (["violated", "cut"] as const).find((verdict) => safety.includes(verdict)) ?? "holds";
+      const worst = (["violated", "unknown"] as const).find((verdict) => safety.includes(verdict)) ?? "holds";
       return {
         ...(safety.length === 0 ? {} : { safety: worst }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),
-        states: `${states.toLocaleString("en")}${cutOf(answer) === null ? "" : " (cut)"}`,
+        states: `${states.toLocaleString("en")}${cutOf(answer) === null ? "" : " (incomplete)"}`,
       };
     }
     case "quorate-odds": {
@@ -165,4 +165,4 @@ function measuresOf(answer: SweepAnswer): Found {
 }
 
 const worstCase = ({ verdict, worst }: Result): Verdict | string =>
-  verdict === "cut" || worst === undefined ? verdict : worst === "unbounded" ? "∞" : String(worst);
+  verdict === "unknown" || worst === undefined ? verdict : worst === "unbounded" ? "∞" : String(worst);

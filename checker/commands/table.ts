@@ -24,7 +24,7 @@ export function terminalTable({ head, rows }: Table): string {
 function painted(cell: string): string {
   if (cell === "∞" || cell === "violated" || cell === "failed") return colours.red(cell);
   if (cell === "holds") return colours.green(cell);
-  return cell.includes("cut") ? colours.yellow(cell) : cell;
+  return cell.includes("unknown") ? colours.yellow(cell) : cell;
 }
 
 /**
@@ -88,15 +88,15 @@ const worstCell = (name: string, of: (row: ComparisonRow) => Worst) => (row: Com
   if (worst === "unbounded") return "∞";
   if (worst !== null) return String(worst);
   const found = row.found[name];
-  return found === undefined ? "cut" : `≥ ${found} (cut)`;
+  return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
 };
 
 function secondsCell(row: ComparisonRow): string {
-  const ticks = row.ticks ?? row.found["Ticks"];
+  const ticks = row.ticks ?? row.found["TimeToStableLeader"];
   if (ticks === "unbounded") return "∞";
-  if (ticks === undefined) return "cut";
+  if (ticks === undefined) return "unknown";
   const seconds = ((ticks * row.tickMs) / 1000).toFixed(1);
-  return row.ticks === null ? `≥ ${seconds} (cut)` : seconds;
+  return row.ticks === null ? `≥ ${seconds} (incomplete)` : seconds;
 }
 
 const amount = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
@@ -112,16 +112,16 @@ export function probability(value: number | null): string {
 export const columns: readonly Column[] = [
   { title: "variant", cell: ({ variant }) => variant },
   { title: "safety", cell: ({ safety }) => safety },
-  { title: "rounds", cell: worstCell("Rounds", ({ rounds }) => rounds) },
+  { title: "rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
   { title: "elections", cell: worstCell("Elections", ({ elections }) => elections) },
-  { title: "depositions", cell: worstCell("Depositions", ({ depositions }) => depositions) },
-  { title: "by a stale member", cell: worstCell("Disturbances", ({ disturbances }) => disturbances) },
+  { title: "depositions", cell: worstCell("StepDowns", ({ depositions }) => depositions) },
+  { title: "by a stale member", cell: worstCell("Disruptions", ({ disturbances }) => disturbances) },
   { title: "seconds, worst", cell: secondsCell },
-  { title: "AF stable", cell: ({ afStable }) => afStable },
-  { title: "AG EF stable", cell: ({ agEfStable }) => agEfStable },
+  { title: "EventuallyStableLeader", cell: ({ afStable }) => afStable },
+  { title: "StableLeaderReachable", cell: ({ agEfStable }) => agEfStable },
   {
     title: "states",
-    cell: ({ states, cut }) => `${states.toLocaleString("en")}${cut === null ? "" : " (cut)"}`,
+    cell: ({ states, cut }) => `${states.toLocaleString("en")}${cut === null ? "" : " (incomplete)"}`,
   },
 ];
 
@@ -141,7 +141,7 @@ const columnsOfSteps: readonly Column[] = [
 function leaderCell({ afStable, agEfStable, ticks, tickMs }: ComparisonRow): string {
   if (agEfStable === "violated") return "may be lost for good";
   if (afStable === "violated") return "may be lost until the new member is up";
-  if (afStable === "cut" || typeof ticks !== "number") return "cut";
+  if (afStable === "unknown" || typeof ticks !== "number") return "unknown";
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 

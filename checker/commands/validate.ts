@@ -21,7 +21,7 @@ export interface ValidateOptions {
   readonly format: "text" | "json";
 }
 
-const exitCodes = { explained: 0, unexplained: 1, cut: 3 } as const;
+const exitCodes = { explained: 0, unexplained: 1, unknown: 3 } as const;
 
 /** 0: explained; 1: not a behaviour of the variant; 3: cut. */
 export async function validateLogs(

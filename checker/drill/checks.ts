@@ -52,9 +52,9 @@ export async function predicted(fault: Fault, setting: Setting, run: SearchRun):
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ prompt: true })),
-    campaignsMax: within("Rounds"), depositionsMax: within("Depositions"), ticksMax: within("Ticks"),
+    campaignsMax: within("ElectionRounds"), depositionsMax: within("StepDowns"), ticksMax: within("TimeToStableLeader"),
     electionsMin: mayStay === null ? null : Number(!mayStay), electionsMax: within("Elections"),
-    depositionsMaxPrompt: worstIn(prompt)("Depositions"),
+    depositionsMaxPrompt: worstIn(prompt)("StepDowns"),
   };
 }
 

@@ -29,8 +29,8 @@ const startWith = (follower: Partial<MemberInFile>): ScenarioFile => {
   return { ...header, cluster: [one, { ...member, name: "mn-1", ...follower }, leader] };
 };
 
-const stalled = (stallTicks: number): ScenarioFile =>
-  ({ ...startWith({}), stallTicks, targets: ["sn-2"], budgets: { cuts: 1 } });
+const stalled = (pauseTicks: number): ScenarioFile =>
+  ({ ...startWith({}), pauseTicks, targets: ["sn-2"], budgets: { cuts: 1 } });
 
 /** A follower hears from its leader at every tick, so after half a timeout it does not campaign. */
 const shortStall = (electionTick: number): number => Math.floor(electionTick / 2);

@@ -74,7 +74,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: { higherTermLead: "leadersOnly" },
     cureSays: "Only a message that leaders send can name a leader (etcd 3.3.0).",
     start: "rejoin",
-    property: "Depositions",
+    property: "StepDowns",
   },
   {
     name: "longest-log-lowest-term",
@@ -97,7 +97,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, condition: "down", term: 7, log: entries(20), commit: 10 },
       ],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "belief-in-the-dead",
@@ -112,7 +112,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: {},
     cureSays: "A pre-candidate forgets its leader (etcd 3.3.13 and 3.4.0).",
     start: leaderHasDied,
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "answer-from-last-year",
@@ -133,7 +133,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, condition: "down", term: 5, log: entries(10), commit: 10 },
       ],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "counting-copies",
@@ -169,7 +169,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: {},
     cureSays: "A pre-vote for a later term needs no free vote (canonical/raft 0.11.3).",
     start: leaderHasDied,
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "cure-that-voted-twice",
@@ -199,7 +199,7 @@ export const exhibits: readonly Exhibit[] = [
     cureSays: "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
     start: leaderHasDied,
     regime: { prompt: false, delay: 1, lockStep: true },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "rehearsal-without-exam",
@@ -220,7 +220,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, term: 5, log: entries(10), commit: 10 },
       ],
     },
-    property: "Rounds",
+    property: "ElectionRounds",
   },
   {
     name: "nobody-answers",
@@ -234,7 +234,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: {},
     cureSays: "It answers the leader with its own term; the leader steps down, once (etcd 3.0).",
     start: "rejoin",
-    property: "AF followed",
+    property: "EventuallyFollowed",
   },
   {
     name: "the-hub-may-not-lead",
@@ -258,7 +258,7 @@ export const exhibits: readonly Exhibit[] = [
       ],
       broken: [`${b}--${c}`, `${b}--${d}`, `${c}--${d}`],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "old-leader-holds-the-bridge",
@@ -279,7 +279,7 @@ export const exhibits: readonly Exhibit[] = [
       ],
       broken: [`${a}--${c}`, `${a}--${d}`],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "one-broken-link",
@@ -294,7 +294,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: { preVote: true },
     cureSays: "PreVote: a member that hears from a leader grants no pre-vote.",
     start: { cluster: healthy([a, b, c], c), broken: [`${a}--${c}`] },
-    property: "Depositions",
+    property: "StepDowns",
   },
   {
     name: "locked-out-by-a-lease",
@@ -308,7 +308,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: null,
     cureSays: "None in etcd, by design: it gives up one member to keep the leader. Fix the link.",
     start: { cluster: healthy([a, b, c], c), broken: [`${a}--${c}`] },
-    property: "AF followed",
+    property: "EventuallyFollowed",
   },
   {
     name: "asks-too-often",
@@ -328,7 +328,7 @@ export const exhibits: readonly Exhibit[] = [
       ownRules: { [a]: { electionTick: 2 } },
       broken: [`${b}->${a}`, `${c}->${a}`],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "candidate-that-does-not-listen",
@@ -351,7 +351,7 @@ export const exhibits: readonly Exhibit[] = [
       ],
       budgets: { crashes: 1 }, targets: [c],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "the-heir-is-asleep",
@@ -372,7 +372,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, condition: "down", term: 5, log: entries(10), commit: 9 },
       ],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "elections-in-spite-of-a-leader",
@@ -393,7 +393,7 @@ export const exhibits: readonly Exhibit[] = [
       ],
     },
     regime: { prompt: false, delay: 1, lockStep: true },
-    property: "DepositionsBounded:0",
+    property: "StepDowns:0",
   },
   {
     name: "majorities-that-never-met",
@@ -443,7 +443,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, term: 5, log: entries(9), commit: 9 },
       ],
     },
-    property: "AG EF stable",
+    property: "StableLeaderReachable",
   },
   {
     name: "same-snapshot-for-ever",
@@ -463,7 +463,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, role: "leader", term: 5, log: entries(10), commit: 10, compacted: 9 },
       ],
     },
-    property: "AF caught up",
+    property: "EventuallyCaughtUp",
   },
   {
     name: "half-a-vote",

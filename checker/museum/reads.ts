@@ -23,7 +23,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     cureSays: "Before a leader answers, a quorum confirms that it still leads (Raft dissertation §6.4).",
     start: oneRead,
     regime: anyTime,
-    property: "FreshReads",
+    property: "LinearizableReads",
   },
   {
     name: "first-day-in-office",
@@ -38,7 +38,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     cureSays: "A leader answers only once it has committed an entry of its own term (etcd 3.1.2).",
     start: oneRead,
     regime: anyTime,
-    property: "FreshReads",
+    property: "LinearizableReads",
   },
   {
     name: "yes-to-another-question",
@@ -53,6 +53,6 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     cureSays: "Each request has an id of its own (etcd 3.4.42, 3.5.28 and 3.6.9).",
     start: "reads",
     regime: anyTime,
-    property: "FreshReads",
+    property: "LinearizableReads",
   },
 ];

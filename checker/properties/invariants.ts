@@ -232,7 +232,7 @@ export const noPanic: ClusterProperty = {
  * linearizable. Not among Raft's own, since only scenarios with reads exercise it.
  */
 export const freshReads: ClusterProperty = {
-  name: "FreshReads",
+  name: "LinearizableReads",
   says: "A linearizable read sees at least what was committed when it was asked.",
   source: "Raft dissertation §6.4",
   brokenState: ({ shared }) => {

@@ -20,7 +20,7 @@ export const safetyProperties: readonly ClusterProperty[] = [
 
 /** An invariant that bounds what the environment counts, one for each number k. */
 interface Bound {
-  readonly name: "RoundsBounded" | "DepositionsBounded";
+  readonly name: "ElectionRounds" | "StepDowns";
   readonly says: string;
   readonly source: string;
   readonly count: (environment: SeenEnvironment) => number;
@@ -29,14 +29,14 @@ interface Bound {
 
 const bounds: readonly Bound[] = [
   {
-    name: "RoundsBounded",
+    name: "ElectionRounds",
     says: "The campaigns of an execution are at most k.",
     source: "the incident, whose cluster campaigned nine times in 13 seconds",
     count: ({ campaigns }) => campaigns,
     reason: (count) => (count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`),
   },
   {
-    name: "DepositionsBounded",
+    name: "StepDowns",
     says: "The depositions of leaders in an execution are at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
     count: ({ depositions }) => depositions,
@@ -53,7 +53,7 @@ const bounded = ({ name, says, source, count, reason }: Bound, most: number): Cl
   relevant: ({ shared }) => count(shared) > 0,
 });
 
-/** The parts of a name such as RoundsBounded:3; null: it has no number. */
+/** The parts of a name such as ElectionRounds:3; null: it has no number. */
 function numbered(name: string): { readonly family: string; readonly most: number } | null {
   const [, family = "", most] = /^(\w+):(0|[1-9]\d{0,5})$/.exec(name) ?? [];
   return most === undefined ? null : { family, most: Number(most) };
@@ -70,21 +70,21 @@ export function propertyNamed(name: string): ClusterProperty | null {
 /** How far the environment must count: one more than the property allows. */
 export function countsFor(name: string): { campaigns?: number; depositionsCounted?: number } {
   const { family, most = 0 } = numbered(name) ?? {};
-  if (family === "RoundsBounded") return { campaigns: most + 1 };
-  return family === "DepositionsBounded" ? { depositionsCounted: most + 1 } : {};
+  if (family === "ElectionRounds") return { campaigns: most + 1 };
+  return family === "StepDowns" ? { depositionsCounted: most + 1 } : {};
 }
 
 /* Progress properties are computed from the whole graph of an exploration. */
 
-export const worstNames = ["Rounds", "Elections", "Depositions", "Ticks", "Disturbances"] as const;
+export const worstNames = ["ElectionRounds", "Elections", "StepDowns", "TimeToStableLeader", "Disruptions"] as const;
 export type WorstName = (typeof worstNames)[number];
 
 /** What one of them is called, in the singular. */
 export const countedNouns: Readonly<Record<WorstName, string>> = {
-  Rounds: "campaign", Elections: "election", Depositions: "deposition", Ticks: "tick", Disturbances: "disturbance",
+  ElectionRounds: "campaign", Elections: "election", StepDowns: "deposition", TimeToStableLeader: "tick", Disruptions: "disturbance",
 };
 
-export const livenessNames = ["AF stable", "AG EF stable", "AF followed", "AF caught up"] as const;
+export const livenessNames = ["EventuallyStableLeader", "StableLeaderReachable", "EventuallyFollowed", "EventuallyCaughtUp"] as const;
 export type LivenessName = (typeof livenessNames)[number];
 
 export interface ProgressProperty {
@@ -100,19 +100,19 @@ const ofProgress = (finding: ProgressProperty["finding"], says: string): Progres
 });
 
 const progressProperties: readonly ProgressProperty[] = [
-  ofProgress("Rounds", "The campaigns of an execution are bounded; the exact worst case."),
+  ofProgress("ElectionRounds", "The campaigns of an execution are bounded; the exact worst case."),
   ofProgress("Elections", "The elections of leaders are bounded; the exact worst case."),
-  ofProgress("Depositions", "The depositions of leaders are bounded; the exact worst case."),
-  ofProgress("Ticks", "The ticks until the stable leader's election are bounded; the exact worst case."),
-  ofProgress("Disturbances", "Depositions by a member with a stale log are bounded; the exact worst case."),
-  ofProgress("AF stable", "Every execution comes to a leader that stays."),
-  ofProgress("AG EF stable", "It stays possible to get a leader that stays."),
-  ofProgress("AF followed", "Everyone who is up, and can reach the leader, follows it again and again."),
-  ofProgress("AF caught up", "Everyone who is up, and can reach the leader, has its whole log again and again."),
+  ofProgress("StepDowns", "The depositions of leaders are bounded; the exact worst case."),
+  ofProgress("TimeToStableLeader", "The ticks until the stable leader's election are bounded; the exact worst case."),
+  ofProgress("Disruptions", "Step-downs caused by a member with a stale log are bounded; the exact worst case."),
+  ofProgress("EventuallyStableLeader", "Every execution comes to a leader that stays."),
+  ofProgress("StableLeaderReachable", "It stays possible to get a leader that stays."),
+  ofProgress("EventuallyFollowed", "Everyone who is up, and can reach the leader, follows it again and again."),
+  ofProgress("EventuallyCaughtUp", "Everyone who is up, and can reach the leader, has its whole log again and again."),
   {
-    name: "Undisturbed",
+    name: "NoDisruption",
     says: "No member with a stale log deposes a leader that has its quorum. Counted.",
-    finding: "Disturbances",
+    finding: "Disruptions",
     most: 0,
   },
 ];
@@ -121,7 +121,7 @@ const stableWithin = "The stable leader is elected within t ticks in every execu
 
 export function progressPropertyNamed(name: string): ProgressProperty | null {
   const { family, most = 0 } = numbered(name) ?? {};
-  if (family === "StableWithin") return { name, says: stableWithin, finding: "Ticks", most };
+  if (family === "TimeToStableLeader") return { name, says: stableWithin, finding: "TimeToStableLeader", most };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
@@ -131,5 +131,5 @@ export const allProperties: readonly { readonly name: string; readonly says: str
   invariants.freshReads,
   ...bounds.map(({ name, says }) => ({ name: `${name}:k`, says })),
   ...progressProperties,
-  { name: "StableWithin:t", says: stableWithin },
+  { name: "TimeToStableLeader:t", says: stableWithin },
 ];

@@ -75,9 +75,9 @@ function movesIn(context: Context, hasClients: boolean): (member: Member) => Mem
 }
 
 /** Kinds of action that exist only where members stall or are replaced are left out elsewhere. */
-const kindsIn = ({ stallTicks, steps, budgets }: Scenario): readonly string[] =>
+const kindsIn = ({ pauseTicks, steps, budgets }: Scenario): readonly string[] =>
   actionKinds.filter((kind) => {
-    if (kind === "stall" || kind === "resume") return stallTicks !== undefined;
+    if (kind === "stall" || kind === "resume") return pauseTicks !== undefined;
     if (kind === "read" || kind === "readAgain") return (budgets.reads ?? 0) > 0;
     return kind !== "change" || steps !== undefined;
   });

@@ -245,7 +245,7 @@ function faults(slot: number, member: Member, context: Context): readonly Member
     part: Member,
     demand: Demand | null,
   ): MemberMove => environmentMove({ kind, member: member.node.id }, part, demand);
-  const { stallTicks, loose, endless } = context.breakages;
+  const { pauseTicks, loose, endless } = context.breakages;
   const isAllowed = (spends: Spending): boolean => context.isTarget(slot) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
   const mayBreak = endless !== true || loose === undefined;
@@ -259,14 +259,14 @@ function faults(slot: number, member: Member, context: Context): readonly Member
   const waiting = member.inbox.length;
   const stops: Demand = { ...spending(slot, "crashes", waiting), clock: "stops" };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
-  const stalled = { ...member, stalled: (stallTicks ?? 0) - 1 };
+  const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
   const missing: Demand = { ...breaking("cuts", 0), clock: "ticks" };
   return [
     ...(mayConnect ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)] : []),
     ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
-    ...(mayCut && stallTicks === undefined ? [fault("cut", cutOff, breaking("cuts", waiting))] : []),
+    ...(mayCut && pauseTicks === undefined ? [fault("cut", cutOff, breaking("cuts", waiting))] : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
-    ...(mayCut && stallTicks !== undefined
+    ...(mayCut && pauseTicks !== undefined
       ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
       : []),
     ...linkFaults(slot, member, context),

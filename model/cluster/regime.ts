@@ -20,7 +20,7 @@ export interface Regime {
   readonly keeps?: "progress" | "safety" | "reads" | "all";
 }
 
-/** What each option decides, as said in `--help` and `quorate list regimes`. null: without limit. */
+/** What each option decides, as said in `--help` and `quorate list options`. null: without limit. */
 export const regimeSays: Readonly<Record<keyof Regime, string>> = {
   delay:
     "prompt: no clock ticks while a message is on its way; N: its receiver may tick N times meanwhile, " +
@@ -35,7 +35,7 @@ export const regimeSays: Readonly<Record<keyof Regime, string>> = {
   lockStep: "members tick in turn, and a message takes one tick (set delay to 1): votes may then split for ever",
   capacity: "how many messages a channel holds",
   campaigns: "how many campaigns an execution may have",
-  depositionsCounted: "up to how many depositions are counted; set by DepositionsBounded:k. It refuses no step",
+  depositionsCounted: "up to how many depositions are counted; set by StepDowns:k. It refuses no step",
   timeouts: "when a random timeout is drawn: lazy, once it matters; eager, at every reset",
   // The argument of each of these stands in model/reductions.
   labels: "canonical: states that differ only in how terms and positions are numbered are one",
@@ -58,7 +58,7 @@ export const clusterBudgets = {
 export const readBudgets = {
   reads: "clients' reads",
   repeats: "times that a server asks its leader again for a read",
-  expiries: "election timeouts that expire, if clients read and --delay is async",
+  expiries: "election timeouts that expire, if clients read and --network is async",
   heartbeats: "heartbeats that no read asks for, likewise",
 };
 

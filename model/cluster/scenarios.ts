@@ -36,7 +36,7 @@ export interface Breakages {
   /** Links that the environment breaks and heals one by one, within the budgets. */
   readonly loose?: readonly Link[];
   /** A target is stalled for so many ticks, as by a disk that hangs, instead of cut off. */
-  readonly stallTicks?: number;
+  readonly pauseTicks?: number;
   /** Cuts and heals go on for ever: they spend no budget, and count as no fault. */
   readonly endless?: true;
 }

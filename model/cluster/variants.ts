@@ -117,7 +117,7 @@ export const variants: readonly Variant[] = [
     "A restarted member's timer is advanced only once its peers connect (9680b8a15).",
     { ...etcd314, restartTicks: "electionTickLess2OncePeersConnect" },
   ),
-  variant("etcd-3.1.4-check-quorum", "No check-quorum, so no lease either.", {
+  variant("etcd-3.1.4+no-check-quorum", "No check-quorum, so no lease either.", {
     ...etcd314,
     checkQuorum: false,
   }),
@@ -165,9 +165,9 @@ function withOptions(name: string, says: string, rules: VersionRules): readonly 
   const noAdvance = "--initial-election-tick-advance=false";
   return [
     variant(name, says, rules),
-    variant(`${name}-prevote`, "With --pre-vote=false.", noPreVote),
+    variant(`${name}+no-prevote`, "With --pre-vote=false.", noPreVote),
     variant(`${name}+no-tick-advance`, `With ${noAdvance}.`, { ...rules, restartTicks: "none" }),
-    variant(`${name}-prevote+no-tick-advance`, `With --pre-vote=false and ${noAdvance}.`, {
+    variant(`${name}+no-prevote+no-tick-advance`, `With --pre-vote=false and ${noAdvance}.`, {
       ...noPreVote,
       restartTicks: "none",
     }),
@@ -320,7 +320,7 @@ export const mutants: readonly Mutant[] = [
   mutant(
     "preVoteChangesTerm",
     "A pre-candidate enters the next term before it has asked anyone.",
-    "DepositionsBounded:0",
+    "StepDowns:0",
     "partition",
     { ...etcd34, preVote: true },
   ),

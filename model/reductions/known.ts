@@ -117,7 +117,7 @@ const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
   broken: ["numbers", "names", "ample"],
   loose: ["numbers", "names", "ample"],
   endless: ["numbers", "names", "ample"],
-  stallTicks: ["numbers", "names", "ample"],
+  pauseTicks: ["numbers", "names", "ample"],
   ownRules: ["numbers", "names", "ample"],
   // Logs then name members, and not all members are alike.
   steps: ["numbers", "ample"],

@@ -61,8 +61,8 @@ function clusterIn(name: string, rules: Rules, scenario: Scenario, regime: Regim
   return (keeps === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
 }
 
-const hasBreakages = ({ broken, loose, stallTicks, ownRules }: Scenario): boolean =>
-  [broken, loose, stallTicks, ownRules].some((given) => given !== undefined);
+const hasBreakages = ({ broken, loose, pauseTicks, ownRules }: Scenario): boolean =>
+  [broken, loose, pauseTicks, ownRules].some((given) => given !== undefined);
 
 /** Can a member fall behind the others' terms without end, because it is down or nobody tells it? */
 const mayFallBehind = (

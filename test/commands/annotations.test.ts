@@ -40,7 +40,7 @@ test("annotations say what is not as asked, and no text of theirs ends or begins
     results: [
       result({}),
       result({ variant: "a:b,c", verdict: "violated", reason, depth: 7, trace: "t.json" }),
-      result({ property: "NoPanic", verdict: "cut" }),
+      result({ property: "NoPanic", verdict: "unknown" }),
       result({ property: "LogMatching", verdict: "violated", expected: "violated" }),
       result({ property: "TermMonotonic", expected: "violated" }),
     ],
@@ -51,5 +51,5 @@ test("annotations say what is not as asked, and no text of theirs ends or begins
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety is violated after 7 steps\n${reason}\ntrace: t.json`);
   assert.equal(third?.message, "TermMonotonic is holds\nexpected: violated");
-  assert.equal(sum?.message, "2 hold, 2 violated, 1 cut; 3 not as expected");
+  assert.equal(sum?.message, "2 hold, 2 violated, 1 unknown; 3 not as expected");
 });

@@ -58,7 +58,7 @@ test("an option with several values that is repeated keeps them all", async () =
   const ask = async (...broken: readonly string[]) => {
     const { code, out } = await quorate(
       "check", "etcd-3.4", "--scenario", "leader-crash", "--crashes", "0", "--proposals", "0", "--election-tick", "3",
-      "--delay", "prompt", "--property", "Depositions", "--format", "json", ...broken,
+      "--network", "sync", "--property", "StepDowns", "--format", "json", ...broken,
     );
     return [code, (JSON.parse(out) as Report).explorations[0]?.states];
   };
@@ -77,7 +77,7 @@ test("help begins with explain, lists every command in a group, and says what ex
 });
 
 test("a report is one valid document, and the same one again but for its run", async () => {
-  const args = ["check", "etcd-3.4", "--delay", "prompt", "--election-tick", "5", "--format", "json", "--quiet"];
+  const args = ["check", "etcd-3.4", "--network", "sync", "--election-tick", "5", "--format", "json", "--quiet"];
   const [first, second] = [await quorate(...args), ofItsOwn(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
@@ -91,9 +91,9 @@ test("a report is one valid document, and the same one again but for its run", a
 
 test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
   const out = folder(context);
-  const ask = ["check", "etcd-3.1.4", "--delay", "prompt", "--property", "RoundsBounded:3", "--out", out];
+  const ask = ["check", "etcd-3.1.4", "--network", "sync", "--property", "ElectionRounds:3", "--out", out];
   assert.equal((await quorate(...ask, "--quiet")).code, 1);
-  assert.equal((await quorate(...ask, "--quiet", "--expect", "RoundsBounded:3=violated")).code, 0);
+  assert.equal((await quorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code, 0);
   const [name = "", ...others] = readdirSync(out);
   assert.deepEqual(others, [], "a trace is written whole, under its name alone");
   const path = join(out, name);
@@ -116,26 +116,26 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
 
 test("progress is judged with its worst case, and lassos are written as traces", { skip: whenDeep }, async (context) => {
   const out = folder(context);
-  const properties = ["--property", "AF stable,AG EF stable,Depositions,Undisturbed,StableWithin:10"];
-  const base = ["check", "--delay", "prompt", "--format", "json", "--quiet", "--out", out];
+  const properties = ["--property", "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10"];
+  const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
   const verdictsOf = async (variant: string): Promise<unknown> => {
     const report = readDocument("quorate-report", (await quorate(...base, variant, ...properties)).out);
     assert.ok(report.ok, report.ok ? "" : report.error);
     return report.value.results.map(({ property, verdict, worst }) => [property, verdict, worst ?? null]);
   };
   assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
-    ["AF stable", "violated", null],
-    ["AG EF stable", "holds", null],
-    ["Depositions", "violated", "unbounded"],
-    ["Undisturbed", "violated", "unbounded"],
-    ["StableWithin:10", "violated", "unbounded"],
+    ["EventuallyStableLeader", "violated", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "violated", "unbounded"],
+    ["NoDisruption", "violated", "unbounded"],
+    ["TimeToStableLeader:10", "violated", "unbounded"],
   ]);
   assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
-    ["AF stable", "holds", null],
-    ["AG EF stable", "holds", null],
-    ["Depositions", "holds", 1],
-    ["Undisturbed", "violated", 1],
-    ["StableWithin:10", "holds", 10],
+    ["EventuallyStableLeader", "holds", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "holds", 1],
+    ["NoDisruption", "violated", 1],
+    ["TimeToStableLeader:10", "holds", 10],
   ]);
   const lassos = readdirSync(out).filter((name) => name.startsWith("etcd-3.1.4."));
   for (const name of lassos) {
@@ -147,11 +147,11 @@ test("progress is judged with its worst case, and lassos are written as traces",
 
 test("a search that is stopped says cut, exits 3, and never claims that anything holds", async () => {
   const args = ["check", "etcd-3.4", "--delay", "0", "--max-states", "5000", "--format", "json", "--quiet"];
-  const { code, out } = await quorate(...args, "--property", "safety,AF stable,Rounds");
+  const { code, out } = await quorate(...args, "--property", "safety,EventuallyStableLeader,ElectionRounds");
   assert.equal(code, 3);
   const report = readDocument("quorate-report", out);
   assert.ok(report.ok);
-  assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["cut"]);
+  assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
   const [exploration] = report.value.explorations;
   assert.equal(exploration?.cut, "states");
   assert.ok((exploration.frontier ?? 0) > 0);
@@ -177,7 +177,7 @@ test("a variant's file is checked, and explored like any other", async (context)
   const path = join(folder(context), "mine.json");
   const document = { format: "quorate-variant", version: 1, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
-  const { code, out } = await quorate("check", path, "--delay", "prompt", "--property", "StableWithin:10");
+  const { code, out } = await quorate("check", path, "--network", "sync", "--property", "TimeToStableLeader:10");
   assert.equal(code, 0, out);
   writeFileSync(path, JSON.stringify({ ...document, rules: { prevote: true } }));
   const refused = await quorate("check", path);
@@ -187,7 +187,7 @@ test("a variant's file is checked, and explored like any other", async (context)
 
 test("compare does not search a looser network after the search of a stricter one was cut", async () => {
   const limits = ["--max-states", "500", "--jobs", "1"];
-  const { code, out } = await quorate("compare", "etcd-3.4", "--delay", "prompt,0", ...limits, "--quiet");
+  const { code, out } = await quorate("compare", "etcd-3.4", "--network", "sync", "--delay", "0", ...limits, "--quiet");
   assert.equal(code, 3);
   assert.match(out, /cut by states;/);
   assert.match(out, /cut by states on a stricter network;/);

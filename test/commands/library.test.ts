@@ -13,17 +13,17 @@ const incident = join(root, "test", "logs", "samples", "incident.txt");
 const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { prompt: true } } as const;
 
 test("check gives results, what shows them, and what was explored", async () => {
-  const asked = ["ElectionSafety", "Ticks", "StableWithin:5"];
+  const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
   const { results, traces, explorations } = await quorate.check(prompt, { properties: asked });
   assert.deepEqual(
     results.map(({ property, verdict, worst }) => [property, verdict, worst]),
     [
       ["ElectionSafety", "holds", undefined],
-      ["Ticks", "holds", 6],
-      ["StableWithin:5", "violated", 6],
+      ["TimeToStableLeader", "holds", 6],
+      ["TimeToStableLeader:5", "violated", 6],
     ],
   );
-  assert.deepEqual(Object.keys(traces), ["Ticks", "StableWithin:5"]);
+  assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
   assert.equal(explorations[0]?.cut, null);
   assert.equal((await quorate.check(prompt)).results.length, 10, "by default all of safety");
 });
@@ -31,7 +31,7 @@ test("check gives results, what shows them, and what was explored", async () => 
 test("a search is cut by its limits and by its signal, and tells its progress", async () => {
   const asking = { variant: "etcd-3.1.4" };
   const few = await quorate.check(asking, { maxStates: 5000 });
-  assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["cut"]));
+  assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
   const aborted = await quorate.check(asking, { signal: AbortSignal.abort() });
   assert.equal(aborted.explorations[0]?.cut, "interrupted");
   let told = 0;
@@ -113,7 +113,7 @@ test("what is known is listed, and what is not is refused with what is", async (
   const names = (list: readonly quorate.Named[]): readonly string[] => list.map(({ name }) => name);
   assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));
   assert.ok(names(quorate.scenarios).includes("rejoin"));
-  assert.ok(names(quorate.properties).includes("AF stable"));
+  assert.ok(names(quorate.properties).includes("EventuallyStableLeader"));
   await assert.rejects(quorate.check({ variant: "etcd-4" }), /no variant "etcd-4"\. Did you mean etcd-3\.4/);
   await assert.rejects(quorate.check({ variant: "etcd-3.4", scenario: "dawn" }), /no scenario "dawn"/);
   await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /no property "Luck"/);

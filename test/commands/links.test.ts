@@ -39,23 +39,23 @@ async function judged(
 
 test("a follower that a lease locks out never follows, and deposes nobody", async () => {
   const change = { broken: ["mn-0--sn-2"] };
-  const found = await judged("etcd-3.4", change, ["Depositions", "AF stable", "AF followed", "Rounds"]);
+  const found = await judged("etcd-3.4", change, ["StepDowns", "EventuallyStableLeader", "EventuallyFollowed", "ElectionRounds"]);
   assert.deepEqual(found, {
-    Depositions: 0, "AF stable": "holds", "AF followed": "violated", Rounds: "unbounded",
+    StepDowns: 0, "EventuallyStableLeader": "holds", "EventuallyFollowed": "violated", ElectionRounds: "unbounded",
   });
-  assert.deepEqual(await judged("etcd-3.4", {}, ["AF followed"]), { "AF followed": "holds" });
+  assert.deepEqual(await judged("etcd-3.4", {}, ["EventuallyFollowed"]), { "EventuallyFollowed": "holds" });
 });
 
 test("the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases", { skip: whenDeep }, async () => {
   const change = { broken: ["mn-0--sn-2"] };
-  assert.deepEqual(await judged("raft-basic", change, ["Depositions"]), { Depositions: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["Depositions"]), { Depositions: 0 });
+  assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
+  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
 
 test("a link that comes and goes deposes the leader each time without pre-vote, and never with it", { skip: whenDeep }, async () => {
   const change = { loose: ["mn-0--sn-2"], endless: true } as const;
-  assert.deepEqual(await judged("etcd-3.4", change, ["Depositions"]), { Depositions: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["Depositions"]), { Depositions: 0 });
+  assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
+  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
 
 test("a link broken one way is not the same as broken the other way", async () => {
@@ -67,29 +67,29 @@ test("a link broken one way is not the same as broken the other way", async () =
 });
 
 test("a leader that stands still loses its place once another had time to stand for election", async () => {
-  const stalled = (stallTicks: number): Partial<ScenarioFile> => ({
-    electionTick: 5, stallTicks, targets: ["sn-2"],
+  const stalled = (pauseTicks: number): Partial<ScenarioFile> => ({
+    electionTick: 5, pauseTicks, targets: ["sn-2"],
     budgets: { ...healthy.budgets, cuts: 1 },
   });
-  const within = async (ticks: number) => await judged("etcd-3.4+prevote", stalled(ticks), ["Depositions"]);
-  assert.deepEqual(await within(2), { Depositions: 0 });
-  assert.deepEqual(await within(3), { Depositions: 1 });
+  const within = async (ticks: number) => await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
+  assert.deepEqual(await within(2), { StepDowns: 0 });
+  assert.deepEqual(await within(3), { StepDowns: 1 });
 });
 
 test("members may have rules and timeouts of their own", async () => {
   const flapping = { loose: ["mn-0--sn-2"], endless: true } as const;
-  const ask = ["DepositionsBounded:0"];
+  const ask = ["StepDowns:0"];
   const without = { ...flapping, ownRules: { "mn-0": { preVote: false } } };
   const elsewhere = { ...flapping, ownRules: { "mn-1": { preVote: false } } };
   assert.deepEqual(await judged("etcd-3.4+prevote", without, ask), { [ask[0] ?? ""]: "violated" });
   assert.deepEqual(await judged("etcd-3.4+prevote", elsewhere, ask), { [ask[0] ?? ""]: "holds" });
   const slow = { broken: ["sn-2--mn-0", "sn-2--mn-1"], ownRules: { "mn-0": { electionTick: 8 } } };
-  const found = await judged("etcd-3.4+prevote", slow, ["Elections", "Ticks"]);
+  const found = await judged("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
   assert.deepEqual(found["Elections"], 1);
 });
 
 test("what is no link is refused, with an example", async () => {
-  const ask = async (broken: string) => await judged("etcd-3.4", { broken: [broken] }, ["Rounds"]);
+  const ask = async (broken: string) => await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(ask("mn-0"), /"mn-0" is no link. Give one as mn-0--mn-1/);
   await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);

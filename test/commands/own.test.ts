@@ -90,7 +90,7 @@ test("a verdict that a bound on campaigns limits says so", async () => {
   const calm = own("NoPanicHere", (members) => members.some(({ panic }) => panic !== null));
   const asking = { ...prompt, variant: "etcd-3.1.4", regime: { prompt: true, campaigns: 1 } };
   const { results } = await check(asking, { properties: [calm] });
-  assert.equal(results[0]?.verdict, "cut");
+  assert.equal(results[0]?.verdict, "unknown");
   assert.match(results[0].notes?.join() ?? "", /^no violation within 1 campaign; the limit was reached [\d,]+ times/);
 });
 
@@ -144,7 +144,7 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
     ["j.ts", "export const property = { name: 'J', says: 's', brokenState: true };", /J: brokenState.* must be functions/],
     ["k.ts", "export const property = { name: 'K', says: 's' };", /K: lacks brokenState and brokenStep/],
     ["l.ts", "export const property = { name: 'ElectionSafety', says: 's', brokenState: () => null };", /of quorate's own/],
-    ["m.ts", "export const property = { name: 'StableWithin:7', says: 's', brokenState: () => null };", /of quorate's own/],
+    ["m.ts", "export const property = { name: 'TimeToStableLeader:7', says: 's', brokenState: () => null };", /of quorate's own/],
     ["n.ts", "export const property = { name: 'N', brokenState: () => null };", /says: is no sentence/],
     ["o.ts", "export const property = { name: 'a,b', says: 's', brokenState: () => null };", /name: is "a,b"/],
   ];
@@ -174,14 +174,14 @@ const asRejoin: ScenarioFile = {
 };
 
 test("a scenario that begins member by member as rejoin does has rejoin's states and answers", async () => {
-  const asked = { properties: ["safety", "Ticks", "Depositions"] };
+  const asked = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
   const named = await check(prompt, asked);
   const { results, explorations, traces } = await check({ ...prompt, scenario: asRejoin }, asked);
   const verdicts = (found: typeof results): unknown =>
     found.map(({ property, verdict, worst }) => [property, verdict, worst]);
   assert.deepEqual(verdicts(results), verdicts(named.results));
   assert.equal(explorations[0]?.states, named.explorations[0]?.states);
-  const trace = traces["Ticks"];
+  const trace = traces["TimeToStableLeader"];
   assert.equal(trace?.scenario, "as-rejoin");
   assert.equal(replay(parseTrace(JSON.stringify(trace))).ok, true);
 });
@@ -215,8 +215,8 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
 test("a variant of one's own has a name of its own and extends a known one", async () => {
   const variant = { format: "quorate-variant", version: 1, name: "mine", extends: "etcd-3.4" } as const;
   const rules = { preVote: true };
-  const { traces } = await check({ ...prompt, variant: { ...variant, rules } }, { properties: ["Ticks"] });
-  const trace = parseTrace(JSON.stringify(traces["Ticks"]));
+  const { traces } = await check({ ...prompt, variant: { ...variant, rules } }, { properties: ["TimeToStableLeader"] });
+  const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
   assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
   assert.equal(replay(trace).ok, true);
   const refused: readonly (readonly [object, RegExp])[] = [

@@ -144,11 +144,11 @@ test("walks that find nothing are cut, exit code 3, the same bytes again, and ne
   const read = readDocument("quorate-simulation", first.text);
   assert.ok(read.ok);
   assert.deepEqual([read.value.walks, read.value.steps, read.value.cut], [3, 180, null]);
-  assert.deepEqual(read.value.results.map(({ verdict }) => verdict), ["cut", "cut"]);
+  assert.deepEqual(read.value.results.map(({ verdict }) => verdict), ["unknown", "unknown"]);
   const better = read.value.results.map((one) => ({ ...one, verdict: "holds" }));
   const holds = { ...read.value, results: better };
   assert.ok(!readDocument("quorate-simulation", documentText(holds as never)).ok);
-  const expected = { ...options, expect: ["ElectionSafety=cut", "NoPanic=cut"] };
+  const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
   assert.equal((await simulated("etcd-3.4", expected)).code, 0);
   const { text } = await simulated("etcd-3.4", { ...options, format: "text" });
   assert.match(text, /not violated; that proves nothing/);
@@ -158,5 +158,5 @@ test("what a walk cannot judge is refused with what it can", async () => {
   const refusal = async (property: string, why: RegExp): Promise<void> =>
     assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
   await refusal("Luck", /no safety property "Luck".*Known: safety, ElectionSafety/);
-  await refusal("RoundsBounded:3", /is a bound, which no walk keeps/);
+  await refusal("ElectionRounds:3", /is a bound, which no walk keeps/);
 });

@@ -125,7 +125,7 @@ test("a run that the model does not allow fails the check that it should", () =>
 test("logs that no server of this version writes fail the check that they should", () => {
   const wrong: readonly (readonly [string, Partial<JudgedLogs>])[] = [
     ["every line of raft is explained", { verdict: "unexplained" }],
-    ["every line of raft is explained", { verdict: "cut" }],
+    ["every line of raft is explained", { verdict: "unknown" }],
     ["every line is read, and no safety rule broken", { unread: 1 }],
     ["every line is read, and no safety rule broken", { brokenChecks: ["x"] }],
     ["every episode has a cause", { withoutCause: 1 }],
@@ -298,7 +298,7 @@ test("each version is asked only for what it can do, and has its own rules in th
     settingsOf({ ...asked, ...more }, { path: "etcd", version }, faults.rejoin).map(({ variant }) => variant);
   assert.deepEqual(variantsFor("3.1.12"), ["etcd-3.1.4"]);
   assert.deepEqual(variantsFor("3.2.26"), ["etcd-3.1.4+late-tick-advance"]);
-  assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), ["etcd-3.5-prevote", "etcd-3.5"]);
+  assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), ["etcd-3.5+no-prevote", "etcd-3.5"]);
   assert.equal(variantsFor("3.4.23").length, 4);
   assert.throws(() => variantsFor("3.1.12", { preVote: "on" }), /--pre-vote on: etcd 3\.1\.12 cannot/);
   assert.throws(() => variantsFor("3.3.15", { tickAdvance: "off" }), /--tick-advance off: .*3\.4 is the first/);

@@ -14,7 +14,7 @@ const worst = async (property: string, termsAhead: number): Promise<unknown> => 
 };
 
 test("a member that returns to hashicorp/raft deposes two leaders at most, however far ahead it is", async () => {
-  assert.deepEqual([await worst("Depositions", 2), await worst("Depositions", 12)], [2, 2]);
+  assert.deepEqual([await worst("StepDowns", 2), await worst("StepDowns", 12)], [2, 2]);
 });
 
 test("with hashicorp/raft such a return takes two election timeouts on average", () => {
@@ -31,7 +31,7 @@ const autopilot = fileURLToPath(new URL("../hashicorp-raft/autopilot.json", impo
 
 test("a member that autopilot adds again may depose three leaders", async () => {
   const asked = { variant: "hashicorp-raft-1.3", scenario: autopilot };
-  const { results } = await check(asked, { properties: ["DepositionsBounded:2"] });
+  const { results } = await check(asked, { properties: ["StepDowns:2"] });
   assert.equal(results[0]?.verdict, "violated");
 });
 

@@ -12,14 +12,14 @@ import type { VersionRules } from "../../model/raft/rules.ts";
 import { isDeep, whenDeep } from "../deep.ts";
 
 const asked = (variant: Asked["variant"], budgets: Asked["budgets"] = {}, regime: Asked["regime"] = {}) =>
-  check({ variant, budgets, regime }, { properties: ["FreshReads"] });
+  check({ variant, budgets, regime }, { properties: ["LinearizableReads"] });
 
 const withRules = (rules: Partial<VersionRules>) =>
   ({ format: "quorate-variant", version: 1, name: "other", extends: "etcd-3.4", rules }) as const;
 
 /** The verdict and the length of the counterexample, which must replay. */
 function verdictOf({ results: [result], traces }: Checked): string {
-  const trace = traces["FreshReads"];
+  const trace = traces["LinearizableReads"];
   if (trace !== undefined) assert.ok(replay(trace).ok);
   return `${result?.verdict ?? ""} ${result?.depth ?? ""}`.trim();
 }
@@ -47,7 +47,7 @@ test("an old answer to a repeated request confirms a later read of 3.4.41 (etcd#
 
 test("a comparison says which way to read is safe in which network", { skip: whenDeep }, async () => {
   const lines: string[] = [];
-  const options = { property: "FreshReads", format: "md", quiet: true } as const;
+  const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
   const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
   assert.equal(exit, 1);
   const rows = lines.join("\n").split("\n").slice(2);
@@ -55,7 +55,7 @@ test("a comparison says which way to read is safe in which network", { skip: whe
     "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
     "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
   ]);
-  await assert.rejects(compareReads([], { ...options, property: "Ticks" }, () => undefined), UsageError);
+  await assert.rejects(compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined), UsageError);
   await assert.rejects(compareReads([], { ...options, ...{ members: 5 } }, () => undefined), UsageError);
 });
 
@@ -65,7 +65,7 @@ test("lease reads are fresh while clocks stay less than half an election timeout
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [[half - 1, /^holds/], [half, /^violated/]] as const) {
       const regime = { prompt: true, skew } as const;
-      assert.match(verdictOf(await check({ ...start, electionTick, regime }, { properties: ["FreshReads"] })), verdict);
+      assert.match(verdictOf(await check({ ...start, electionTick, regime }, { properties: ["LinearizableReads"] })), verdict);
     }
   }
 });

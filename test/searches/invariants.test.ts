@@ -268,18 +268,18 @@ test("two logs are compared exactly where both are known", (context) => {
 
 test("a property is found by its name, a family's with its number", () => {
   for (const property of safetyProperties) assert.equal(propertyNamed(property.name), property);
-  assert.equal(propertyNamed("RoundsBounded:3")?.name, "RoundsBounded:3");
-  assert.equal(propertyNamed("DepositionsBounded:0")?.name, "DepositionsBounded:0");
+  assert.equal(propertyNamed("ElectionRounds:3")?.name, "ElectionRounds:3");
+  assert.equal(propertyNamed("StepDowns:0")?.name, "StepDowns:0");
   for (const text of [
     "",
     "electionsafety",
-    "RoundsBounded",
-    "RoundsBounded:",
-    "RoundsBounded:k",
-    "RoundsBounded:-1",
-    "RoundsBounded:1.5",
-    "RoundsBounded:03",
-    "RoundsBounded:1e3",
+    "ElectionRounds",
+    "ElectionRounds:",
+    "ElectionRounds:k",
+    "ElectionRounds:-1",
+    "ElectionRounds:1.5",
+    "ElectionRounds:03",
+    "ElectionRounds:1e3",
   ]) {
     assert.equal(propertyNamed(text), null, text);
   }
@@ -291,10 +291,10 @@ test("bounds on counts are broken just beyond their number", () => {
     parts: [],
     shared: { campaigns, depositions },
   });
-  const rounds = propertyNamed("RoundsBounded:3");
+  const rounds = propertyNamed("ElectionRounds:3");
   assert.equal(rounds?.brokenState?.(seen(3, 9)), null);
   assert.equal(rounds?.brokenState?.(seen(4, 0)), "there have been 4 campaigns");
-  const depositions = propertyNamed("DepositionsBounded:0");
+  const depositions = propertyNamed("StepDowns:0");
   assert.equal(depositions?.brokenState?.(seen(9, 0)), null);
   assert.equal(depositions?.brokenState?.(seen(0, 1)), "leaders were deposed 1 time");
   assert.equal(depositions?.relevant(seen(0, 0)), false);

@@ -12,21 +12,21 @@ import { quorate } from "../commands/in-process.ts";
 test("check, compare and odds name the same network and timing first, and agree", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "instant messages, heartbeat 300 ms, timeout 1500 ms";
-  const checked = await quorate("check", variant, "--property", "AF stable,Ticks", "--quiet");
+  const checked = await quorate("check", variant, "--property", "EventuallyStableLeader,TimeToStableLeader", "--quiet");
   const compared = await quorate("compare", variant, "--quiet");
   const odds = await quorate("odds", variant);
   const firstOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
   assert.equal(firstOf(checked), `${variant}, rejoin, ${shared}`);
   assert.equal(firstOf(compared), `From rejoin, ${shared}`);
   assert.equal(firstOf(odds), `${variant}, rejoin, ${shared}`);
-  assert.match(checked.out, /AF stable +holds: every execution comes to a leader that stays\n/);
-  assert.match(checked.out, /Ticks +holds: at most 10 ticks\n/);
-  assert.match(checked.out, /If messages race with ticks \(--delay 0\), AF stable, Ticks are violated/);
-  assert.match(compared.out, /seconds, worst +3\.0\nAF stable +holds\n/);
+  assert.match(checked.out, /EventuallyStableLeader +holds: every execution comes to a leader that stays\n/);
+  assert.match(checked.out, /TimeToStableLeader +holds: at most 10 ticks\n/);
+  assert.match(checked.out, /If messages race with ticks \(--delay 0\), EventuallyStableLeader, Ticks are violated/);
+  assert.match(compared.out, /seconds, worst +3\.0\nEventuallyStableLeader +holds\n/);
 });
 
 test("safety is searched where messages race with ticks, also beside other questions", async () => {
-  const { out } = await quorate("check", "etcd-3.4", "--property", "ElectionSafety,Ticks", "--max-states", "2000", "--quiet");
+  const { out } = await quorate("check", "etcd-3.4", "--property", "ElectionSafety,TimeToStableLeader", "--max-states", "2000", "--quiet");
   assert.match(out, /^etcd-3\.4, rejoin, messages race with ticks, .*\n {2}ElectionSafety /);
   assert.match(out, /\netcd-3\.4, rejoin, instant messages, .*\n {2}Ticks /);
 });
@@ -45,11 +45,11 @@ test("what is said of another network is what the long searches found", () => {
   const { rows } = stored("incident");
   const unboundedIn = (row: ComparisonRow | undefined): readonly string[] => [
     ...(row?.elections === "unbounded" ? ["Elections"] : []),
-    ...(row?.depositions === "unbounded" ? ["Depositions"] : []),
-    ...(row?.disturbances === "unbounded" ? ["Disturbances"] : []),
-    ...(row?.rounds === "unbounded" ? ["Rounds"] : []),
-    ...(row?.ticks === "unbounded" ? ["Ticks"] : []),
-    ...(row?.afStable === "violated" ? ["AF stable"] : []),
+    ...(row?.depositions === "unbounded" ? ["StepDowns"] : []),
+    ...(row?.disturbances === "unbounded" ? ["Disruptions"] : []),
+    ...(row?.rounds === "unbounded" ? ["ElectionRounds"] : []),
+    ...(row?.ticks === "unbounded" ? ["TimeToStableLeader"] : []),
+    ...(row?.afStable === "violated" ? ["EventuallyStableLeader"] : []),
   ];
   for (const variant of new Set(rows.map((row) => row.variant))) {
     const own = (isInstant: boolean): ComparisonRow | undefined =>

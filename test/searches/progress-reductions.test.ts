@@ -206,14 +206,14 @@ test("a member that is dead from the start to the end is not numbered, and no an
   assert.ok(reduced.states < whole.states);
   assert.equal(classesOf(reduced), classesOf(whole));
   const answers = [whole, reduced].map((one) => {
-    const { worst, liveness } = progressOf(one, ["AF followed"]);
+    const { worst, liveness } = progressOf(one, ["EventuallyFollowed"]);
     return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
   });
   assert.deepEqual(answers[1], answers[0]);
 });
 
 test("what never ends on the strictest network is found, replays, and never ends on a looser one", { skip }, async () => {
-  const progress = ["Depositions", "Ticks", "AF stable"].flatMap((name) => progressPropertyNamed(name) ?? []);
+  const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap((name) => progressPropertyNamed(name) ?? []);
   const regime = { delay: 1, order: "any", loss: 1 } as const;
   const traces: Trace[] = [];
   const run = silentRun({ ...noLimits, statesMax: 36_000 });

@@ -43,7 +43,7 @@ const never = (name: string, shows: (members: readonly SeenMember[]) => boolean)
 
 const properties: readonly ClusterProperty[] = [
   ...safetyProperties,
-  ...["RoundsBounded:0", "RoundsBounded:1", "DepositionsBounded:0"].map(named),
+  ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(named),
   never("two members lead", (members) => members.filter(({ role }) => role === "leader").length > 1),
   never("nobody leads", (members) => members.every(({ role }) => role !== "leader")),
   never("a candidate", (members) => members.some(({ role }) => role === "candidate")),

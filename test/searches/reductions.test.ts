@@ -36,7 +36,7 @@ const answersOf = ({ worst, liveness }: ProgressFindings): unknown => [
 ];
 
 /** Random questions are asked in random-reductions.test.ts; these are searched to their end. */
-const variants = ["etcd-3.1.4", ...(isDeep ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4-check-quorum"] : [])];
+const variants = ["etcd-3.1.4", ...(isDeep ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : [])];
 const off: readonly Partial<Regime>[] = [
   { labels: "absolute" },
   { timeouts: "eager" },

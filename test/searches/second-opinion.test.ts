@@ -32,8 +32,8 @@ function brokenOf(property: string): Broken | null {
   const plain = Object.hasOwn(safety, property) ? safety[property] : undefined;
   if (plain !== undefined) return plain;
   const [family, most] = property.split(":");
-  if (family === "RoundsBounded") return (_, { shared }) => shared.campaigns > Number(most);
-  if (family === "DepositionsBounded") return (_, { shared }) => shared.depositions > Number(most);
+  if (family === "ElectionRounds") return (_, { shared }) => shared.campaigns > Number(most);
+  if (family === "StepDowns") return (_, { shared }) => shared.depositions > Number(most);
   return null;
 }
 
@@ -141,7 +141,7 @@ test("each property, told twice, is broken by the same states and steps", (conte
       assert.equal(brokenOf(property.name)?.(before, after), isBroken, property.name);
     }
     for (const { node } of after.parts) {
-      assert.equal(isDisturbance(after, node.id), isDisturber(after.parts, node.id), "Disturbances");
+      assert.equal(isDisturbance(after, node.id), isDisturber(after.parts, node.id), "Disruptions");
     }
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });

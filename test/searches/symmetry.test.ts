@@ -213,7 +213,7 @@ const symmetryFor = (properties: readonly ClusterProperty[], regime: Regime = la
     .join();
 
 test("every property for which symmetry is used says the same of renamed members", (context) => {
-  const listed = [...safetyProperties, propertyNamed("RoundsBounded:0"), propertyNamed("DepositionsBounded:0")];
+  const listed = [...safetyProperties, propertyNamed("ElectionRounds:0"), propertyNamed("StepDowns:0")];
   const seed = Math.floor(Math.random() * 2 ** 31);
   context.diagnostic(`seed ${seed}`);
   const renamings = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
@@ -248,7 +248,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   assert.deepEqual(await broken(named), [true, true, true]);
   assert.ok((await broken(symmetric)).includes(false), "nothing is hidden, so this test shows nothing");
   const own = adapted({ name: "Mine", says: "Mine.", brokenState: () => null }, "mine.ts");
-  const rounds = progressPropertyNamed("Rounds");
+  const rounds = progressPropertyNamed("ElectionRounds");
   assert.ok(rounds !== null);
   for (const asked of [{ properties: [own], progress: [] }, { properties: [], progress: [rounds] }]) {
     const given = { symmetry: "members" } as const;

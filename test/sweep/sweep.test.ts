@@ -114,7 +114,7 @@ test("with pre-vote the wait is at most two election timeouts, and four less two
   for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
     if (row.get("loss") === "0") assert.equal(row.get("seconds, worst"), (electionTick / 5).toFixed(1));
-    else if (row.get("Ticks") !== "cut") assert.equal(row.get("Ticks"), String(4 * electionTick - 2));
+    else if (row.get("TimeToStableLeader") !== "unknown") assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
   }
   const without = stored.filter((row) => /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""));
   for (const row of without.filter((one) => one.get("loss") === "0")) assert.equal(row.get("seconds, worst"), "∞");
@@ -135,10 +135,10 @@ test("a matrix is every combination, the first axis slowest, and a range has bot
   assert.deepEqual(
     commandsOf(planOf({ matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["prompt"] } })),
     [
-      "compare etcd-3.4 --election-tick 3 --delay prompt",
-      "compare etcd-3.4 --election-tick 4 --delay prompt",
-      "compare etcd-3.1.4 --election-tick 3 --delay prompt",
-      "compare etcd-3.1.4 --election-tick 4 --delay prompt",
+      "compare etcd-3.4 --election-tick 3 --network sync",
+      "compare etcd-3.4 --election-tick 4 --network sync",
+      "compare etcd-3.1.4 --election-tick 3 --network sync",
+      "compare etcd-3.1.4 --election-tick 4 --network sync",
     ],
   );
 });

@@ -15,7 +15,7 @@ import { documentText } from "../../traces/formats/write.ts";
 const count = fc.maxSafeNat();
 /** As a key the first of these is refused, which another test shows. */
 const name = fc.stringMatching(/^[\w.+: -]{1,20}$/).filter((text) => text !== "__proto__");
-const verdict = fc.constantFrom("holds", "violated", "cut");
+const verdict = fc.constantFrom("holds", "violated", "unknown");
 const worst = fc.oneof(count, fc.constant("unbounded"));
 const orNull = <T>(some: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(some);
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });

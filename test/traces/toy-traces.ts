@@ -58,7 +58,7 @@ export const lassoPath = walk(3 * round, () => 0);
 export const lassoHeader: TraceHeader = {
   ...toyHeader,
   kind: "lasso",
-  property: "AF stable",
+  property: "EventuallyStableLeader",
   reason: "mn-0 is elected and steps down for ever, and time passes.",
 };
 export const lassoTrace: Trace = recordTrace(lassoHeader, toyMachine, lassoPath, round);

@@ -45,7 +45,7 @@ test("a search that runs out of time is cut and exits 3", async () => {
   const found = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(found.code, 3);
   const read = readDocument("quorate-validation", found.out);
-  assert.ok(read.ok && read.value.verdict === "cut" && read.value.refutedBy === null);
+  assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
 });
 
 test("what cannot be read, or names nothing, is one error with its mend", async (context) => {

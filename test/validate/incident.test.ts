@@ -44,7 +44,7 @@ test("later versions are refused at the phantom leader's line, by the rule of le
 });
 
 test("without check-quorum there is no lease to ignore a vote by", () => {
-  const found = asked(incident, "etcd-3.1.4-check-quorum", 5);
+  const found = asked(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(found.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(found.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")));
 });

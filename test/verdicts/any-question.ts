@@ -107,7 +107,7 @@ const scenario = fc
     budgets,
     targets: rarely(fc.subarray([...names]), 1),
     cluster: rarely(cluster, 1),
-    broken: rarely(link), loose: rarely(link), stallTicks: rarely(fc.constantFrom(1, 2, 4)),
+    broken: rarely(link), loose: rarely(link), pauseTicks: rarely(fc.constantFrom(1, 2, 4)),
     endless: rarely(fc.constant(true), 8),
     ownRules: rarely(ownRules), voters: rarely(fc.constant(["mn-0", "sn-2"])),
     oneEntryPerAppend: rarely(fc.constant(true)),

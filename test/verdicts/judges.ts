@@ -40,14 +40,14 @@ const off = { deliveries: "interleaved", symmetry: "none", keeps: "all", timeout
 
 export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
   safety: {
-    properties: ["safety", "DepositionsBounded:0", "RoundsBounded:1"],
+    properties: ["safety", "StepDowns:0", "ElectionRounds:1"],
     bounds: { campaigns: 2 }, off: { ...off, labels: "absolute" },
   },
   // Without canonical numbers an endless election has no end.
   progress: {
     properties: [
-      "Rounds", "Elections", "Depositions", "Ticks", "Undisturbed",
-      "AF stable", "AG EF stable", "AF followed", "AF caught up",
+      "ElectionRounds", "Elections", "StepDowns", "TimeToStableLeader", "NoDisruption",
+      "EventuallyStableLeader", "StableLeaderReachable", "EventuallyFollowed", "EventuallyCaughtUp",
     ],
     bounds: {}, off,
   },
@@ -74,7 +74,7 @@ async function answersTo(
     assert.ok(found.ok, found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`);
     return "";
   });
-  const closed = results.filter(({ verdict }) => verdict !== "cut");
+  const closed = results.filter(({ verdict }) => verdict !== "unknown");
   return new Map(closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]));
 }
 
@@ -135,12 +135,12 @@ export async function linksJudge({ variant, electionTick, broken }: LinksQuestio
     if (explored.cut !== null) return 0;
     found.push(progressOf(explored));
   }
-  const verdicts = found.map(({ liveness }) => liveness.find(({ name }) => name === "AG EF stable")?.verdict);
+  const verdicts = found.map(({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict);
   const isLasting = !verdicts.includes("violated");
-  if (isLasting && verdicts.includes("cut")) return 0;
-  assert.equal(row.outcome !== "never", isLasting, `links: ${row.outcome}; check: AG EF stable is ${isLasting}`);
+  if (isLasting && verdicts.includes("unknown")) return 0;
+  assert.equal(row.outcome !== "never", isLasting, `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`);
   if (!isLasting) return 1;
-  const ticks = found.map(({ worst }) => worst.find(({ name }) => name === "Ticks")?.worst);
+  const ticks = found.map(({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst);
   const most = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
   assert.equal(row.worst, most, "ticks until the last election, by links and by check");
   return 2;

@@ -36,7 +36,7 @@ async function answers(asked: Asked, ...properties: readonly string[]): Promise<
 test("a follower that restarts in a healthy cluster may depose the leader once", async () => {
   const cluster = [member("mn-0", { vote: "sn-2" }), member("mn-1", { condition: "restarted" }), leader];
   const asked = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
-  assert.deepEqual(await answers(asked, "Depositions", "Ticks"), { Depositions: 1, Ticks: 10 });
+  assert.deepEqual(await answers(asked, "StepDowns", "TimeToStableLeader"), { StepDowns: 1, TimeToStableLeader: 10 });
 });
 
 test("a rule that a reduction does not know switches it off", async () => {
@@ -47,13 +47,13 @@ test("a rule that a reduction does not know switches it off", async () => {
   const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
   const cluster = [...others, { ...leader, term: 5 }];
   const asked = { variant, scenario: scenario({ cluster, electionTick: 3 }) };
-  assert.deepEqual(await answers(asked, "Ticks"), { Ticks: "unbounded" });
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
 });
 
 test("with a member that is down for good an endless election closes its cycle", async () => {
   const cluster = [member("mn-0"), member("mn-1", { condition: "down" }), leader];
   const asked = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };
-  assert.deepEqual(await answers(asked, "Rounds"), { Rounds: "unbounded" });
+  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
 test("a voter and a learner are not exchanged", async () => {
@@ -61,7 +61,7 @@ test("a voter and a learner are not exchanged", async () => {
   const voters = ["mn-0", "sn-2"];
   const own = scenario({ cluster, voters, electionTick: 3 });
   const asked = { variant: "etcd-3.4", scenario: own, regime: { campaigns: 2 } };
-  assert.deepEqual(await answers(asked, "DepositionsBounded:0"), { "DepositionsBounded:0": "violated" });
+  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
 test("members are not exchanged if a loose link ends at only one of them", async () => {
@@ -69,7 +69,7 @@ test("members are not exchanged if a loose link ends at only one of them", async
   const budgets = { cuts: 1, heals: 1 };
   const own = scenario({ cluster, electionTick: 3, targets: [], loose: ["mn-1--sn-2"], budgets });
   const asked = { variant: "etcd-3.4", scenario: own };
-  assert.deepEqual(await answers(asked, "DepositionsBounded:0"), { "DepositionsBounded:0": "holds" });
+  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
 
 test("where terms so far apart count as one that no steps lead to a violation, it is found with real ones", async () => {
@@ -78,28 +78,28 @@ test("where terms so far apart count as one that no steps lead to a violation, i
     extends: "leader-crash", electionTick: 2, cluster, broken: ["mn-1--mn-0"], budgets: { restarts: 1 },
   });
   const asked = { variant: "etcd-3.4", scenario: own, regime: { campaigns: 2 } };
-  assert.deepEqual(await answers(asked, "RoundsBounded:1"), { "RoundsBounded:1": "violated" });
+  assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
 });
 
 test("members that stand still in turn, for ever, leave no bound on the ticks", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
-  const own = scenario({ electionTick: 2, targets, stallTicks: 1, endless: true });
+  const own = scenario({ electionTick: 2, targets, pauseTicks: 1, endless: true });
   const asked = { variant: "etcd-3.5", scenario: own, regime: { skew: 2 } };
-  assert.deepEqual(await answers(asked, "Ticks"), { Ticks: "unbounded" });
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
 });
 
 test("ticks under a leader that would stay do not count, in a trace as in its search", async () => {
   const others = [member("mn-0"), member("mn-1", { condition: "down" })];
   const own = scenario({ cluster: [...others, leader], electionTick: 3 });
   const asked = { variant: "mutant:minority-quorum", scenario: own, regime: { loss: 1 } };
-  assert.deepEqual(await answers(asked, "Ticks"), { Ticks: 1 });
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: 1 });
 });
 
 test("where only a network that has no losses left is reduced, a trace shows members as they are", async () => {
   const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
   const own = scenario({ cluster: [behind, member("mn-1", { condition: "restarted" }), leader], electionTick: 2 });
   const asked = { variant: "etcd-3.1.4+lead-fix", scenario: own, regime: { loss: 1, order: "any" } } as const;
-  assert.deepEqual(await answers(asked, "Rounds"), { Rounds: "unbounded" });
+  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
 test("in a cluster of one's own that operators may change, the logs say who is a member", () => {
@@ -135,7 +135,7 @@ test("odds say that they are not exact where an append holds one entry", () => {
 test("a timeout of thousands of ticks is searched as any other", async () => {
   const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { prompt: true } };
   const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
-  assert.deepEqual(results.map(({ verdict }) => verdict), ["cut"]);
+  assert.deepEqual(results.map(({ verdict }) => verdict), ["unknown"]);
 });
 
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
@@ -159,7 +159,7 @@ function forged(property: string, reason: string): Trace {
 }
 
 test("a lasso whose cycle holds only heartbeats shows nothing without end", () => {
-  for (const property of ["Depositions", "Rounds", "Elections", "Ticks", "AF stable", "AF followed"]) {
+  for (const property of ["StepDowns", "ElectionRounds", "Elections", "TimeToStableLeader", "EventuallyStableLeader", "EventuallyFollowed"]) {
     const found = replayed(forged(property, "there is no bound"), null);
     assert.ok(!found.ok && found.why.includes(`nothing in its cycle breaks ${property}`), property);
   }

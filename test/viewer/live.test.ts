@@ -9,7 +9,7 @@ import { replay } from "../../traces/trace/record.ts";
 import { livedTrace } from "../../traces/viewer/live-panel.tsx";
 import { foundFrom } from "./traces.ts";
 
-const deposed = foundFrom("etcd-3.1.4", "DepositionsBounded:1");
+const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 
 test("what the trace does next is among the choices, at every step", async () => {
   const trace = await deposed;

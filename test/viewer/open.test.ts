@@ -82,7 +82,7 @@ test("a trace opens, and one that is torn is refused", { skip }, async () => {
   const { page } = await one();
   const trace = JSON.stringify(lassoTrace);
   await drop(page, packed("toy.trace.json", trace));
-  await shows(page, "h1", /AF stable: no end under toy/);
+  await shows(page, "h1", /EventuallyStableLeader: no end under toy/);
   await drop(page, packed("torn.trace.json", trace.slice(0, trace.length / 2)));
   await shows(page, "[role=alert]", /torn\.trace\.json: is no whole trace/);
 });

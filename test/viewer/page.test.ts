@@ -18,8 +18,8 @@ import { isDeep, whenDeep } from "../deep.ts";
 
 const skip = withoutChromium;
 
-const deposed = foundFrom("etcd-3.1.4", "DepositionsBounded:1");
-const lasso = foundFrom("etcd-3.1.4-check-quorum", "AF stable");
+const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
+const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 const page = deposed.then(tracePage);
 const historyPage = once(incidentPage);
 
@@ -192,7 +192,7 @@ test("a page says something before its script runs", async () => {
   const drawn = (await page)
     .replace(/<script[^]*?<\/script>/g, "")
     .replace(/<style[^]*?<\/style>/g, "");
-  assert.match(drawn, /DepositionsBounded:1/);
+  assert.match(drawn, /StepDowns:1/);
   assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
 });
 

@@ -12,8 +12,8 @@ import { rowsOf } from "../../traces/viewer/timeline.tsx";
 import { mixed, nearest } from "./colour-vision.ts";
 import { foundFrom, lengthened } from "./traces.ts";
 
-const deposed = foundFrom("etcd-3.1.4", "DepositionsBounded:1");
-const lasso = foundFrom("etcd-3.1.4-check-quorum", "AF stable");
+const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
+const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 
 test("each message that is delivered is an arrow from the step that sent it", async () => {
   const trace = await deposed;

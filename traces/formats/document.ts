@@ -7,7 +7,7 @@ import type { Budgets } from "../../model/cluster/regime.ts";
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 import {
   action, budgetFields, electionTick, identity, operatorStep, ownRules, regime, ruleFields, rules, scenario,
-  size, stallTicks, startingFields, tickMs,
+  size, pauseTicks, startingFields, tickMs,
 } from "./model-schema.ts";
 import type { EnvironmentFields, MemberFields, SentMessage } from "./model-schema.ts";
 import {
@@ -267,7 +267,7 @@ const unexplainedLine = whole({ member: name, file: text, line: count, text });
 
 export const validation = document("quorate-validation", "validation", "What quorate validate found: is a history a behaviour of a variant?", {
   variant: name,
-  verdict: word("explained", "unexplained", "cut"),
+  verdict: word("explained", "unexplained", "unknown"),
   /** ticks */
   electionTick: count,
   /**
@@ -331,7 +331,7 @@ export const scenarioFile = document("quorate-scenario", "scenario-file", "A sce
   broken: optional(linksInFile),
   loose: optional(linksInFile),
   /** A target is stalled for so many ticks instead of cut off. */
-  stallTicks: optional(stallTicks),
+  pauseTicks: optional(pauseTicks),
   /** Cuts and stalls go on for ever, and spend no budget. */
   endless: optional(Type.Literal(true)),
   /** By name: rules and settings in which single members differ from the variant. */
@@ -355,7 +355,7 @@ export type ScenarioFile = Document<typeof scenarioFile>;
 
 const simulationResult = whole({
   ...resultFields,
-  verdict: word("violated", "cut"),
+  verdict: word("violated", "unknown"),
   /** The seed of the walk that violated the property first, which finds it again; null: none did. */
   seed: countOrNull,
   /** The length of that walk up to there; `depth` is its length after shrinking. */

@@ -104,7 +104,7 @@ export const startingFields: Fields<StartingMember> = {
 
 export const electionTick = integer("a whole number from 2 to 100000", 2, 100_000);
 export const tickMs = integer("a whole number from 1 to 1000000000", 1, 1_000_000_000);
-export const stallTicks = integer("a whole number from 1 to 1000", 1, 1000);
+export const pauseTicks = integer("a whole number from 1 to 1000", 1, 1000);
 export const size = integer(`a whole number from 2 to ${membersMax}`, 2, membersMax);
 
 const links = Type.Array(whole<Link>({ from: node, to: node, oneWay: boolean }), { maxItems: 20 });
@@ -126,7 +126,7 @@ export const scenario = whole<Scenario>({
   oneEntryPerAppend: boolean,
   broken: optional(links),
   loose: optional(links),
-  stallTicks: optional(stallTicks),
+  pauseTicks: optional(pauseTicks),
   endless: optional(Type.Literal(true)),
   ownRules: optional(Type.Record(Type.String({ pattern: "^[1-5]$" }), ownRules)),
   steps: optional(Type.Array(operatorStep)),

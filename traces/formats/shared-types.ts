@@ -65,7 +65,7 @@ export const counts = Type.Record(Type.String(), count);
 export const word = <const Words extends readonly string[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
-export const verdict = word("holds", "violated", "cut");
+export const verdict = word("holds", "violated", "unknown");
 
 /** Two values that belong together, such as a change's before and after. */
 export const pairOf = <One extends TSchema, Other extends TSchema = One>(

@@ -136,7 +136,7 @@ const judgedLogs = Type.Object({
   /** The variant of the model, and the one found from the logs. */
   variant: name,
   variantTold: nameOrNull,
-  verdict: word("explained", "unexplained", "cut"),
+  verdict: word("explained", "unexplained", "unknown"),
   raftLines: count,
   unexplained: count,
   /** The first line that is impossible, or null. */

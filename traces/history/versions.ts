@@ -96,5 +96,5 @@ export function variantFor(
   if (minor === 303) return "etcd-3.1.4+lead-fix";
   const advance = tickAdvance === false ? "+no-tick-advance" : "";
   if (minor === 304) return `etcd-3.4${preVote === true ? "+prevote" : ""}${advance}`;
-  return `etcd-3.${minor === 305 ? 5 : 6}${preVote === false ? "-prevote" : ""}${advance}`;
+  return `etcd-3.${minor === 305 ? 5 : 6}${preVote === false ? "+no-prevote" : ""}${advance}`;
 }

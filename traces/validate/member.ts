@@ -40,7 +40,7 @@ export interface Refused {
 }
 
 export interface Followed {
-  readonly outcome: "explained" | "unexplained" | "cut";
+  readonly outcome: "explained" | "unexplained" | "unknown";
   /** How many lines are explained, up to the first that is not. */
   readonly reached: number;
   readonly last: Taken | null;
@@ -87,7 +87,7 @@ export function follow(member: Watched, setting: Setting): Followed {
     if (here === undefined) continue;
     reached.delete(at);
     if (at % 64 === 0 && setting.isTimeUp()) {
-      return { outcome: "cut", reached: at, last: here[0]?.taken ?? null, refused: [], steps };
+      return { outcome: "unknown", reached: at, last: here[0]?.taken ?? null, refused: [], steps };
     }
     const ways = waysToPrint(lines, at, reader);
     const asked = votersAsked(lines, at, member.node, reader.nodeOf);

@@ -51,14 +51,14 @@ export function validate(
   const outcomes = outcomesOf(members, { rules, members, step, isTimeUp });
   const clocks = clocksOf(history);
   const first = firstStuck(outcomes, clocks);
-  const isCut = outcomes.some(({ followed }) => followed.outcome === "cut");
+  const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");
   const sum = (count: (one: Outcome) => number): number =>
     outcomes.reduce((total, one) => total + count(one), 0);
   return {
     format: "quorate-validation",
     version: 1,
     variant: variant.name,
-    verdict: first !== null ? "unexplained" : isCut ? "cut" : "explained",
+    verdict: first !== null ? "unexplained" : isCut ? "unknown" : "explained",
     electionTick,
     lines: {
       raft: sum(({ member }) => member.lines?.length ?? 0),
