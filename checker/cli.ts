@@ -15,6 +15,7 @@ import { Command, CommanderError, Help, Option } from "commander";
 import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
+import { describeRenamedArgument } from "./check/renamed.ts";
 import type { CheckOptions } from "./commands/check.ts";
 import type { CompareOptions } from "./commands/compare.ts";
 import type { DrillOptions } from "./commands/drill.ts";
@@ -339,9 +340,9 @@ const addSources: Add = (quorate, setExit, out) => {
       const { conformCommand } = await import("./commands/conform.ts");
       setExit(await conformCommand(paths, out));
     });
-  withQuiet(quorate.command("museum"))
+  withQuiet(quorate.command("bugs"))
     .description("public bugs of Raft implementations, and their cures")
-    .argument("[exhibit]", "its name; default: all")
+    .argument("[name]", "its name; default: all")
     .option("--variant <name>", "does this variant fail in the same way? a name or a .json file")
     .option("--out <dir>", "folder for traces, and pages to step through")
     .addOption(formats("report", "text", "json"))
@@ -351,7 +352,7 @@ const addSources: Add = (quorate, setExit, out) => {
     });
   quorate
     .command("list")
-    .description("variants, rules, scenarios, regimes, properties")
+    .description("variants, rules, scenarios, options, properties")
     .argument("[topic]")
     .action(async (topic: string | undefined) => {
       const { list } = await import("./commands/list.ts");
@@ -377,7 +378,7 @@ const further = "Further:";
 const groups: readonly (readonly [string, readonly string[]])[] = [
   ["You have an incident:", ["explain", "validate"]],
   ["You change Raft, or its settings:", ["check", "compare", "odds", "links", "simulate", "drill"]],
-  ["You teach Raft:", ["incident", "museum"]],
+  ["You teach Raft:", ["incident", "bugs"]],
   ["Traces:", ["export", "replay"]],
   [further, ["list", "sweep", "worker", "conform"]],
 ];
@@ -428,6 +429,8 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
   grouped(quorate);
   for (const one of quorate.commands) one.showHelpAfterError(`(see: quorate ${one.name()} --help)`);
   try {
+    const renamed = describeRenamedArgument(args);
+    if (renamed !== null) throw new UsageError(renamed);
     await quorate.parseAsync([...args], { from: "user" });
     return exit;
   } catch (error) {

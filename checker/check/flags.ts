@@ -7,7 +7,7 @@ export const flagOf = (name: string): string =>
 /** The command line arguments for these options. */
 export const argumentsOf = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
-    const flag = flagOf(name);
+    const flag = name === "delay" && typeof value === "string" ? "network" : flagOf(name);
     if (value === undefined) return [];
     return typeof value === "boolean" ? [value ? `--${flag}` : `--no-${flag}`] : [`--${flag}`, String(value)];
   });

@@ -14,6 +14,7 @@ import type { ScenarioFile, VariantFile } from "../../traces/formats/document.ts
 import { same, unknownName } from "../../traces/formats/parse-json.ts";
 import { variantFor } from "../../traces/history/versions.ts";
 import { UsageError } from "../usage-error.ts";
+import { currentVariantName } from "./renamed.ts";
 import { isJsonFile, linkIn, scenarioIn, scenarioOf, variantIn, variantOf } from "./user-files.ts";
 
 export interface Setup {
@@ -113,6 +114,10 @@ export function variantNamed(name: string): Variant {
   const found = variantsAndMutants.find((variant) => variant.name === name) ?? releaseNamed(name);
   if (found !== null) return found;
   if (isJsonFile(name)) return variantIn(name);
+  const current = currentVariantName(name);
+  if (current !== name) {
+    throw new UsageError(`variant "${name}" was renamed: use "${current}" (the feature is switched off)`);
+  }
   const [, version = null] = /^(?:etcd-|v)?(3\.[1-6](?:\.\d+)?)$/.exec(name) ?? [];
   const byVersion = variantFor(version, { preVote: null, tickAdvance: null });
   const ofVersion = variants.find((one) => one.name === byVersion);
@@ -134,7 +139,7 @@ function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
   const known = [...variants, ...otherPrograms].find((one) => same(one.rules, rules));
-  return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "-"}prevote`, rules };
+  return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
 
 /** The scenario in which a mutant's bug shows. */
@@ -206,9 +211,14 @@ export function withReadsFor(properties: readonly string[], options: SetupOption
 export interface FlatOptions
   extends Omit<SetupOptions, "scenario" | "budgets" | "regime">,
     Partial<Budgets>,
-    Partial<Omit<Regime, "delay" | "prompt" | "skew" | "depositionsCounted">> {
+    Partial<Omit<Regime, "delay" | "prompt" | "skew" | "depositionsCounted" | "campaigns" | "labels" | "deliveries" | "keeps">> {
   readonly scenario?: string;
-  readonly delay?: number | "async" | "prompt";
+  readonly network?: "sync" | "async" | undefined;
+  readonly delay?: number | "async" | "sync";
+  readonly maxCampaigns?: number;
+  readonly por?: boolean;
+  readonly termNormalization?: boolean;
+  readonly abstraction?: boolean;
   readonly skew?: number | "async";
 }
 
@@ -227,9 +237,13 @@ export const picked = (options: object, names: readonly string[]): object =>
 
 /** The options of a setup, out of all options of a command. */
 export const flatIn = (options: FlatOptions): FlatOptions =>
-  picked(options, [...startOptions, "skew", ...regimeOptions, ...budgetOptions]);
+  picked(options, [...startOptions, "network", "maxCampaigns", "por", "termNormalization", "abstraction", ...regimeOptions, ...budgetOptions]);
 
-export function setupOptions({ delay, skew, ...options }: FlatOptions): SetupOptions {
+export function setupOptions(flat: FlatOptions): SetupOptions {
+  const { network, delay = network, skew, maxCampaigns, por, termNormalization, abstraction, ...options } = flat;
+  if (network !== undefined && delay !== network) {
+    throw new UsageError(`--network ${network} conflicts with --delay ${delay}: expected one of the two`);
+  }
   const isAsync = skew === "async" || (skew === undefined && delay === "async");
   const ticks = typeof delay === "number" ? delay : delay === "async" ? null : 0;
   return {
@@ -237,7 +251,11 @@ export function setupOptions({ delay, skew, ...options }: FlatOptions): SetupOpt
     budgets: picked(options, budgetOptions),
     regime: {
       ...picked(options, regimeOptions),
-      ...(delay === undefined ? {} : { delay: ticks, prompt: delay === "prompt" }),
+      ...(delay === undefined ? {} : { delay: ticks, prompt: delay === "sync" }),
+      ...(maxCampaigns !== undefined && { campaigns: maxCampaigns }),
+      ...(por !== undefined && { deliveries: por ? "urgentFirst" : "interleaved" }),
+      ...(termNormalization !== undefined && { labels: termNormalization ? "canonical" : "absolute" }),
+      ...(abstraction === false && { keeps: "all" }),
       ...(isAsync ? { skew: null } : skew === undefined ? {} : { skew }),
     },
   };
@@ -246,7 +264,7 @@ export function setupOptions({ delay, skew, ...options }: FlatOptions): SetupOpt
 /** The regime in a few words: what messages may do, and what differs from the defaults. */
 export function regimeText({ delay, prompt, order, loss, dup, skew }: Regime): string {
   return [
-    prompt ? "prompt" : `delay ${delay ?? "async"}`,
+    prompt ? "sync" : `delay ${delay ?? "async"}`,
     order,
     ...(loss > 0 ? [`loss ${loss}`] : []),
     ...(dup > 0 ? [`dup ${dup}`] : []),

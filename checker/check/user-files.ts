@@ -17,10 +17,11 @@ import { reasonOf } from "../../traces/formats/write.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import {
-  allProperties, progressPropertyNamed, propertyNamed, safetyProperties,
+  allProperties, livenessGroup, progressPropertyNamed, propertyNamed, safetyProperties,
 } from "../properties/properties.ts";
 import { adapted } from "../properties/user-property.ts";
 import type { AdaptedProperty, UserProperty } from "../properties/user-property.ts";
+import { currentPropertyName } from "./renamed.ts";
 import type { AskedProperties } from "./searches.ts";
 
 /** Is this the name of a file? */
@@ -214,14 +215,17 @@ export async function propertiesAsked(given: readonly string[]): Promise<AskedPr
 }
 
 export function propertiesNamed(
-  names: readonly string[],
+  given: readonly string[],
   users: readonly AdaptedProperty[] = [],
 ): AskedProperties {
+  const names = [...new Set(given.flatMap((name) => (name === "liveness" ? livenessGroup : [name])))];
   const unknown = names.find(
     (name) => name !== "safety" && propertyNamed(name) === null && progressPropertyNamed(name) === null,
   );
   if (unknown !== undefined) {
-    const text = unknownName("property", unknown, ["safety", ...allProperties.map((one) => one.name)]);
+    const current = currentPropertyName(unknown);
+    if (current !== unknown) throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
+    const text = unknownName("property", unknown, ["safety", "liveness", ...allProperties.map((one) => one.name)]);
     throw new UsageError(`${text} List them: quorate list properties. Your own is a .ts or .js file.`);
   }
   const builtIn = names.flatMap((name): readonly (ClusterProperty | null)[] =>
@@ -290,7 +294,7 @@ function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): s
     return `${name}: brokenState, brokenStep and relevant must be functions`;
   }
   if (brokenState === undefined && brokenStep === undefined) return `${name}: lacks brokenState and brokenStep`;
-  const isTaken = name === "safety" || (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
+  const isTaken = name === "safety" || name === "liveness" || (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
   return isTaken || allProperties.some((one) => one.name === name)
     ? `name: "${name}" is a property of quorate's own`
     : null;

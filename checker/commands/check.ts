@@ -80,7 +80,7 @@ interface Question {
 
 async function questionOf(name: string, options: CheckOptions): Promise<Question> {
   const given = withReadsFor(options.property, setupOptions(options));
-  const setup = { ...setupOf(name, given), isNetworkOpen: options.delay === undefined };
+  const setup = { ...setupOf(name, given), isNetworkOpen: (options.network ?? options.delay) === undefined };
   const asked = await propertiesAsked(propertiesFor(name, options.property));
   refuseReductions(asked, setup.regime, given.regime ?? {});
   return { name, setup, asked };

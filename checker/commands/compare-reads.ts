@@ -26,12 +26,12 @@ interface Network {
 }
 
 /** One read is enough where ticks are counted. */
-const timed = { scenario: "reads", electionTick: 3, reads: 1, repeats: 0 } as const;
+const timed = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 
 const networks: readonly Network[] = [
-  { title: "instant messages", options: { ...timed, delay: "prompt" } },
+  { title: "instant messages", options: { ...timed, delay: "sync" } },
   { title: "messages race with ticks", options: { ...timed, delay: 0 } },
-  { title: "leader cut off", options: { ...timed, delay: "prompt", broken: ["mn-0--sn-2", "mn-1--sn-2"] } },
+  { title: "leader cut off", options: { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] } },
   { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
 ];
 

@@ -22,6 +22,7 @@ import { colours, widthOfOutput } from "./terminal.ts";
 /** These options take several values, and each value gets its own rows. */
 interface Swept {
   readonly electionTick?: readonly number[];
+  readonly network?: readonly NonNullable<FlatOptions["network"]>[];
   readonly delay?: readonly NonNullable<FlatOptions["delay"]>[];
   readonly order?: readonly NonNullable<FlatOptions["order"]>[];
   readonly loss?: readonly number[];
@@ -42,7 +43,7 @@ type Out = (text: string) => void;
 export async function compare(names: readonly string[], options: CompareOptions, out: Out): Promise<number> {
   const { property } = options;
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
-  const { rows } = await compared(jobsFor(names, { delay: ["prompt"], ...options }), options, out);
+  const { rows } = await compared(jobsFor(names, options), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
   return rows.some(({ cut, safety }) => cut !== null || safety === "unknown") ? 3 : 0;
 }
@@ -54,14 +55,16 @@ const ordersOfChanges = [["remove", "add"], ["add", "remove"], ["learner", "prom
 
 /** One job for each row, by regime and then in the order of the variants. */
 export function jobsFor(names: readonly string[], options: CompareOptions): readonly Job[] {
-  const { delay, order, loss, electionTick } = options;
+  const { network = [], order, loss, electionTick } = options;
+  const delays = [...network, ...(options.delay ?? [])];
+  const delay = delays.length === 0 ? ["sync"] : delays;
   const name = names.length === 0 ? variants.map((variant) => variant.name) : names;
   const isReplaced = scenarios.some((one) => one.name === options.scenario && one.steps !== undefined);
   const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
   const swept = Object.entries({ delay, order, loss, name, electionTick, changes });
   const values = swept.flatMap(([field, all]) => (all === undefined ? [] : [[field, all] as const]));
   return combinations(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
-    const own = { ...options, ...(varied as FlatOptions) };
+    const own = { ...options, network: undefined, ...(varied as FlatOptions) };
     return jobFor("compare", String(variant), own as FlatOptions & LimitOptions);
   });
 }
@@ -162,8 +165,8 @@ interface Cut {
 
 const wasCut = (answer: SweepAnswer): boolean =>
   answer.format === "quorate-report"
-    ? answer.explorations.some(({ cut }) => isLimit(incomplete))
-    : answer.format === "quorate-comparison" && answer.rows.some(({ cut }) => isLimit(incomplete));
+    ? answer.explorations.some(({ cut }) => isLimit(cut))
+    : answer.format === "quorate-comparison" && answer.rows.some(({ cut }) => isLimit(cut));
 
 const isLimit = (cut: string | null): boolean => cut === "states" || cut === "time" || cut === "memory";
 

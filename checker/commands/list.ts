@@ -25,7 +25,7 @@ const topics = {
     name, says: `${says} Values: ${values.join(", ")}.`,
   })),
   scenarios,
-  regimes: Object.entries(regimeSays).map(([name, says]) => ({
+  options: Object.entries(regimeSays).map(([name, says]) => ({
     name, says: `${says} (default: ${String(defaults[name] ?? "none")})`,
   })),
   properties: allProperties,

@@ -1,4 +1,4 @@
-/** `quorate museum`: public bugs of Raft implementations, each shown with its bug and with its cure. */
+/** `quorate bugs`: public bugs of Raft implementations, each shown with its bug and with its cure. */
 
 import { join } from "node:path";
 
@@ -205,7 +205,7 @@ function textOf(
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
   const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].exhibit), ""] : [];
   const pages = folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
-  const more = isWhole ? [] : ["", `One of them, with its story and source: ${commandHint("museum NAME")}`];
+  const more = isWhole ? [] : ["", `One of them, with its story and source: ${commandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
   const stopped = missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");

@@ -49,8 +49,18 @@ export const milliseconds =
     throw new InvalidArgumentError(`Give a time of ${least}ms or more, such as 300ms or 1.5s.`);
   };
 
-const delayTicks = (text: string): number | "async" | "prompt" =>
-  text === "prompt" ? "prompt" : ticksOrAsync(0)(text);
+function delayTicks(text: string): number {
+  if (!["prompt", "sync", "async"].includes(text)) return count(text);
+  throw new InvalidArgumentError(`Use --network ${text === "async" ? "async" : "sync"}.`);
+}
+
+function networkKind(text: string): "sync" | "async" {
+  if (text === "sync" || text === "async") return text;
+  throw new InvalidArgumentError("Expected sync or async; for a bounded delay, use --delay N.");
+}
+
+const networkHelp = "sync: every message arrives before the next tick of any member; async: unbounded delay";
+const delayHelp = "bounded delay: the receiver may tick this many times before a message arrives";
 
 const ticksOrAsync =
   (least: number) =>
@@ -97,7 +107,8 @@ export const withSetupOptions = (command: Command): Command =>
     withStartOptions(command)
       .option("--election-tick <ticks>", "election timeout in ticks", count)
       .optionsGroup(network)
-      .option("--delay <ticks>", `${regimeSays.delay}; default: prompt, and 0 for safety`, delayTicks)
+      .option("--network <kind>", `${networkHelp}; default: sync, but --delay 0 for safety`, networkKind)
+      .option("--delay <ticks>", delayHelp, delayTicks)
       .addOption(new Option("--order <order>", regimeSays.order).choices(["fifo", "any"]))
       .option("--loss <n>", regimeSays.loss, count),
   );
@@ -108,7 +119,8 @@ export const withSweptOptions = (command: Command): Command =>
     withStartOptions(command)
       .option("--election-tick <range>", "election timeout in ticks; or a range such as 3..10", tickRange)
       .optionsGroup(network)
-      .option("--delay <list>", `${regimeSays.delay}; default: prompt`, listOf(delayTicks))
+      .option("--network <list>", `${networkHelp}; default: sync`, listOf(networkKind))
+      .option("--delay <list>", delayHelp, listOf(delayTicks))
       .option("--order <list>", `${regimeSays.order}: fifo or any`, listOf(channelOrder))
       .option("--loss <list>", regimeSays.loss, listOf(count)),
   );
@@ -138,7 +150,7 @@ const withFaultOptions = (command: Command): Command => {
     command.option(`--${flagOf(name)} <n>`, says, count);
   }
   command
-    .option("--pause-ticks <n>", "a member stalls for so many ticks, instead of a cut", wholeNumber(1))
+    .option("--pause-ticks <n>", "pause a member for this many ticks instead of isolating it", wholeNumber(1))
     .option("--broken <links>", "links that are broken: 1--2 both ways, '1->2' one way", listOf(String))
     .option("--flapping <links>", "links that break and heal for ever", listOf(String))
     .option("--changes <list>", `steps that replace a member: ${operatorSteps.join(", ")}`, changes);
@@ -150,12 +162,13 @@ const withReductionOptions = (command: Command): Command =>
   command
     .optionsGroup("Reductions (quorate list options):")
     .addOption(new Option("--timeouts <when>", "when timeouts are drawn").choices(["lazy", "eager"]))
-    .addOption(new Option("--labels <how>", "numbers of terms").choices(["canonical", "absolute"]))
-    .addOption(
-      new Option("--deliveries <order>", "order of steps").choices(["urgentFirst", "interleaved"]),
-    )
+    .addOption(new Option("--term-normalization").hideHelp())
+    .option("--no-term-normalization", "keep concrete terms and log indexes")
+    .option("--por", "require partial-order reduction")
+    .option("--no-por", "explore every interleaving of deliveries")
     .addOption(new Option("--symmetry <what>", "exchange of members").choices(["members", "none"]))
-    .addOption(new Option("--keeps <what>", "all differences between states").choices(["all"]));
+    .addOption(new Option("--abstraction").hideHelp())
+    .option("--no-abstraction", "keep state that the checked properties cannot observe");
 
 /** Where each search is cut. */
 export const withLimits = (command: Command): Command =>

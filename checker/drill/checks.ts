@@ -48,7 +48,7 @@ export async function predicted(fault: Fault, setting: Setting, run: SearchRun):
   const within = worstIn(await explored(setupUnder({ delay: 0 })));
   const prompt = await explored(setupUnder({ prompt: true }));
   const mayStay = mayKeepLeader(prompt, ({ parts, shared }) =>
-    shared.left.cuts === 0 && parts.every(({ stalled }) => stalled === undefined));
+    shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined));
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ prompt: true })),

@@ -30,7 +30,7 @@ const startWith = (follower: Partial<MemberInFile>): ScenarioFile => {
 };
 
 const stalled = (pauseTicks: number): ScenarioFile =>
-  ({ ...startWith({}), pauseTicks, targets: ["sn-2"], budgets: { cuts: 1 } });
+  ({ ...startWith({}), pauseTicks, targets: ["sn-2"], budgets: { partitions: 1 } });
 
 /** A follower hears from its leader at every tick, so after half a timeout it does not campaign. */
 const shortStall = (electionTick: number): number => Math.floor(electionTick / 2);

@@ -62,7 +62,7 @@ const oneMore: MemberInFile["log"] = [{ term: 4, last: 9 }, { term: 5, last: 10 
 
 export const exhibits: readonly Exhibit[] = [
   {
-    name: "thirteen-seconds",
+    name: "etcd-9464-disruptive-rejoin",
     title: "Thirteen seconds",
     says:
       "A member comes back one term ahead, and its term deposes the healthy leader. The voters then " +
@@ -77,7 +77,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StepDowns",
   },
   {
-    name: "longest-log-lowest-term",
+    name: "etcd-8501-prevote-deadlock",
     title: "The longest log has the lowest term",
     says:
       "One survivor has the longer log, the other the higher term. The first could win, but its requests " +
@@ -100,7 +100,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "belief-in-the-dead",
+    name: "etcd-10355-stale-leader-lease",
     title: "Two survivors who believe in the dead",
     says:
       "A member that asks for pre-votes still believes that the dead leader is alive, and so refuses the " +
@@ -115,7 +115,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "answer-from-last-year",
+    name: "etcd-8243-prevote-response-term",
     title: "The answer that came from last year",
     says:
       "A member that is several terms behind grants a pre-vote, but answers with its own old term. The " +
@@ -136,7 +136,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "counting-copies",
+    name: "raft-figure-8-old-term-commit",
     title: "Figure 8: copies are counted",
     says:
       "A leader counts an entry of an older term as committed once a majority has a copy. Then a rival " +
@@ -157,7 +157,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "LeaderCompleteness",
   },
   {
-    name: "no-vote-left",
+    name: "canonical-142-prevote-refused",
     title: "Nobody has a vote left to promise",
     says:
       "A member refuses a pre-vote if it has voted for another member in the present term. All have voted " +
@@ -172,7 +172,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "cure-that-voted-twice",
+    name: "canonical-196-double-vote",
     title: "The cure that voted twice",
     says:
       "A member that asks for pre-votes first clears its own vote, so that it can grant others. It may " +
@@ -187,7 +187,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "VoteOncePerTerm",
   },
   {
-    name: "dice-thrown-once",
+    name: "openraft-1838-fixed-timeout",
     title: "The dice are thrown once",
     says:
       "A member draws its random election timeout when it starts, and keeps it. Two members with the same " +
@@ -202,7 +202,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "rehearsal-without-exam",
+    name: "nuraft-134-prevote-ignores-log",
     title: "A rehearsal without the exam",
     says:
       "While no leader is known, every pre-vote is granted, whatever the log. A member that is far behind " +
@@ -223,7 +223,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "ElectionRounds",
   },
   {
-    name: "nobody-answers",
+    name: "etcd-5451-stuck-candidate",
     title: "Nobody answers the one who is ahead",
     says:
       "A member comes back one term ahead. Leases make the others ignore its vote requests, and its " +
@@ -237,7 +237,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "EventuallyFollowed",
   },
   {
-    name: "the-hub-may-not-lead",
+    name: "raft-constrained-election",
     title: "The only one who could lead may not",
     says:
       "One member reaches all others, and they reach only that one. But it lacks the last entry, so they " +
@@ -261,7 +261,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "old-leader-holds-the-bridge",
+    name: "openraft-2080-quorum-loss",
     title: "The old leader holds the bridge",
     says:
       "The leader has lost its quorum and does not notice. One follower still hears it, and so ignores " +
@@ -282,7 +282,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "one-broken-link",
+    name: "raft-chained-partition",
     title: "One broken link",
     says:
       "The link between the leader and one follower breaks. The follower is elected with the third " +
@@ -297,7 +297,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StepDowns",
   },
   {
-    name: "locked-out-by-a-lease",
+    name: "etcd-8129-lease-lockout",
     title: "Locked out by a lease",
     says:
       "The link between the leader and one follower breaks. The third member's lease protects the leader, " +
@@ -311,7 +311,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "EventuallyFollowed",
   },
   {
-    name: "asks-too-often",
+    name: "hashicorp-609-prevote-resets-timer",
     title: "A member that asks too often keeps all others quiet",
     says:
       "Granting a pre-vote resets the election timer. A member with a short timeout asks before the " +
@@ -331,7 +331,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "candidate-that-does-not-listen",
+    name: "ra-439-ignored-prevote",
     title: "The candidate that does not listen",
     says:
       "A candidate with the shorter log raises the term again and again. The member with the longer log " +
@@ -354,7 +354,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "the-heir-is-asleep",
+    name: "tikv-16429-hibernated-follower",
     title: "The heir is asleep",
     says:
       "An idle follower stops its election timer until its leader is back, but the leader has died. One " +
@@ -375,7 +375,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "elections-in-spite-of-a-leader",
+    name: "redpanda-30815-lagging-follower",
     title: "Elections in spite of a healthy leader",
     says:
       "Only appends that fit reset a follower's election timer. A follower that is behind times out " +
@@ -396,7 +396,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StepDowns:0",
   },
   {
-    name: "majorities-that-never-met",
+    name: "raft-single-server-change",
     title: "Two majorities that never met",
     says:
       "A membership change counts as soon as it is in a member's log, and a new leader may make one at " +
@@ -423,7 +423,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "LeaderCompleteness",
   },
   {
-    name: "learner-who-should-have-voted",
+    name: "etcd-10998-learner-vote",
     title: "The learner who should have voted",
     says:
       "A learner has been promoted, but does not know it yet when the leader dies. The only other voter " +
@@ -446,7 +446,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "StableLeaderReachable",
   },
   {
-    name: "same-snapshot-for-ever",
+    name: "hashicorp-697-snapshot-loop",
     title: "The same snapshot for ever",
     says:
       "A follower gets a snapshot, but keeps a conflicting entry that was never committed. So the entries " +
@@ -466,7 +466,7 @@ export const exhibits: readonly Exhibit[] = [
     property: "EventuallyCaughtUp",
   },
   {
-    name: "half-a-vote",
+    name: "hashicorp-661-torn-vote",
     title: "Half a vote",
     says:
       "A vote is saved in two writes, its term first. A member has crashed between them, and now finds that it voted " +

@@ -6,11 +6,11 @@ import type { Exhibit } from "./exhibits.ts";
 /** Messages and clocks may take any time, and one member's election timeout expires. */
 const anyTime: Partial<Regime> = { prompt: false, delay: null, skew: null };
 
-const oneRead = { extends: "reads", budgets: { reads: 1, repeats: 0 } };
+const oneRead = { extends: "reads", budgets: { reads: 1, readRetries: 0 } };
 
 export const exhibitsOfReads: readonly Exhibit[] = [
   {
-    name: "king-who-was-not-told",
+    name: "etcd-741-stale-read",
     title: "The king who was not told",
     says:
       "A leader answers reads from what it knows. Meanwhile the others have elected a new leader and write " +
@@ -26,7 +26,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     property: "LinearizableReads",
   },
   {
-    name: "first-day-in-office",
+    name: "etcd-7331-early-read",
     title: "First day in office",
     says:
       "A new leader has every committed entry, but does not know yet that the last ones are committed. A " +
@@ -41,7 +41,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     property: "LinearizableReads",
   },
   {
-    name: "yes-to-another-question",
+    name: "etcd-20418-read-retry",
     title: "A yes to another question",
     says:
       "A server waits too long for its leader, and asks again with the same id. A late answer to the first " +

@@ -37,7 +37,7 @@ const bounds: readonly Bound[] = [
   },
   {
     name: "StepDowns",
-    says: "The depositions of leaders in an execution are at most k.",
+    says: "The step-downs of leaders in an execution are at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
     count: ({ depositions }) => depositions,
     reason: (count) => `leaders were deposed ${count} time${count === 1 ? "" : "s"}`,
@@ -81,11 +81,16 @@ export type WorstName = (typeof worstNames)[number];
 
 /** What one of them is called, in the singular. */
 export const countedNouns: Readonly<Record<WorstName, string>> = {
-  ElectionRounds: "campaign", Elections: "election", StepDowns: "deposition", TimeToStableLeader: "tick", Disruptions: "disturbance",
+  ElectionRounds: "campaign", Elections: "election", StepDowns: "step-down", TimeToStableLeader: "tick", Disruptions: "disruption",
 };
 
 export const livenessNames = ["EventuallyStableLeader", "StableLeaderReachable", "EventuallyFollowed", "EventuallyCaughtUp"] as const;
 export type LivenessName = (typeof livenessNames)[number];
+
+/** The properties that `--property liveness` selects. One state graph decides all of them. */
+export const livenessGroup: readonly string[] = [
+  "EventuallyStableLeader", "StableLeaderReachable", "ElectionRounds", "StepDowns", "TimeToStableLeader",
+];
 
 export interface ProgressProperty {
   readonly name: string;
@@ -102,11 +107,11 @@ const ofProgress = (finding: ProgressProperty["finding"], says: string): Progres
 const progressProperties: readonly ProgressProperty[] = [
   ofProgress("ElectionRounds", "The campaigns of an execution are bounded; the exact worst case."),
   ofProgress("Elections", "The elections of leaders are bounded; the exact worst case."),
-  ofProgress("StepDowns", "The depositions of leaders are bounded; the exact worst case."),
+  ofProgress("StepDowns", "The step-downs of leaders are bounded; the exact worst case."),
   ofProgress("TimeToStableLeader", "The ticks until the stable leader's election are bounded; the exact worst case."),
   ofProgress("Disruptions", "Step-downs caused by a member with a stale log are bounded; the exact worst case."),
-  ofProgress("EventuallyStableLeader", "Every execution comes to a leader that stays."),
-  ofProgress("StableLeaderReachable", "It stays possible to get a leader that stays."),
+  ofProgress("EventuallyStableLeader", "Every execution reaches a stable leader (AF stable)."),
+  ofProgress("StableLeaderReachable", "A stable leader is reachable from every state (AG EF stable)."),
   ofProgress("EventuallyFollowed", "Everyone who is up, and can reach the leader, follows it again and again."),
   ofProgress("EventuallyCaughtUp", "Everyone who is up, and can reach the leader, has its whole log again and again."),
   {

@@ -41,9 +41,9 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   const isOdds = ask === "odds";
   if (!isOdds && ask !== "compare") propertiesNamed(ask.split(","));
   const [flat, limits] = [flatIn(options), picked(options, limitNames) as LimitOptions];
-  const isOpen = flat.delay === undefined;
+  const isOpen = (flat.network ?? flat.delay) === undefined;
   const isRow = ask === "compare" || ask === "progress";
-  const given = setupOf(variant, withReadsFor(ask.split(","), setupOptions(isOpen && isRow ? { ...flat, delay: "prompt" } : flat)));
+  const given = setupOf(variant, withReadsFor(ask.split(","), setupOptions(isOpen && isRow ? { ...flat, delay: "sync" } : flat)));
   const asked = isOpen && !isRow && !isOdds ? { ...given, isNetworkOpen: true } : given;
   // Odds are always for a prompt network without faults.
   const scenario = { ...asked.scenario, budgets: noFaults };

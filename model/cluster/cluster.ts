@@ -83,7 +83,7 @@ const kindsIn = ({ pauseTicks, steps, budgets }: Scenario): readonly string[] =>
   });
 
 const mayFlap = (spending: Spending, { endless }: Scenario): boolean =>
-  endless === true && (spending === "cuts" || spending === "heals");
+  endless === true && (spending === "partitions" || spending === "heals");
 
 /**
  * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A

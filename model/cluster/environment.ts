@@ -46,7 +46,7 @@ const spendings = ["losses", "dups", ...Object.keys(clusterBudgets)] as readonly
 const readSpendings = Object.keys(readBudgets) as readonly Spending[];
 
 /** Spending that harms the cluster; the rest helps it or uses it. */
-const faults: readonly Spending[] = ["losses", "dups", "crashes", "cuts", "transfers"];
+const faults: readonly Spending[] = ["losses", "dups", "crashes", "partitions", "transfers"];
 
 /** The names of the bounds that can refuse a step. */
 export const bounds = [...spendings, "skew", "delay", "capacity", "campaigns", "farGap"] as const;

@@ -206,7 +206,7 @@ function requests(slot: number, member: Member, context: Context): readonly Memb
 function readRequests(slot: number, member: Member, context: Context): readonly MemberMove[] {
   if (!context.isPossible("reads")) return [];
   const asking = nextRequest(member, rulesAt(context.bySlot, slot));
-  const spends = asking?.kind === "readAgain" ? "repeats" : "reads";
+  const spends = asking?.kind === "readAgain" ? "readRetries" : "reads";
   if (asking === null || !context.isPossible(spends)) return [];
   const { kind, context: id, member: after } = asking;
   const effects = { ...noSideEffects, spends } as const;
@@ -249,22 +249,22 @@ function faults(slot: number, member: Member, context: Context): readonly Member
   const isAllowed = (spends: Spending): boolean => context.isTarget(slot) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
   const mayBreak = endless !== true || loose === undefined;
-  const breaking = (spends: "cuts" | "heals", taken: number): Demand => ({
+  const breaking = (spends: "partitions" | "heals", taken: number): Demand => ({
     ...spending(slot, spends, taken),
     spends: endless === true ? null : spends,
   });
   const mayConnect = member.owedTicks > 0 && !member.cut;
-  const mayCut = mayBreak && !member.cut && isAllowed("cuts");
+  const mayCut = mayBreak && !member.cut && isAllowed("partitions");
   const mayHeal = mayBreak && member.cut && isAllowed("heals");
   const waiting = member.inbox.length;
   const stops: Demand = { ...spending(slot, "crashes", waiting), clock: "stops" };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
   const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
-  const missing: Demand = { ...breaking("cuts", 0), clock: "ticks" };
+  const missing: Demand = { ...breaking("partitions", 0), clock: "ticks" };
   return [
     ...(mayConnect ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)] : []),
     ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
-    ...(mayCut && pauseTicks === undefined ? [fault("cut", cutOff, breaking("cuts", waiting))] : []),
+    ...(mayCut && pauseTicks === undefined ? [fault("cut", cutOff, breaking("partitions", waiting))] : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
       ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
@@ -280,7 +280,7 @@ function linkFaults(slot: number, member: Member, context: Context): readonly Me
   return own.flatMap(({ to, oneWay }) => {
     const link = { to, oneWay };
     const isBroken = member.broken?.some((known) => known.to === to) === true;
-    const [kind, spends] = isBroken ? (["heal", "heals"] as const) : (["cut", "cuts"] as const);
+    const [kind, spends] = isBroken ? (["heal", "heals"] as const) : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
     const demand: Demand = { ...noDemand(slot), clock: "waits", spends: endless === true ? null : spends };
     const action = { kind, member: member.node.id, link } as const;

@@ -48,7 +48,7 @@ export const regimeSays: Readonly<Record<keyof Regime, string>> = {
 export const clusterBudgets = {
   crashes: "crashes",
   restarts: "restarts after a crash",
-  cuts: "times that a member is cut off",
+  partitions: "times that a member is cut off",
   heals: "times that it is connected again",
   soloCampaigns: "campaigns while cut off",
   proposals: "proposals",
@@ -57,7 +57,7 @@ export const clusterBudgets = {
 /** Only where clients read; the last two only with free timers. */
 export const readBudgets = {
   reads: "clients' reads",
-  repeats: "times that a server asks its leader again for a read",
+  readRetries: "times that a server asks its leader again for a read",
   expiries: "election timeouts that expire, if clients read and --network is async",
   heartbeats: "heartbeats that no read asks for, likewise",
 };

@@ -113,7 +113,7 @@ export const scenarios: readonly Scenario[] = [
     ...incident,
     name: "partition",
     says: "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
-    budgets: { ...noFaults, crashes: 1, restarts: 1, cuts: 1, heals: 1, soloCampaigns: 1 },
+    budgets: { ...noFaults, crashes: 1, restarts: 1, partitions: 1, heals: 1, soloCampaigns: 1 },
     targets: [2],
   },
   {
@@ -167,7 +167,7 @@ export const scenarios: readonly Scenario[] = [
     ...incident,
     name: "reads",
     says: "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
-    budgets: { ...noFaults, reads: 2, repeats: 1, expiries: 1 },
+    budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
     targets: [3],
   },
 ];

@@ -64,7 +64,7 @@ export function ampleOf(
   const mayBeAsked =
     isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
   const ticksWait = regime.delay === 0 && member.owedTicks === 0;
-  const mayLose = isPossible("losses") || (isTarget(slot) && isPossible("cuts"));
+  const mayLose = isPossible("losses") || (isTarget(slot) && isPossible("partitions"));
   const hasQuietAnswers = regime.order === "fifo" && ticksWait && !mayBeAsked;
   const found = moves.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;

@@ -128,13 +128,13 @@ const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
 const budgetsKnownBy: KnownBy<keyof Budgets> = {
   crashes: ["numbers", "names", "ample"],
   restarts: ["numbers", "names", "ample"],
-  cuts: ["numbers", "names", "ample"],
+  partitions: ["numbers", "names", "ample"],
   heals: ["numbers", "names", "ample"],
   soloCampaigns: ["numbers", "names", "ample"],
   proposals: ["numbers", "names", "ample"],
   transfers: ["numbers", "names", "ample"],
   reads: ["numbers", "names", "ample"],
-  repeats: ["numbers", "names", "ample"],
+  readRetries: ["numbers", "names", "ample"],
   expiries: ["numbers", "names"],
   heartbeats: ["numbers", "names"],
 };

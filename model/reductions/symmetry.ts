@@ -34,7 +34,7 @@ import { memoizedByObject } from "../memoized.ts";
 /** Slots that may be exchanged, a list for each class of two or more. */
 export type Classes = readonly (readonly number[])[];
 
-const targeted = ["crashes", "restarts", "cuts", "heals"] as const;
+const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
 
 type FaultsOfMembers = Pick<Scenario, "targets" | "budgets"> &
   Partial<Pick<Scenario, "loose" | "endless" | "ownRules">>;

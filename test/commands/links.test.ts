@@ -69,7 +69,7 @@ test("a link broken one way is not the same as broken the other way", async () =
 test("a leader that stands still loses its place once another had time to stand for election", async () => {
   const stalled = (pauseTicks: number): Partial<ScenarioFile> => ({
     electionTick: 5, pauseTicks, targets: ["sn-2"],
-    budgets: { ...healthy.budgets, cuts: 1 },
+    budgets: { ...healthy.budgets, partitions: 1 },
   });
   const within = async (ticks: number) => await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
   assert.deepEqual(await within(2), { StepDowns: 0 });

@@ -11,8 +11,8 @@ const run = silentRun(limitsOf({ maxStates: 500_000 }));
 
 /** They take many seconds each. */
 const long = [
-  "yes-to-another-question", "elections-in-spite-of-a-leader", "dice-thrown-once", "old-leader-holds-the-bridge",
-  "one-broken-link", "majorities-that-never-met", "thirteen-seconds", "first-day-in-office",
+  "etcd-20418-read-retry", "redpanda-30815-lagging-follower", "openraft-1838-fixed-timeout", "openraft-2080-quorum-loss",
+  "raft-chained-partition", "raft-single-server-change", "etcd-9464-disruptive-rejoin", "etcd-7331-early-read",
 ];
 
 for (const exhibit of exhibits) {
@@ -29,7 +29,7 @@ for (const exhibit of exhibits) {
 }
 
 test("half a vote loses a committed entry, but elects no two leaders in one term", async () => {
-  const exhibit = exhibits.find(({ name }) => name === "half-a-vote");
+  const exhibit = exhibits.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(exhibit !== undefined && typeof exhibit.start === "object");
   const start = { ...exhibit.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
   const verdictOn = async (property: string) =>
@@ -54,7 +54,7 @@ test("rules of one's own are told where they fail; what has no cure is no fault 
     const code = await museum(exhibit, options, (text) => lines.push(text));
     return `${code} ${lines.join("\n")}`;
   };
-  assert.match(await told("locked-out-by-a-lease", "etcd-3.6"), /^0 [^]*etcd-3.6 fails in 1 of 1 exhibits:[^]*Cure there: None/);
-  assert.match(await told("no-vote-left", "etcd-3.6"), /^0 [^]*not to fail: no-vote-left\.$/);
-  assert.match(await told("belief-in-the-dead", "etcd-3.1.4+prevote"), /^1 [^]*fails in 1 of 1/);
+  assert.match(await told("etcd-8129-lease-lockout", "etcd-3.6"), /^0 [^]*etcd-3.6 fails in 1 of 1 exhibits:[^]*Cure there: None/);
+  assert.match(await told("canonical-142-prevote-refused", "etcd-3.6"), /^0 [^]*not to fail: canonical-142-prevote-refused\.$/);
+  assert.match(await told("etcd-10355-stale-leader-lease", "etcd-3.1.4+prevote"), /^1 [^]*fails in 1 of 1/);
 });

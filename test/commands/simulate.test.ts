@@ -33,7 +33,7 @@ const taken = (steps: readonly MachineStep[], action: Action): MachineStep | und
 
 const anything = {
   budgets: {
-    crashes: 99, restarts: 99, cuts: 99, heals: 99, soloCampaigns: 99,
+    crashes: 99, restarts: 99, partitions: 99, heals: 99, soloCampaigns: 99,
     proposals: 99, transfers: 99,
   },
   regime: { delay: null, skew: null, order: "any", loss: 99, dup: 99 },

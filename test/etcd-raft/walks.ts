@@ -18,7 +18,7 @@ import type { Execution } from "./lowered.ts";
 const many: Budgets = {
   crashes: 6,
   restarts: 6,
-  cuts: 4,
+  partitions: 4,
   heals: 4,
   soloCampaigns: 20,
   proposals: 30,

@@ -56,7 +56,7 @@ const raftLines = incident.split("\n").flatMap((line) => {
   return found === undefined ? [] : [found];
 });
 
-const budgets = { crashes: 9, restarts: 9, cuts: 9, heals: 9, soloCampaigns: 9, proposals: 99, transfers: 9 };
+const budgets = { crashes: 9, restarts: 9, partitions: 9, heals: 9, soloCampaigns: 9, proposals: 99, transfers: 9 };
 const setup = setupOf("etcd-3.1.4", {
   scenario: "bootstrap", budgets,
   regime: { delay: null, skew: null, order: "any", loss: 99, dup: 99 },
@@ -91,7 +91,7 @@ export const recording: string = readFileSync(fromHere("../conformance/sample.js
 
 export const plan: string = JSON.stringify({
   format: "quorate-sweep-plan", version: 1, name: "Mine", says: "Mine.",
-  matrix: { variant: ["etcd-3.1.4", "etcd-3.4"], electionTick: ["3..5", 9], loss: [0, 1], delay: ["prompt"], ask: ["compare", "safety"] },
+  matrix: { variant: ["etcd-3.1.4", "etcd-3.4"], electionTick: ["3..5", 9], loss: [0, 1], delay: ["sync"], ask: ["compare", "safety"] },
   exclude: [{ loss: 1, ask: "compare" }],
   include: [{ variant: "raft-basic", ask: "odds" }],
   limits: { maxStates: 100 },

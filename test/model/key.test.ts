@@ -108,7 +108,7 @@ const otherMembers: readonly Member[] = [
   ...otherMessages.map((other) => ({ inbox: [{ message: other, age: 0 }] })),
 ].map((change) => ({ ...member, ...change }));
 
-const budgets = { ...noFaults, crashes: 2, restarts: 2, cuts: 2, heals: 2, soloCampaigns: 2 };
+const budgets = { ...noFaults, crashes: 2, restarts: 2, partitions: 2, heals: 2, soloCampaigns: 2 };
 const environment = initialEnvironment([true, true, false], budgets, lanRegime);
 
 const stale = { slot: 0, index: index(1), floor: index(2) };

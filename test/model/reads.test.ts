@@ -26,11 +26,11 @@ function verdictOf({ results: [result], traces }: Checked): string {
 
 test("a leader that does not ask a quorum answers with old data (etcd#741)", async () => {
   const alone = withRules({ readOnly: "leaseBased", checkQuorum: false });
-  assert.equal(verdictOf(await asked(alone, { reads: 1, repeats: 0 })), "violated 6");
+  assert.equal(verdictOf(await asked(alone, { reads: 1, readRetries: 0 })), "violated 6");
 });
 
 test("a new leader of 3.1.1 answers with old data (etcd#7331), one of 3.1.2 does not", async () => {
-  const one = { reads: 1, repeats: 0 };
+  const one = { reads: 1, readRetries: 0 };
   assert.equal(verdictOf(await asked("etcd-3.1.1", one)), "violated 8");
   assert.equal(verdictOf(await asked("etcd-3.1.2", one)), "holds");
 });
@@ -60,7 +60,7 @@ test("a comparison says which way to read is safe in which network", { skip: whe
 });
 
 test("lease reads are fresh while clocks stay less than half an election timeout apart", async () => {
-  const start = { variant: "etcd-3.4.42+lease-reads", budgets: { reads: 1, repeats: 0 } };
+  const start = { variant: "etcd-3.4.42+lease-reads", budgets: { reads: 1, readRetries: 0 } };
   for (const electionTick of isDeep ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [[half - 1, /^holds/], [half, /^violated/]] as const) {
@@ -71,7 +71,7 @@ test("lease reads are fresh while clocks stay less than half an election timeout
 });
 
 test("reductions change no verdict about reads", async () => {
-  const one = { reads: 1, repeats: 0 };
+  const one = { reads: 1, readRetries: 0 };
   const plain = { delay: null, skew: null, labels: "absolute", symmetry: "none", keeps: "all" } as const;
   for (const [rules, verdict] of [[{}, "holds"], [{ earlyRead: "answered" }, "violated 8"]] as const) {
     const [reduced, whole] = [await asked(withRules(rules), one), await asked(withRules(rules), one, plain)];

@@ -122,7 +122,7 @@ function walk(question: Setup, choices: readonly number[]): number {
 
 test("an ample delivery commutes with every other step", (context) => {
   const budget = fc.nat(2);
-  const budgets = fc.record({ crashes: budget, restarts: budget, cuts: budget, heals: budget });
+  const budgets = fc.record({ crashes: budget, restarts: budget, partitions: budget, heals: budget });
   const faults = fc.record({ loss: budget, dup: budget });
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;

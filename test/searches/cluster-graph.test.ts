@@ -23,7 +23,7 @@ const settings: Readonly<Record<string, Options>> = {
   "with every draw at its reset": { budgets: {}, regime: { timeouts: "eager" } },
   "with no bound on delay and skew": { budgets: {}, regime: { delay: null, skew: null } },
   "with every fault and request": {
-    budgets: { crashes: 1, restarts: 1, cuts: 1, heals: 1, proposals: 1, transfers: 1 },
+    budgets: { crashes: 1, restarts: 1, partitions: 1, heals: 1, proposals: 1, transfers: 1 },
     regime: { depositionsCounted: 2, campaigns: 3 },
   },
 };

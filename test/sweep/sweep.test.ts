@@ -29,7 +29,7 @@ test("a sweep gives what its commands print, and asks again only what is new", a
   const swept = async (matrix: object): Promise<Sweep> => {
     const path = join(folder, "plan.json");
     const head = { format: "quorate-sweep-plan", version: 1, name: "tiny", limits: { maxStates: 500 } };
-    writeFileSync(path, JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["prompt"], ...matrix } }));
+    writeFileSync(path, JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }));
     const { code, out, err } = await quorate("sweep", path, "--store", join(folder, "store"), "--format", "json", "--jobs", "1");
     assert.equal(code, 3, `${err} its searches are cut`);
     const read = readDocument("quorate-sweep", out);
@@ -133,7 +133,7 @@ const commandsOf = (plan: SweepPlan): readonly string[] => cellsOf(plan, root).m
 
 test("a matrix is every combination, the first axis slowest, and a range has both its ends", () => {
   assert.deepEqual(
-    commandsOf(planOf({ matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["prompt"] } })),
+    commandsOf(planOf({ matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] } })),
     [
       "compare etcd-3.4 --election-tick 3 --network sync",
       "compare etcd-3.4 --election-tick 4 --network sync",
@@ -172,12 +172,12 @@ test("each cell has its own limits: those of the last override that fits, else t
 
 test("a cell's id is of its question: what asks the same is one cell, and what differs is another", () => {
   const ids = (more: object): readonly string[] =>
-    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["prompt"], ...more } }), root).map(({ id }) => id);
+    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }), root).map(({ id }) => id);
   const changes = [{}, { electionTick: [6] }, { loss: [1] }, { ask: ["odds"] }, { term: [9] }, { crashes: [1] }];
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
-  assert.equal(ids({ ask: ["odds"], delay: ["prompt", 0, 1] }).length, 1, "odds do not depend on the delay");
+  assert.equal(ids({ ask: ["odds"], delay: ["sync", 0, 1] }).length, 1, "odds do not depend on the delay");
 });
 
 test("a variant's file beside the plan is part of the question", (context) => {

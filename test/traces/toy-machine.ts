@@ -27,7 +27,7 @@ export const toyMachine: Machine = {
     shared: {
       clocks: [0, 0, 0],
       left: {
-        losses: 1, dups: 0, crashes: 0, restarts: 0, cuts: 0, heals: 0,
+        losses: 1, dups: 0, crashes: 0, restarts: 0, partitions: 0, heals: 0,
         soloCampaigns: 0, proposals: 0, transfers: 0,
       },
       campaigns: 0,

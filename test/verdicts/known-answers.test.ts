@@ -66,7 +66,7 @@ test("a voter and a learner are not exchanged", async () => {
 
 test("members are not exchanged if a loose link ends at only one of them", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
-  const budgets = { cuts: 1, heals: 1 };
+  const budgets = { partitions: 1, heals: 1 };
   const own = scenario({ cluster, electionTick: 3, targets: [], loose: ["mn-1--sn-2"], budgets });
   const asked = { variant: "etcd-3.4", scenario: own };
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });

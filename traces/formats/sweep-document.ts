@@ -24,22 +24,24 @@ const fields = {
   term: count,
   electionTick: count,
   tickMs: count,
-  delay: Type.Union([count, word("async", "prompt")], { description: 'ticks, "prompt" or "async"' }),
+  network: word("sync", "async"),
+  delay: Type.Union([count, word("async", "sync")], { description: 'ticks, "sync" or "async"' }),
   order: word("fifo", "any"),
   loss: count,
   dup: count,
   skew: Type.Union([count, word("async")], { description: 'ticks from 1, or "async"' }),
   capacity: count,
-  campaigns: count,
+  maxCampaigns: count,
   timeouts: word("lazy", "eager"),
-  labels: word("canonical", "absolute"),
-  deliveries: word("urgentFirst", "interleaved"),
+  termNormalization: Type.Boolean(),
+  por: Type.Boolean(),
+  abstraction: Type.Boolean(),
   symmetry: word("members", "none"),
   ...eachOf({ ...clusterBudgets, ...readBudgets }, count),
 };
 
 export type FieldName = keyof typeof fields;
-export type FieldValue = string | number;
+export type FieldValue = string | number | boolean;
 
 const cellFields = Type.Partial(Type.Object(fields), closed);
 export type CellFields = Document<typeof cellFields>;
