@@ -4,6 +4,7 @@ import { quorumOf } from "../history/members.ts";
 import type { Breach } from "../history/checks.ts";
 import type { History, Member } from "../history/history.ts";
 import { listed } from "../trace/narrate.ts";
+import { timeOfDay } from "../history/timestamps.ts";
 import { isId } from "../history/server-lines.ts";
 import type { FoundCause, Kind } from "./cause.ts";
 import type { ActionKind } from "./explanation.ts";
@@ -63,10 +64,9 @@ export function replacementOf({ members, error }: FoundCause, { history, namesOf
       `${copy} etcd 3.3.21 and 3.4.8 say this of sound data: instead of them, start the next ` +
         `patch release. If that fails too, and the others have a leader and all your data, remove ${who}, and add it again with an empty directory.`,
     );
-  const index = Math.max(0, ...members.map((id) => lastEntryOf(id, history)?.index ?? 0));
-  const enough = index === 0 ? "all your data" : `index ${index} or more`;
+  
   return emptying(
-    `${copy} If the others have a leader and ${enough} (etcdctl endpoint status --cluster), remove ${who}, ` +
+    `${copy} If the others have a leader and all your data (etcdctl endpoint status --cluster), remove ${who}, ` +
       "and add it again with an empty directory.",
   );
 }
@@ -118,8 +118,11 @@ interface Entry {
 }
 
 /** The last entry that any line shows of a member's log; null: none does. */
-export function lastEntryOf(id: string, { members }: Pick<History, "members">): Entry | null {
-  const entries = members.flatMap(({ raft }) => raft.flatMap(({ said }) => entriesIn(said)));
+export function lastEntryOf(id: string, { members }: Pick<History, "members">): (Entry & { when: string }) | null {
+  const entries = members.flatMap(({ raft }) => raft.flatMap(({ said, stamp }) => {
+    const time = timeOfDay(stamp);
+    return entriesIn(said).map((entry) => ({ ...entry, when: time === null ? "" : ` by ${time}` }));
+  }));
   const own = entries.filter(({ member }) => member === id);
   return own.toSorted((one, other) => other.term - one.term || other.index - one.index)[0] ?? null;
 }
@@ -192,10 +195,11 @@ function holdersSay({ history, namesOf }: Told): string | null {
   };
   const held = ids.flatMap((id) => {
     const entry = lastEntryOf(id, history);
-    return entry === null ? [] : [`${whoIs(id)} holds entries up to term ${entry.term}, index ${entry.index}`];
+    return entry === null ? [] : [`${whoIs(id)} had reached index ${entry.index}${entry.when}`];
   });
   const hidden = ids.filter((id) => clusters.has(id) && lastEntryOf(id, history) === null).map(whoIs);
   const hold = hidden.length > 1 ? "hold" : "holds";
   const all = [...held.slice(0, 5), ...(hidden.length === 0 ? [] : [`what ${listed(hidden)} ${hold} is not shown`])];
-  return all.length === 0 ? null : `${all.join("; ").replace(/^what/, "What")}.`;
+  const caveat = held.length === 0 ? "" : " These are lower bounds: the logs do not show later writes.";
+  return all.length === 0 ? null : `${all.join("; ").replace(/^what/, "What")}.${caveat}`;
 }

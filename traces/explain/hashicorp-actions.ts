@@ -8,7 +8,7 @@ import type { FoundCause, Kind } from "./cause.ts";
 import { action, recoveryOf } from "./data.ts";
 import type { Action } from "./data.ts";
 import { meaningOf } from "./errors.ts";
-import { startsOf } from "./hashicorp-causes.ts";
+import { buildPeersFile } from "./peers-file.ts";
 
 interface Words {
   /** Lists the members. */
@@ -219,17 +219,14 @@ function recovery(_: FoundCause, situation: Situation, told: Told): readonly Act
     const ask = `Run ${told.peers} on another server. If there is a leader, let only ${told.who} join again.`;
     return [action("seeOtherLogs", `${ask} If not, explain the logs of all servers together.`)];
   }
-  const starts = situation.views.flatMap((view) => {
-    const last = startsOf(situation, view).findLast(({ event }) => event.servers.length > 0);
-    return last === undefined ? [] : [{ id: view.member.id, ...last }];
-  });
-  const latest = starts.toSorted((one, other) => one.moment.position - other.moment.position).at(-1);
-  const servers = latest?.event.servers ?? [];
-  const isOld = servers.every(({ id, address }) => id === address || isAddress(id));
-  const known = servers.map(({ id, isVoter }) => {
-    const address = starts.find((one) => one.id === id)?.event.own ?? `ADDRESS OF ${situation.namesOf([id])}`;
-    return { id, address, non_voter: !isVoter };
-  });
-  const list = known.map((one) => JSON.stringify(isOld ? one.address : one));
-  return [recoveryOf(told.product, told.folder, `[${list.join(", ")}]`)];
+  const { history, namesOf } = situation;
+  const file = buildPeersFile(history, namesOf);
+  if (!file.established) {
+    const next = "Restart each server so that it logs its configuration, then explain all logs together.";
+    return [action("seeOtherLogs", `Do not write peers.json yet: ${file.problem}. ${next}`)];
+  }
+  let notes = `The list is the configuration at index ${file.index}.`;
+  if (file.omitted.length > 0) notes += ` It no longer contains ${namesOf(file.omitted)}.`;
+  if (file.withoutAddress.length > 0) notes += ` Fill in the address of ${namesOf(file.withoutAddress)}.`;
+  return [recoveryOf(told.product, told.folder, `${file.json} ${notes}`)];
 }

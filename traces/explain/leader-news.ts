@@ -60,11 +60,15 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
       return says === null || time === null ? says : `${time}  ${says}`;
     },
     now: () => {
-      const led = [...members.values()].filter(({ lead }) => lead !== null);
+      // A killed leader logs nothing, so a member that lost it since then casts doubt on it.
+      const all = [...members.values()];
+      const isLost = (term: number): boolean => all.some((known) => known.lead === null && known.term >= term);
+      const led = all.filter(({ lead, term }) => lead !== null && !isLost(term));
+      const leaderless = [...members].filter(([, { lead }]) => lead === null).map(([id]) => nameOf(id));
       const [newest] = led.toSorted((one, other) => other.term - one.term);
       if (newest?.lead != null) return `${nameOf(newest.lead)} leads (term ${newest.term}).`;
-      const verb = members.size === 1 ? "has" : "have";
-      return members.size === 0 ? null : `${listed([...members.keys()].map(nameOf))} ${verb} no leader.`;
+      const verb = leaderless.length === 1 ? "has" : "have";
+      return members.size === 0 ? null : `${listed(leaderless)} ${verb} no leader.`;
     },
   };
 }

@@ -272,7 +272,9 @@ export const withKilled = (views: readonly View[]): readonly View[] =>
     const isRefused = views.some(({ contacts }) =>
       contacts.some(({ peer, to, from, errors }) => {
         const isLater = from.position > (last?.position ?? Infinity);
-        return peer === id && to === null && isLater && reasonOf(errors.at(-1) ?? "") === "refused";
+        // A running member would have logged the closed connection too.
+        const isClosed = errors.length === 0 || reasonOf(errors.at(-1) ?? "") === "refused";
+        return peer === id && to === null && isLater && isClosed;
       }),
     );
     return isRefused ? { ...view, hasEnded: true } : view;

@@ -185,7 +185,7 @@ function tally({ draft: { hashicorp } }: MemberLine, { id: node }: Walk): readon
 
 function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
   const { index = "0", servers: list = "" } = line.draft.hashicorp.values;
-  const servers = serversIn(list).map((one) => ({ ...one, id: line.idOf(one.id) }));
+  const servers = serversIn(list).map((one) => ({ ...one, raftId: one.id, id: line.idOf(one.id) }));
   const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const { id: node, term, hasRun, lines } = walk;
   const isEmptied = hasRun && peers.length === 0 && index === "0";
@@ -202,7 +202,7 @@ function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
   const lastIndex = isNew && !hasRun ? 0 : Number(index);
   return [
     says("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
-    { kind: "configured", servers, own },
+    { kind: "configured", index: Number(index), servers, own },
     ...misnamed.map(
       ({ id, address }) => ({ kind: "failure", of: "initialCluster", why: `known at ${address}`, member: id }) as const,
     ),

@@ -154,7 +154,14 @@ export type ServerEvent =
   /** Of Consul, Nomad and Vault: it waits for more servers, or for its keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
   /** The servers that hashicorp/raft knows at its start, and its own address; null: unknown. */
-  | { readonly kind: "configured"; readonly servers: readonly Server[]; readonly own: string | null }
+  | {
+      readonly kind: "configured";
+      /** The log index of the configuration entry. */
+      readonly index: number;
+      /** `raftId` is the ID as logged; `id` is the member that it was resolved to. */
+      readonly servers: readonly (Server & { readonly raftId: string })[];
+      readonly own: string | null;
+    }
   /** The journal's mark between two boots of the host. */
   | { readonly kind: "rebooted" }
   /** The host's kernel killed it, as memory had run out. */
