@@ -10,7 +10,7 @@ import { readHistory } from "../../traces/history/read-history.ts";
 import { loggedRun } from "../../traces/trace/logged-run.ts";
 import type { FactKind, Story } from "../../traces/trace/story.ts";
 import { storyOfLog } from "../../traces/trace/tell.ts";
-import { timeScale } from "../../traces/viewer/chart.tsx";
+import { timeScale } from "../../traces/viewer/time-scale.ts";
 import { incident } from "./incident.ts";
 
 function told(history: History): Story {
@@ -36,9 +36,9 @@ test("mn-1 comes back before the deposition that its answer causes", async () =>
 test("no message arrives before it is sent, and no time goes back on the axis", async () => {
   const story = told(await incident());
   for (const { sentAt, endsAt } of story.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
-  const { places, pauses } = timeScale(story, 10);
-  assert.deepEqual(places, places.toSorted((one, other) => one - other));
-  assert.equal(pauses.length, 1, "mn-1 is away for 16 s in which nothing happens");
+  const { positions, breaks } = timeScale(story, 10);
+  assert.deepEqual(positions, positions.toSorted((one, other) => one - other));
+  assert.equal(breaks.length, 1, "mn-1 is away for 16 s in which nothing happens");
 });
 
 test("every line of raft is told once, in its member's own order", async () => {

@@ -62,7 +62,7 @@ test("what was dropped is saved as a page of its own, which opens at the trouble
   const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
   const saved = await opened(readFileSync(await download.path(), "utf8"));
   assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
-  assert.equal(await saved.page.textContent(".reigns .longest"), "13.0 s");
+  assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
   await shows(saved.page, "[aria-current]", /steps down as leader/);
   assert.deepEqual([saved.errors, saved.requests], [[], []]);
   await saved.page.close();

@@ -1,4 +1,4 @@
-/** The whole run at a glance: each member's terms and leaders on a time axis, and the selected step. */
+/** The overview chart: each member's terms and election events on a time axis. */
 
 import { useMemo } from "preact/hooks";
 
@@ -8,214 +8,191 @@ import type { FactKind, Story } from "../trace/story.ts";
 import { runsOf } from "./drawing.tsx";
 import { stepAt, visible } from "./page-data.ts";
 import { SignIcon, signKinds, termClass, wordOf } from "./signs.tsx";
+import { timeScale } from "./time-scale.ts";
+import type { AxisBreak, AxisMark, TimeScale } from "./time-scale.ts";
 
 interface ChartProps {
-  readonly story: Story;
+  readonly timeline: Story;
   readonly isNarrow: boolean;
   readonly selected: number;
-  /** Who led; empty: the members' rows show it. */
-  readonly reigns: readonly Reign[];
-  readonly onSelect: (at: number) => void;
+  /** If empty, the chart has no "leader" row. */
+  readonly leadershipPeriods: readonly Reign[];
+  readonly onSelect: (step: number) => void;
 }
 
-export function Chart({ story, isNarrow, selected, reigns, onSelect }: ChartProps) {
-  const scale = useMemo(() => timeScale(story, isNarrow ? 4 : 10), [story, isNarrow]);
-  // Everything except the selected step stays the same from step to step.
-  const lanes = useMemo(
-    () =>
-      story.members.map(({ name }) => <Strip key={name} {...{ story, name, scale, isNarrow }} />),
+/** Draws the overview with a cursor at the selected step. A click selects the nearest step. */
+export function Chart({ timeline, isNarrow, selected, leadershipPeriods, onSelect }: ChartProps) {
+  const scale = useMemo(() => timeScale(timeline, isNarrow ? 3.5 : 9), [timeline, isNarrow]);
+  // Only the cursor moves when the selection changes.
+  const strips = useMemo(
+    () => (
+      <>
+        {leadershipPeriods.length > 0 && <LeaderStrip {...{ timeline, scale, leadershipPeriods }} />}
+        <MemberStrips {...{ timeline, scale }} iconSpacing={isNarrow ? 0.045 : 0.022} />
+        <CycleStrip {...{ timeline, scale }} />
+      </>
+    ),
     [scale],
   );
-  const select = ({ currentTarget, clientX }: MouseEvent): void => {
+  const selectNearest = ({ currentTarget, clientX }: MouseEvent): void => {
     if (!(currentTarget instanceof HTMLElement)) return;
     const { left, width } = currentTarget.getBoundingClientRect();
-    const distances = scale.places.map((place) => Math.abs(place - (clientX - left) / width));
+    const distances = scale.positions.map((position) => Math.abs(position - (clientX - left) / width));
     onSelect(distances.indexOf(Math.min(...distances)));
   };
   return (
     <section class="chart" aria-label="Overview">
       <div class="chart-names" aria-hidden="true">
-        {reigns.length === 0 ? null : <span>leader</span>}
-        {story.members.map(({ name }) => (
+        {leadershipPeriods.length > 0 && <span>leader</span>}
+        {timeline.members.map(({ name }) => (
           <span key={name}>{visible(name)}</span>
         ))}
       </div>
-      <div class="chart-lanes" aria-hidden="true" onClick={select}>
-        {reigns.length === 0 ? null : <LeaderStrip {...{ story, reigns, scale, isNarrow }} />}
-        {lanes}
-        {scale.pauses.map(({ from, to, ms }) => (
-          <span key={from} class="pause" style={span(from, to)}>
-            {isNarrow ? "" : duration(ms)}
-          </span>
+      <div class="chart-lanes" aria-hidden="true" onClick={selectNearest}>
+        {strips}
+        {scale.breaks.map(({ from, to, durationMs }) => (
+          <Bar key={from} kind="axis-break" from={from} to={to} label={duration(durationMs)} />
         ))}
-        {scale.marks.map(({ place, label }) => (
-          <span key={place} class="mark" style={span(place)}>
-            {label}
-          </span>
-        ))}
-        <i class="here" style={span(scale.places[selected] ?? 0)} />
+        <Axis marks={scale.marks} />
+        <i class="cursor" style={{ left: toPercent(scale.positions[selected] ?? 0) }} />
       </div>
     </section>
   );
 }
 
-const span = (from: number, to?: number) => ({
-  left: `${from * 100}%`,
-  ...(to === undefined ? {} : { width: `${Math.max(0, to - from) * 100}%` }),
-});
+/** Converts an axis position to a CSS length. */
+export const toPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
-type LeaderProps = Omit<ChartProps, "selected" | "onSelect"> & { readonly scale: TimeScale };
-
-/** Who led, and in red how long nobody did. */
-function LeaderStrip({ story, reigns, scale: { places, pauses }, isNarrow }: LeaderProps) {
-  const starts = useMemo(
-    () => reigns.map(({ file, line }) => places[stepAt(story, file, line)] ?? 0),
-    [story, reigns, places],
-  );
-  const longestMs = Math.max(...reigns.map(({ lastedMs }) => lastedMs ?? 0));
+export function Axis({ marks }: { readonly marks: readonly AxisMark[] }) {
   return (
-    <div class="strip reigns">
-      {reigns.map(({ leader, term, lastedMs }, at) => {
-        const nobody = leader === null && lastedMs !== null;
-        const says = nobody ? duration(lastedMs) : (leader ?? "");
-        const [from, to] = [starts[at] ?? 0, starts[at + 1] ?? 1];
-        // Each letter needs so much of the row; the longest time without a leader is always told.
-        const seen = widestBetween(pauses, from, to);
-        const hasRoom = seen.to - seen.from > (says.length + 1) * (isNarrow ? 0.024 : 0.0065);
-        const padding = `0 ${(to - seen.to) * 100}% 0 ${(seen.from - from) * 100}%`;
-        const isLongest = nobody && lastedMs === longestMs;
-        return (
-          <b
-            key={at}
-            class={
-              nobody
-                ? `nobody${isLongest ? " longest" : ""}`
-                : `leader ${leader === null ? "unknown" : termClass(term)}`
-            }
-            style={{ ...span(from, to), ...(hasRoom ? { padding } : {}) }}
-            title={nobody ? `no leader for ${says}` : says}
-          >
-            {hasRoom || isLongest ? visible(says) : ""}
-          </b>
-        );
-      })}
-    </div>
-  );
-}
-
-interface StripProps {
-  readonly story: Story;
-  readonly name: string;
-  readonly scale: TimeScale;
-  readonly isNarrow: boolean;
-}
-
-function Strip({ story, name, scale, isNarrow }: StripProps) {
-  const share = (at: number): number => (at < 0 ? 0 : (scale.places[at] ?? 1));
-  const runs = runsOf(story, name, ({ term, role, up }) => ({
-    term, isLeader: role === "leader", isUp: up !== false,
-  }));
-  return (
-    <div class="strip">
-      {runs.map(({ from, to, value: { term, isLeader, isUp } }) => {
-        const [start, end] = [share(from), share(to)];
-        const seen = widestBetween(scale.pauses, start, end);
-        const isNamed = isUp && seen.to - seen.from > (isNarrow ? 0.09 : 0.03);
-        const padding = `0 ${(end - seen.to) * 100}% 0 ${(seen.from - start) * 100}%`;
-        return (
-          <b
-            key={from}
-            class={`${isUp ? (isLeader ? "leader" : "up") : "absent"} ${termClass(term)}`}
-            style={{ ...span(start, end), ...(isNamed ? { padding } : {}) }}
-          >
-            {isNamed ? term : ""}
-          </b>
-        );
-      })}
-      {signsOn(story, name, scale, isNarrow ? 0.05 : 0.017).map(({ kind, place }) => (
-        <span key={place} title={wordOf(kind)} style={span(place)}>
-          <SignIcon kind={kind} />
+    <div class="axis">
+      {marks.map(({ position, label }) => (
+        <span key={position} class="mark" style={{ left: toPercent(position) }}>
+          {label}
         </span>
       ))}
     </div>
   );
 }
 
-/** Where a number can be read: pauses cover what is behind them. */
-function widestBetween(pauses: TimeScale["pauses"], start: number, end: number) {
-  let widest = { from: start, to: start };
-  let from = start;
-  for (const pause of [...pauses, { from: end, to: end }]) {
-    const to = Math.min(end, pause.from);
-    if (to - from > widest.to - widest.from) widest = { from, to };
-    from = Math.max(from, pause.to);
-  }
-  return widest;
+interface BarProps {
+  /** CSS classes. */
+  readonly kind: string;
+  readonly from: number;
+  readonly to: number;
+  readonly label: string;
+  /** Parts of the axis that the label must avoid, in ascending order. */
+  readonly obstacles?: readonly Pick<AxisBreak, "from" | "to">[];
 }
 
-/** If there is no room for all, the most important ones stay. */
-function signsOn(story: Story, name: string, { places }: TimeScale, apart: number) {
-  const shown: { readonly kind: FactKind; readonly place: number }[] = [];
-  for (const kind of signKinds) {
-    for (const { at, member, facts } of story.moments) {
-      if (member !== name || !facts.some((fact) => fact.kind === kind)) continue;
-      const place = places[at] ?? 0;
-      if (shown.every((one) => Math.abs(one.place - place) >= apart)) shown.push({ kind, place });
-    }
+/** Draws an interval, with its label in the widest free part. page.css hides a label that does not fit. */
+export function Bar({ kind, from, to, label, obstacles = [] }: BarProps) {
+  let widest = { from, to: from };
+  let start = from;
+  for (const obstacle of [...obstacles, { from: to, to }]) {
+    const end = Math.min(to, obstacle.from);
+    if (end - start > widest.to - widest.from) widest = { from: start, to: end };
+    start = Math.max(start, obstacle.to);
   }
-  return shown;
+  const style = {
+    left: toPercent(from),
+    width: toPercent(Math.max(0, to - from)),
+    padding: `0 ${toPercent(to - widest.to)} 0 ${toPercent(widest.from - from)}`,
+  };
+  return (
+    <b class={`bar ${kind}`} style={style} title={visible(label)}>
+      <span>{visible(label)}</span>
+    </b>
+  );
 }
 
-/** Positions are fractions of the axis, from 0 to 1. */
-export interface TimeScale {
-  /** By moment. */
-  readonly places: readonly number[];
-  readonly marks: readonly { readonly place: number; readonly label: string }[];
-  readonly pauses: readonly { readonly from: number; readonly to: number; readonly ms: number }[];
+interface StripProps {
+  readonly timeline: Story;
+  readonly scale: TimeScale;
+}
+
+/** Shows which member led, and in red how long none did. */
+function LeaderStrip({ timeline, scale, leadershipPeriods }: StripProps & Pick<ChartProps, "leadershipPeriods">) {
+  const starts = leadershipPeriods.map(({ file, line }) => scale.positions[stepAt(timeline, file, line)] ?? 0);
+  const longestMs = Math.max(...leadershipPeriods.map(({ lastedMs }) => lastedMs ?? 0));
+  return (
+    <div class="strip leaders">
+      {leadershipPeriods.map(({ leader, term, lastedMs }, i) => {
+        const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
+        if (leader !== null) return <Bar key={i} kind={`leader ${termClass(term)}`} label={leader} {...extent} />;
+        if (lastedMs === null) return null;
+        const kind = lastedMs === longestMs ? "outage longest" : "outage";
+        return <Bar key={i} kind={kind} label={duration(lastedMs)} {...extent} obstacles={[]} />;
+      })}
+    </div>
+  );
+}
+
+/** Brackets both iterations of a lasso's cycle. */
+function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
+  if (loop === null) return null;
+  const boundary = (iteration: number): number =>
+    positions[Math.max(0, loop.from + iteration * loop.lap - 1)] ?? 1;
+  return (
+    <div class="strip">
+      <Bar kind="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
+      <Bar kind="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
+    </div>
+  );
 }
 
 /**
- * True to scale, except that pauses are shortened and busy moments get room. `marksMax`: an approximate
- * limit.
+ * Draws one strip per member. Steps at negative positions only determine the state at the left edge.
+ * `iconSpacing` is the minimum distance between icons, as a fraction of the axis.
  */
-export function timeScale(story: Story, marksMax: number): TimeScale {
-  const { moments } = story;
-  const gaps = moments.map((_, at) => msBefore(story, at));
-  const longest = pauseMsOf(story);
-  const shownMs = gaps.reduce((sum, gap) => sum + (gap > longest ? 0 : gap), 0);
-  const least = Math.max(1, shownMs) / (2 * moments.length);
-  const pauseCount = gaps.filter((gap) => gap > longest).length;
-  const pauseWidth = Math.max(1, shownMs) * Math.min(0.06, 0.6 / Math.max(1, pauseCount));
-  const widths = gaps.map((gap, at) =>
-    at === 0 ? 0 : gap > longest ? pauseWidth : Math.max(least, gap),
-  );
-  const total = widths.reduce((sum, width) => sum + width, 0) || 1;
-  let reached = 0;
-  const places = widths.map((width) => (reached += width / total));
-  const marks: { place: number; label: string }[] = [];
-  for (const [at, place] of places.entries()) {
-    const label = timeText(story, at);
-    const last = marks.at(-1);
-    const hasRoom = place - (last?.place ?? -1) >= 1 / marksMax && place <= 1 - 0.7 / marksMax;
-    if (hasRoom && label !== last?.label) marks.push({ place, label });
+export function MemberStrips({ timeline, scale, iconSpacing }: StripProps & { readonly iconSpacing: number }) {
+  const positionOf = (step: number): number => (step < 0 ? 0 : Math.max(0, scale.positions[step] ?? 1));
+  return timeline.members.map(({ name }) => {
+    const intervals = runsOf(timeline, name, ({ term, role, up }) => {
+      if (up === false) return { kind: "stopped", label: "" };
+      return { kind: `${role === "leader" ? "leader" : "running"} ${termClass(term)}`, label: String(term ?? "") };
+    });
+    const icons = placeIcons({ timeline, scale }, name, iconSpacing);
+    const obstacles = [...scale.breaks, ...icons.map(({ position }) => ({ from: position, to: position }))];
+    obstacles.sort((a, b) => a.from - b.from);
+    return (
+      <div key={name} class="strip member">
+        {intervals.map(({ from, to, value }) => (
+          <Bar key={from} {...value} from={positionOf(from)} to={positionOf(to)} obstacles={obstacles} />
+        ))}
+        {icons.map(({ kinds, position }) => (
+          <span key={position} class="icons" title={kinds.map(wordOf).join(", ")} style={{ left: toPercent(position) }}>
+            {kinds.map((kind) => (
+              <SignIcon key={kind} kind={kind} />
+            ))}
+          </span>
+        ))}
+      </div>
+    );
+  });
+}
+
+/**
+ * Chooses a member's icons, most important kind first, omitting those that would overlap. An election
+ * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
+ */
+function placeIcons({ timeline, scale }: StripProps, member: string, spacing: number) {
+  const groups: { readonly kinds: FactKind[]; readonly position: number; readonly step: number }[] = [];
+  const steps = timeline.moments.filter((step) => step.member === member);
+  for (const kind of signKinds) {
+    for (const { at: step, facts } of steps) {
+      const position = scale.positions[step] ?? -1;
+      if (position < 0 || !facts.some((fact) => fact.kind === kind)) continue;
+      const neighbour = groups.find(
+        (group) => Math.abs(group.position - position) < (spacing * (group.kinds.length + 1)) / 2,
+      );
+      if (neighbour === undefined) groups.push({ kinds: [kind], position, step });
+      else if (pairedKinds.has(kind) && neighbour.kinds.length === 1 && neighbour.kinds[0] !== kind) {
+        neighbour.kinds.splice(step <= neighbour.step ? 0 : 1, 0, kind);
+      }
+    }
   }
-  const pauses = gaps.flatMap((ms, at) =>
-    ms > longest ? [{ from: places[at - 1] ?? 0, to: places[at] ?? 1, ms }] : [],
-  );
-  return { places, marks, pauses };
+  return groups;
 }
 
-/** Since the previous moment. */
-export const msBefore = ({ moments }: Story, at: number): number =>
-  Math.max(0, (moments[at]?.atMs ?? 0) - (moments[at - 1]?.atMs ?? moments[at]?.atMs ?? 0));
-
-/** So many election timeouts without an event are a pause: a follower without a leader would campaign. */
-export const pauseMsOf = ({ electionTick, tickMs }: Story): number =>
-  4 * ((electionTick ?? 0) * (tickMs ?? 0) || 1000);
-
-/** Since the start, or the time of day. */
-export function timeText({ moments, tickMs }: Story, at: number): string {
-  const ms = moments[at]?.atMs ?? null;
-  if (ms === null) return "";
-  return tickMs === null ? new Date(ms).toISOString().slice(11, 19) : `${(ms / 1000).toFixed(1)} s`;
-}
+const pairedKinds: ReadonlySet<FactKind> = new Set(["elected", "deposed", "lostQuorum"]);

@@ -14,13 +14,15 @@ import { titleOf } from "../trace/tell.ts";
 
 export type RunData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: Frame }
-  | { readonly kind: "logs"; readonly explanation: Explanation; readonly run: LoggedRun };
+  | { readonly kind: "logs"; readonly explanation: Explanation; readonly run: LoggedRun; readonly frame?: Frame };
 
 /** What a page among others says of its trace, and the way to the others. */
 export interface Frame {
-  readonly title: string;
-  readonly says: string;
-  readonly links: readonly PageLink[];
+  readonly title?: string;
+  readonly says?: string;
+  readonly links?: readonly PageLink[];
+  /** The path of the trace's JSON file, for the replay command. */
+  readonly jsonPath?: string;
 }
 
 export interface PageLink {
@@ -29,7 +31,7 @@ export interface PageLink {
 }
 
 /** For logs: their explanation, and the steps of its episodes. */
-export function explainedRun(history: History, explanation: Explanation): RunData {
+export function explainedRun(history: History, explanation: Explanation): Extract<RunData, { kind: "logs" }> {
   const story = storyOf(history);
   return { kind: "logs", explanation, run: loggedRun(story, shownOf(story)) };
 }
@@ -73,7 +75,7 @@ export interface Head {
 }
 
 export const headOf = (data: RunData): Head =>
-  data.kind === "trace" ? ofTrace(data.trace, data.frame) : ofLogs(data.explanation);
+  data.kind === "trace" ? ofTrace(data.trace, data.frame) : { ...ofLogs(data.explanation), links: data.frame?.links ?? [] };
 
 function ofLogs(explanation: Explanation): Head {
   const { members } = explanation;
@@ -94,7 +96,7 @@ function ofTrace(trace: Trace, frame?: Frame): Head {
   const why = reason.replace(`${property}: `, "");
   const isNamed = members.some(({ name }) => why.startsWith(name));
   const finding = `${isNamed ? why.charAt(0) : why.charAt(0).toUpperCase()}${why.slice(1)}.`;
-  const texts = frame === undefined ? [finding] : [frame.says, finding];
+  const texts = frame?.says === undefined ? [finding] : [frame.says, finding];
   return {
     title: frame?.title ?? titleOf(trace),
     says: texts.map((text) => ({ label: "", text })),

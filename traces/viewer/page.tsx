@@ -12,8 +12,12 @@ import { renderToString } from "preact-render-to-string";
 
 import type { Explanation } from "../explain/explanation.ts";
 import type { Trace } from "../formats/document.ts";
+import type { Read } from "../formats/parse-json.ts";
+import { documentText, writeWhole } from "../formats/write.ts";
 import type { History } from "../history/history.ts";
 import type { WorkerName } from "./shell.tsx";
+import { IncidentReportView } from "./incident-report.tsx";
+import type { IncidentReport } from "./incident-report.tsx";
 import { PageView, opening } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
 import { explainedRun, headOf } from "./page-data.ts";
@@ -26,6 +30,30 @@ export const tracePage = (trace: Trace, frame?: Frame): Promise<string> =>
 
 export const explanationPage = (history: History, explanation: Explanation): Promise<string> =>
   livePage(explainedRun(history, explanation), []);
+
+/**
+ * Writes the incident report to `folder`: index.html, logs.html, and each trace as JSON and HTML.
+ *
+ * @returns The path of index.html, or the error of the first file that could not be written.
+ */
+export async function writeIncidentReport(folder: string, report: IncidentReport): Promise<Read<string>> {
+  const links = [{ text: "← Incident report", href: "index.html" }];
+  const files = new Map<string, string>();
+  const traces = [report.matching, report.preVote, ...report.otherTraces].filter((entry) => entry !== null);
+  for (const { name, title, trace } of traces) {
+    const jsonName = `${name}.trace.json`;
+    files.set(jsonName, documentText(trace));
+    files.set(`${name}.html`, await tracePage(trace, { title, links, jsonPath: join(folder, jsonName) }));
+  }
+  const logs = explainedRun(report.history, report.explanation);
+  files.set("logs.html", await livePage({ ...logs, frame: { links } }, []));
+  for (const [name, text] of files) {
+    const written = writeWhole(folder, name, text);
+    if (!written.ok) return written;
+  }
+  const body = renderToString(<IncidentReportView report={report} />);
+  return writeWhole(folder, "index.html", await pageOf(report.title, body, "", []));
+}
 
 /** quorate.html: opens logs and traces, and sends nothing. `example`: a log for users who have none. */
 export const openPage = (example: {

@@ -46,7 +46,7 @@ export function RunView({ data, tools }: ViewProps) {
   return (
     <Shell {...headOf(data)} tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]} isFitted>
       <main class="stage">
-        <Chart {...{ story, isNarrow, selected }} reigns={explanation?.reigns ?? []} onSelect={look} />
+        <Chart timeline={story} {...{ isNarrow, selected }} leadershipPeriods={explanation?.reigns ?? []} onSelect={look} />
         <div class="split">
           <section class="steps">
             <Toolbar place={place} />

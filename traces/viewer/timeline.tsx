@@ -5,7 +5,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import type { FactKind, Place, Story } from "../trace/story.ts";
 import { duration, isTold, narrate } from "../trace/narrate.ts";
 import type { Passage } from "../trace/narrate.ts";
-import { msBefore, pauseMsOf, timeText } from "./chart.tsx";
+import { msBefore, pauseMsOf, timeText } from "./time-scale.ts";
 import { Drawing, geometryFor, laneX, lanesOf, lanesWidth } from "./drawing.tsx";
 import type { Geometry } from "./drawing.tsx";
 import { visible } from "./page-data.ts";

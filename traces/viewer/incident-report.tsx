@@ -1,0 +1,259 @@
+/** The front page of the incident report: cause, timelines, verdicts and bounds. It needs no script. */
+
+import type { Explanation } from "../explain/explanation.ts";
+import type { Trace } from "../formats/document.ts";
+import type { History } from "../history/history.ts";
+import { duration, times } from "../trace/narrate.ts";
+import type { FactKind, Story } from "../trace/story.ts";
+import { storyOfLog, storyOfTrace } from "../trace/tell.ts";
+import { Axis, Bar, MemberStrips, toPercent } from "./chart.tsx";
+import { explainedRun, stepAt, visible } from "./page-data.ts";
+import type { PageLink } from "./page-data.ts";
+import { SignIcon, wordOf } from "./signs.tsx";
+import { roundUpInterval, timeText } from "./time-scale.ts";
+import type { AxisMark } from "./time-scale.ts";
+
+/** The content of the report. The caller computes every verdict; the page only presents them. */
+export interface IncidentReport {
+  readonly title: string;
+  readonly history: History;
+  readonly explanation: Explanation;
+  /** The root cause in one sentence. */
+  readonly causeSummary: string;
+  /** The phases of the outage, in order. `time` is a timestamp or range from the log, or "". */
+  readonly cause: readonly { readonly time: string; readonly text: string }[];
+  /** States how far the model reproduces the log. */
+  readonly reproduction: string;
+  readonly fix: string;
+  readonly verdicts: VerdictTable;
+  /** The bounds of the verdicts, and what was not checked, with the command that would check it. */
+  readonly bounds: readonly { readonly label: string; readonly text: string; readonly command?: string }[];
+  /** The execution that produces the log, or null if none was found. */
+  readonly matching: ReportTrace | null;
+  /** The worst case with PreVote, or null if the search was incomplete. */
+  readonly preVote: ReportTrace | null;
+  /** Traces that are linked but not drawn on the front page. */
+  readonly otherTraces: readonly ReportTrace[];
+}
+
+export interface VerdictTable {
+  /** The heading of the column of row labels. */
+  readonly caption: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly { readonly label: string; readonly cells: readonly VerdictCell[] }[];
+}
+
+export interface VerdictCell {
+  readonly text: string;
+  /** Absent for a measurement, which neither passes nor fails. */
+  readonly status?: "pass" | "fail" | "unknown";
+}
+
+export interface ReportTrace {
+  /** The stem of the files NAME.html and NAME.trace.json. */
+  readonly name: string;
+  readonly title: string;
+  readonly trace: Trace;
+}
+
+export function IncidentReportView({ report }: { readonly report: IncidentReport }) {
+  return (
+    <main class="report">
+      <h1>{visible(report.title)}</h1>
+      <div class="columns">
+        <section>
+          <h2>Root cause</h2>
+          <p class="lede">{visible(report.causeSummary)}</p>
+          <ol class="phases">
+            {report.cause.map(({ time, text }) => (
+              <li key={text}>
+                <code>{visible(time)}</code> {visible(text)}
+              </li>
+            ))}
+          </ol>
+          <h2>Fix</h2>
+          <p class="fix">{visible(report.fix)}</p>
+        </section>
+        <section>
+          <h2>Model checking results</h2>
+          <Verdicts {...report.verdicts} />
+          {report.bounds.map(({ label, text, command }) => (
+            <p key={text} class="bounds">
+              <b>{`${visible(label)}:`}</b> {visible(text)} {command !== undefined && <code>{visible(command)}</code>}
+            </p>
+          ))}
+        </section>
+      </div>
+      <h2>Reproduction</h2>
+      <p>{visible(report.reproduction)}</p>
+      <Comparison report={report} />
+      {report.otherTraces.length > 0 && <h2>More traces</h2>}
+      {report.otherTraces.map(({ name, title }) => (
+        <p key={name} class="track-head">
+          <span>{visible(title)}</span>
+          <Links links={linkToTrace(name)} />
+        </p>
+      ))}
+    </main>
+  );
+}
+
+function Verdicts({ caption, columns, rows }: VerdictTable) {
+  return (
+    <table class="verdicts">
+      <thead>
+        <tr>
+          {[caption, ...columns].map((heading) => (
+            <th key={heading} scope="col">{visible(heading)}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(({ label, cells }) => (
+          <tr key={label}>
+            <th scope="row">{visible(label)}</th>
+            {cells.map(({ text, status }, i) => (
+              <td key={i} class={status}>{visible(text)}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+const linkToTrace = (name: string): readonly PageLink[] => [
+  { text: "Step through", href: `${encodeURIComponent(name)}.html` },
+  { text: "JSON", href: `${encodeURIComponent(name)}.trace.json` },
+];
+
+const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
+  <span class="links">
+    {links.map(({ text, href }) => (
+      <a key={href} href={href}>{text}</a>
+    ))}
+  </span>
+);
+
+/** One timeline of the comparison. */
+interface Track {
+  readonly title: string;
+  readonly timeline: Story;
+  /** The step at which the outage starts. Earlier events are not counted. */
+  readonly firstStep: number;
+  /** The time on the timeline's own clock that is drawn at 0. */
+  readonly originMs: number;
+  readonly links: readonly PageLink[];
+}
+
+/** The log is aligned at the start of the outage, and each trace at its initial state. */
+function buildTracks({ history, explanation, matching, preVote }: IncidentReport): readonly Track[] {
+  const log = storyOfLog(explainedRun(history, explanation).run);
+  const { trouble } = explanation;
+  const firstStep = trouble === null ? 0 : stepAt(log, trouble.file, trouble.line);
+  const startTime = timeText(log, firstStep);
+  const tracks: Track[] = [
+    {
+      title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
+      timeline: log,
+      firstStep,
+      originMs: log.moments[firstStep]?.atMs ?? 0,
+      links: [{ text: "Step through", href: "logs.html" }],
+    },
+  ];
+  for (const { name, title, trace } of [matching, preVote].filter((entry) => entry !== null)) {
+    tracks.push({ title, timeline: storyOfTrace(trace), firstStep: 0, originMs: 0, links: linkToTrace(name) });
+  }
+  return tracks;
+}
+
+/** Draws all tracks on one linear time axis. */
+function Comparison({ report }: { readonly report: IncidentReport }) {
+  const tracks = buildTracks(report);
+  const lengthsMs = tracks.map(({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs);
+  const longestMs = Math.max(1000, ...lengthsMs);
+  // The margins show the state before the outage and after the last election.
+  const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
+  const marks: AxisMark[] = [];
+  for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpInterval(longestMs / 7.5)) {
+    marks.push({ position: positionOf(ms), label: `${ms / 1000} s` });
+  }
+  return (
+    <figure class="comparison">
+      {tracks.map((track) => (
+        <TrackView key={track.title} {...{ track, marks, positionOf }} />
+      ))}
+      <div class="chart" aria-hidden="true">
+        <div class="chart-names" />
+        <div class="chart-lanes">
+          <Axis marks={marks} />
+        </div>
+      </div>
+      <figcaption>
+        <ul class="legend">
+          {(["campaign", "elected", "deposed"] as const).map((kind) => (
+            <li key={kind}>
+              <SignIcon kind={kind} /> {wordOf(kind)}
+            </li>
+          ))}
+          <li>
+            <i class="swatch" /> no stable leader
+          </li>
+          <li>Numbers and colours are terms. Time counts from the rejoin.</li>
+        </ul>
+      </figcaption>
+    </figure>
+  );
+}
+
+interface TrackProps {
+  readonly track: Track;
+  readonly marks: readonly AxisMark[];
+  readonly positionOf: (msSinceOrigin: number) => number;
+}
+
+function TrackView({ track: { title, timeline, firstStep, originMs, links }, marks, positionOf }: TrackProps) {
+  const steps = timeline.moments.slice(firstStep);
+  const stepsWith = (kind: FactKind) => steps.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
+  const positions = timeline.moments.map(({ at, atMs }) =>
+    at < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
+  );
+  const election = stepsWith("elected").at(-1);
+  const winner = election && steps.at(-1)?.after.get(election.member);
+  const hasRecovered = election !== undefined && winner?.role === "leader" && timeline.loop === null;
+  const outageMs = (election?.atMs ?? originMs) - originMs;
+  const summary = [
+    times(stepsWith("campaign").length, "election round"),
+    times(stepsWith("deposed").length, "step-down"),
+  ];
+  if (hasRecovered) summary.push(`${election.member} leads term ${winner.term} after ${duration(outageMs)}`);
+  return (
+    <section class="track">
+      <div class="track-head">
+        <h3>{visible(title)}</h3>
+        <span class="soft">{visible(summary.join(", "))}</span>
+        <Links links={links} />
+      </div>
+      <div class="chart" aria-hidden="true">
+        <div class="chart-names">
+          {hasRecovered && <span>leader</span>}
+          {timeline.members.map(({ name }) => (
+            <span key={name}>{visible(name)}</span>
+          ))}
+        </div>
+        <div class="chart-lanes">
+          {marks.map(({ position }) => (
+            <i key={position} class="gridline" style={{ left: toPercent(position) }} />
+          ))}
+          {hasRecovered && (
+            <div class="strip leaders">
+              <Bar kind="outage" from={positionOf(0)} to={positionOf(outageMs)} label={duration(outageMs)} />
+              <Bar kind="recovered" from={positionOf(outageMs)} to={1} label={election.member} />
+            </div>
+          )}
+          <MemberStrips timeline={timeline} scale={{ positions, marks, breaks: [] }} iconSpacing={0.04} />
+        </div>
+      </div>
+    </section>
+  );
+}

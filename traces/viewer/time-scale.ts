@@ -1,0 +1,130 @@
+/** Maps the steps of a timeline to positions on a horizontal axis. */
+
+import type { Story } from "../trace/story.ts";
+
+/** A horizontal axis. Every position is a fraction of its width, from 0 to 1. */
+export interface TimeScale {
+  /** The position of each step, in non-decreasing order. */
+  readonly positions: readonly number[];
+  readonly marks: readonly AxisMark[];
+  /** Long idle periods, which are drawn shorter than they were. */
+  readonly breaks: readonly AxisBreak[];
+}
+
+export interface AxisMark {
+  readonly position: number;
+  readonly label: string;
+}
+
+export interface AxisBreak {
+  readonly from: number;
+  readonly to: number;
+  readonly durationMs: number;
+}
+
+/** Space at each end of the axis, so that the initial and final states are visible. */
+const margin = 0.035;
+
+/**
+ * Builds a linear time axis with at most about `maxMarks` labels at round times. Idle periods become
+ * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
+ */
+export function timeScale(timeline: Story, maxMarks: number): TimeScale {
+  const steps = timeline.moments;
+  const gapsMs = steps.map((_, i) => msBefore(timeline, i));
+  if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
+
+  const isIdle = (gapMs: number): boolean => gapMs > pauseMsOf(timeline);
+  const firstMs = timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
+  const activeMs = gapsMs.reduce((sum, gapMs) => (isIdle(gapMs) ? sum : sum + gapMs), 0);
+  const breakCount = gapsMs.filter(isIdle).length;
+  const usableWidth = 1 - 2 * margin;
+  const allBreaksWidth = activeMs === 0 ? usableWidth : Math.min(0.07 * breakCount, 0.4);
+  const widthPerMs = activeMs === 0 ? 0 : (usableWidth - allBreaksWidth) / activeMs;
+
+  const positions: number[] = [];
+  const breaks: AxisBreak[] = [];
+  let segment = { position: margin, fromMs: firstMs, toMs: firstMs };
+  const segments = [segment];
+  let position = margin;
+  for (const gapMs of gapsMs) {
+    if (isIdle(gapMs)) {
+      // The break covers the middle of the gap, which leaves the state on either side visible.
+      const width = allBreaksWidth / breakCount;
+      breaks.push({ from: position + 0.15 * width, to: position + 0.85 * width, durationMs: gapMs });
+      position += width;
+      segment = { position, fromMs: segment.toMs + gapMs, toMs: segment.toMs + gapMs };
+      segments.push(segment);
+    } else {
+      position += gapMs * widthPerMs;
+      segment.toMs += gapMs;
+    }
+    positions.push(position);
+  }
+
+  const minSpacing = 0.8 / maxMarks;
+  const minIntervalMs = timeline.tickMs === null ? 1000 : 100;
+  const intervalMs = roundUpInterval(Math.max(minIntervalMs, activeMs === 0 ? 0 : minSpacing / widthPerMs));
+  const marks: AxisMark[] = [];
+  for (const { position: start, fromMs, toMs } of segments) {
+    const firstRoundMs = Math.ceil(fromMs / intervalMs) * intervalMs;
+    for (let ms = firstRoundMs <= toMs ? firstRoundMs : fromMs; ms <= toMs; ms += intervalMs) {
+      const mark = { position: start + (ms - fromMs) * widthPerMs, label: formatTime(timeline, ms) };
+      const hasRoom = mark.position - (marks.at(-1)?.position ?? -1) >= 0.99 * minSpacing;
+      if (hasRoom && mark.position <= 1 - minSpacing / 2) marks.push(mark);
+    }
+  }
+  return { positions, marks, breaks };
+}
+
+function buildStepScale(stepCount: number, maxMarks: number): TimeScale {
+  const positions = Array.from({ length: stepCount }, (_, i) => (i + 1) / (stepCount + 1));
+  const interval = roundUpInterval(Math.max(1, (stepCount + 1) / maxMarks));
+  const marks = positions
+    .map((position, i) => ({ position, label: `step ${i + 1}` }))
+    .filter(({ position }, i) => (i + 1) % interval === 0 && position <= 1 - 0.4 / maxMarks);
+  return { positions, marks, breaks: [] };
+}
+
+/** Rounds a positive number up to 1, 2 or 5 times a power of ten. */
+export function roundUpInterval(value: number): number {
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * ([1, 2, 5].find((factor) => factor * power >= value) ?? 10);
+}
+
+/** Returns the milliseconds between a step and the previous one, or 0 if either has no time. */
+export function msBefore({ moments: steps, tickMs }: Story, index: number): number {
+  const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.atMs;
+  const currentMs = steps[index]?.atMs;
+  return previousMs == null || currentMs == null ? 0 : currentMs - previousMs;
+}
+
+/**
+ * Returns the gap above which the cluster counts as idle: four election timeouts, of 1 s if unknown.
+ * A member without a leader would have campaigned by then.
+ */
+export function pauseMsOf({ electionTick, tickMs }: Story): number {
+  return 4 * (electionTick === null || tickMs === null ? 1000 : electionTick * tickMs);
+}
+
+/** Formats a time as seconds since the start of a trace, or as the time of day in a log. */
+function formatTime({ tickMs }: Story, ms: number): string {
+  return tickMs === null ? new Date(ms).toISOString().slice(11, 19) : `${(ms / 1000).toFixed(1)} s`;
+}
+
+/**
+ * Returns the time label of a step, or "" if it has none.
+ *
+ * A step from a log is labelled only if its own timestamp agrees with the skew-corrected time. Every
+ * label can therefore be found in the log, and labels never run backwards.
+ */
+export function timeText(timeline: Story, index: number): string {
+  const step = timeline.moments[index];
+  if (step?.atMs == null) return "";
+  const label = formatTime(timeline, step.atMs);
+  if (timeline.tickMs !== null) return label;
+  const timestamp = step.lines[0]?.place?.stamp ?? "";
+  if (timestamp.includes(label)) return label;
+  const uptimeSeconds = Math.floor(step.atMs / 1000);
+  return Number.parseInt(timestamp) === uptimeSeconds ? `${uptimeSeconds} s` : "";
+}
