@@ -53,10 +53,10 @@ export { UsageError } from "./usage-error.ts";
 /** For lists and choices, with a sentence each. */
 export interface Named {
   readonly name: string;
-  readonly says: string;
+  readonly description: string;
 }
 
-const named = ({ name, says }: Named): Named => ({ name, says });
+const named = ({ name, description }: Named): Named => ({ name, description });
 export const variants: readonly Named[] = variantsAndMutants.map(named);
 export const scenarios: readonly Named[] = namedScenarios.map(named);
 export const properties: readonly Named[] = allProperties.map(named);
@@ -64,7 +64,7 @@ export const properties: readonly Named[] = allProperties.map(named);
 export const exportFormats: readonly Named[] = exporters.map(named);
 
 /** Rules, start and regime. Absent fields have the defaults of `quorate check`. */
-export interface Asked extends SetupOptions {
+export interface ModelConfig extends SetupOptions {
   /** A name (`variants`), the path of a JSON file, or the contents of one. */
   readonly variant: string | VariantFile;
 }
@@ -90,7 +90,7 @@ export interface CheckOptions extends SearchOptions {
   readonly properties?: readonly (string | UserProperty)[];
 }
 
-export interface Checked {
+export interface CheckResult {
   /** In the order of the searches: built-in properties first, then your own. */
   readonly results: readonly Result[];
   /** The trace that shows a result, by property: a counterexample, a lasso, or a worst case. */
@@ -99,7 +99,7 @@ export interface Checked {
 }
 
 /** Explores and evaluates, as `quorate check` does. */
-export async function check({ variant, ...start }: Asked, options: CheckOptions = {}): Promise<Checked> {
+export async function check({ variant, ...start }: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
   const { delay, prompt, lockStep } = start.regime ?? {};
   const isNetworkOpen = delay === undefined && prompt === undefined && lockStep === undefined;
   const given = options.properties ?? ["safety"];
@@ -118,7 +118,7 @@ export async function check({ variant, ...start }: Asked, options: CheckOptions 
   return { ...(await evaluateAll(setup, asked, runOf(options), keep)), traces };
 }
 
-export interface OddsAsked extends Omit<Asked, "budgets" | "regime"> {
+export interface OddsAsked extends Omit<ModelConfig, "budgets" | "regime"> {
   /**
    * Seconds for which to give the probability of "so long or longer"; default: the length of the incident.
    */

@@ -237,7 +237,7 @@ Otherwise relays on loopback ports cut servers off.
 
 Faults:
 ${Object.entries(faults)
-  .map(([name, { says }]) => `  ${name.padEnd(12)} ${says}`)
+  .map(([name, { description }]) => `  ${name.padEnd(12)} ${description}`)
   .join("\n")}
   late-acknowledgements: the leader hears late from the others, and stands still. On some releases a
                linearizable read then returns old data (etcd#20418). Not in "all".
@@ -286,7 +286,7 @@ const addTraces: Add = (quorate, setExit, out) => {
       const { replayTrace } = await import("./commands/export.ts");
       setExit(await replayTrace(path, out, options));
     });
-  const to = new Option("--to, --format <format>", exporters.map(({ name, says }) => `${name}: ${says}`).join("; "));
+  const to = new Option("--to, --format <format>", exporters.map(({ name, description }) => `${name}: ${description}`).join("; "));
   quorate
     .command("export")
     .description("turn a trace into a page, a text or another format")

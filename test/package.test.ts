@@ -79,7 +79,7 @@ test("pages and threads work there, and a queue needs what it names", { skip: wh
   const [trace = ""] = readdirSync(join(folder, "traces-out"));
   assert.match(quorate("export", join("traces-out", trace), "--to", "html"), /^exit 0\n<!doctype html>/i);
   const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
-  const plan = { format: "quorate-sweep-plan", version: 1, name: "two", matrix };
+  const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
   writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
   assert.match(quorate("sweep", "plan.json", "--format", "csv", "--quiet"), /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/);
   assert.match(quorate("worker", "--queue", "redis://127.0.0.1"), /^exit 2\nquorate: .*npm install bullmq ioredis\n$/);

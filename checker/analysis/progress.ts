@@ -43,7 +43,7 @@ export interface LivenessFinding {
 
 export interface ProgressFindings {
   /** Bounds that were hit and could hide something, and how often. */
-  readonly hiding: Readonly<Record<string, number>>;
+  readonly limitingBounds: Readonly<Record<string, number>>;
   readonly worst: readonly WorstFinding[];
   readonly liveness: readonly LivenessFinding[];
   readonly stableStates: number;
@@ -62,23 +62,23 @@ export type SearchBound = (typeof searchBounds)[number];
 export function progressOf(explored: ClusterExplored, asked: readonly string[] = []): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
-  const hiding = searchBounds.flatMap((name): [string, number][] => {
+  const limitingBounds = searchBounds.flatMap((name): [string, number][] => {
     const count = explored.boundHits[name] ?? 0;
     return count > 0 ? [[name, count]] : [];
   });
-  const isWhole = explored.cut === null && hiding.length === 0;
+  const isWhole = explored.stopReason === null && limitingBounds.length === 0;
   const hasLeader = statesWithLeader(explored);
   const stable = stableIn(graph, hasLeader);
   // Leaders that stay for ever, but might not, show less than a cluster without one.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
   return {
-    hiding: Object.fromEntries(hiding),
+    limitingBounds: Object.fromEntries(limitingBounds),
     worst: worstNames.map((name) =>
       worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
     ),
     liveness: [
       afOf("EventuallyStableLeader", graph, stable, { isWhole, isTelling: isLeaderless }),
-      agEfStable(graph, stable, isWhole),
+      stableLeaderReachable(graph, stable, isWhole),
       ...aboutEveryone
         .filter(({ name }) => asked.includes(name))
         .map((one) => afOfEveryone(one, explored, graph, isWhole)),
@@ -156,12 +156,12 @@ function worstOf(
         isTelling: isLeaderless,
       });
     case "Disruptions":
-      return counting(disturbances(graph, explored));
+      return counting(disruptions(graph, explored));
   }
 }
 
 /** Counts depositions by a member that could not be elected, of a leader that had its quorum. */
-function disturbances(graph: Graph, explored: ClusterExplored): Weights {
+function disruptions(graph: Graph, explored: ClusterExplored): Weights {
   return (edge, source) => {
     const own = graph.marks[edge] ?? 0;
     if ((own & marks.deposition) === 0 || senderOf(own) === 0) return 0;
@@ -232,7 +232,7 @@ function afOf(
   }
 }
 
-function agEfStable(
+function stableLeaderReachable(
   graph: Graph,
   stable: Uint8Array,
   isWhole: boolean,

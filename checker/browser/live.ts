@@ -24,7 +24,7 @@ export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): H
   return { taken, choices: machine.successors(state).map(recorded), refused: machine.refusals(state) };
 }
 
-function stateAfter({ loop, laps, ...trace }: Trace, after: number): MachineState {
+function stateAfter({ loop, loopIterations, ...trace }: Trace, after: number): MachineState {
   const begun: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = machineOf(clusterIn(trace));
   const replayed = replay(begun, machine);

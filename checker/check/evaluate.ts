@@ -162,7 +162,7 @@ export async function evaluate(
     const trace = traces[at] ?? null;
     const notes = [
       ...(shortest[at]?.isShortest === false ? [mayBeLonger] : []),
-      ...(explored.cut === "memory" && keepsGraph ? [graphInMemory] : []),
+      ...(explored.stopReason === "memory" && keepsGraph ? [graphInMemory] : []),
     ];
     return { result: resultOf(searched, property, trace, explored.relevant[at] ?? 0, notes), trace };
   });
@@ -254,13 +254,13 @@ function resultOf(
   relevant: number,
   furtherNotes: readonly string[],
 ): Result {
-  const hiding = trace === null ? hidingBounds(explored, property.name) : [];
-  const isComplete = explored.cut === null && hiding.length === 0;
+  const limitingBounds = trace === null ? hidingBounds(explored, property.name) : [];
+  const isComplete = explored.stopReason === null && limitingBounds.length === 0;
   const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "unknown";
   const notes = [
     ...furtherNotes,
     ...(verdict === "holds" && relevant === 0 ? ["vacuous: no state exercises it"] : []),
-    ...hiding.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
+    ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];
   return {
     variant: variant.name, scenario: titleOf(scenario), regime, property: property.name, verdict,
@@ -299,10 +299,10 @@ function hidingNote(bound: SearchBound, hits: number, { campaigns, capacity }: R
 }
 
 function explorationOf({ variant, scenario }: Setup, explored: ClusterExplored): Exploration {
-  const { states, transitions, depth, boundHits, actions, frontier, cut } = explored;
+  const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {
     variant: variant.name, scenario: titleOf(scenario), states, transitions, depth,
     boundHits, actions, frontier,
-    endedEarly: explored.isDecided, cut,
+    endedEarly: explored.isDecided, stopReason,
   };
 }

@@ -59,17 +59,17 @@ export const stepsFrom = (cluster: Cluster, state: MachineState): readonly Marke
 /** Why a step, or the state after it, violates a property; null: it does not. */
 export function violationOf(
   cluster: Cluster,
-  { brokenState, brokenStep }: ClusterProperty,
+  { checkState, checkTransition }: ClusterProperty,
   before: MachineState,
   after: MachineState,
 ): string | null {
   const parts = after.parts.map((part, slot) => cluster.observe(slot, part));
-  const byState = brokenState?.({ parts, shared: cluster.observeShared(after.shared) }) ?? null;
-  if (byState !== null || brokenStep === null) return byState;
+  const byState = checkState?.({ parts, shared: cluster.observeShared(after.shared) }) ?? null;
+  if (byState !== null || checkTransition === null) return byState;
   for (const [slot, seen] of parts.entries()) {
     const earlier = before.parts[slot];
     if (earlier === undefined || earlier === after.parts[slot]) continue;
-    const reason = brokenStep(cluster.observe(slot, earlier), seen);
+    const reason = checkTransition(cluster.observe(slot, earlier), seen);
     if (reason !== null) return reason;
   }
   return null;

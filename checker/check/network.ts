@@ -76,7 +76,7 @@ function ifLate(results: readonly Result[]): string | null {
 function ifOther(results: readonly Result[], isInstant: boolean): string | null {
   // What is bounded may still exceed the number that the user gave.
   const isLimited = ({ property }: Result): boolean =>
-    typeof progressPropertyNamed(property)?.most === "number";
+    typeof progressPropertyNamed(property)?.max === "number";
   const differing = results
     .filter((result) => isIn(onlyIfInstant, result))
     .filter((one) => (isInstant ? one.verdict === "holds" : one.verdict === "violated" && !isLimited(one)))

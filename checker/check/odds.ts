@@ -41,18 +41,18 @@ export function oddsOf(setup: Setup, options: OddsOptions = {}): Odds {
   const distribution = distributionOf(found);
   const isKnown = isWhole(found);
   return {
-    format: "quorate-odds", version: 1, variant: variant.name, scenario: titleOf(scenario),
+    format: "quorate-odds", version: 2, variant: variant.name, scenario: titleOf(scenario),
     members, term, electionTick, tickMs,
     distribution: distribution.pairs,
-    mean: meanOf(distribution),
-    median: quantileOf(distribution, 0.5),
-    p90: quantileOf(distribution, 0.9),
-    p99: quantileOf(distribution, 0.99),
+    meanTicks: meanOf(distribution),
+    medianTicks: quantileOf(distribution, 0.5),
+    p90Ticks: quantileOf(distribution, 0.9),
+    p99Ticks: quantileOf(distribution, 0.99),
     // Infinite or unknown unless every execution was followed to its stable leader.
     expectedCampaigns: isKnown ? found.campaigns : null,
-    expectedDepositions: isKnown ? found.depositions : null,
-    cutMass: found.cutMass,
-    neverMass: found.neverMass,
+    expectedStepDowns: isKnown ? found.stepDowns : null,
+    truncatedProbability: found.truncatedProbability,
+    neverStableProbability: found.neverStableProbability,
     atLeast: seconds.map((least) => {
       const ticks = ticksFrom(least, tickMs);
       return { seconds: least, ticks, probability: atLeast(distribution, ticks) };
@@ -80,14 +80,14 @@ const scaledFrom = 12;
  * ticks.
  */
 function solvedOrScaled(setup: Setup, options: OddsOptions): Solved {
-  const { electionTick, members, ownRules = {} } = setup.scenario;
+  const { electionTick, members, memberOverrides = {} } = setup.scenario;
   const orders = permutations(Array.from({ length: members }, (_, slot) => slot));
   const roundsWith = (ticks: number): Rounds => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
     return roundsOf(promptCluster(resized), options.maxStates ?? mostStatesOf(members));
   };
   const rounds = roundsWith(electionTick);
-  const isShared = Object.values(ownRules).every((own) => own.electionTick === undefined);
+  const isShared = Object.values(memberOverrides).every((own) => own.electionTick === undefined);
   const mayScale =
     electionTick > scaledFrom && members === 3 && options.maxStates === undefined && isShared;
   // The other orders have about as many states.

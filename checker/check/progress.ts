@@ -36,14 +36,14 @@ export function evaluateProgress(
 ): Evaluated {
   const { variant, scenario } = searched.setup;
   const { verdict, worst, reason, shown } = findingFor(property, progress);
-  const hiding = Object.keys(progress.hiding);
+  const limitingBounds = Object.keys(progress.limitingBounds);
   const notes = [
     ...(livenessNames.some((name) => name === property.finding) ? [`fairness assumed: ${fairness}`] : []),
-    ...(verdict === "unknown" && hiding.length > 0
-      ? [`not proved: the search reached its bounds (${hiding.join(", ")}), and may have missed more`]
+    ...(verdict === "unknown" && limitingBounds.length > 0
+      ? [`not proved: the search reached its bounds (${limitingBounds.join(", ")}), and may have missed more`]
       : []),
   ];
-  const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.says, shown);
+  const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
   return {
     result: {
       variant: variant.name, scenario: titleOf(scenario), regime, property: property.name, verdict,
@@ -64,7 +64,7 @@ interface Finding {
 }
 
 function findingFor(
-  { finding, most }: ProgressProperty,
+  { finding, max }: ProgressProperty,
   { worst: worsts, liveness }: ProgressFindings,
 ): Finding {
   const live = liveness.find(({ name }) => name === finding);
@@ -78,7 +78,7 @@ function findingFor(
     return { verdict: "violated", worst, reason: `there is no bound on ${noun}s`, shown };
   }
   const seen = worst ?? atLeast ?? 0;
-  if (most !== null && seen > most) {
+  if (max !== null && seen > max) {
     return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
   }
   if (worst === null) return { verdict: "unknown", worst, reason: `${counted(seen)} found so far`, shown };
@@ -90,7 +90,7 @@ function findingFor(
  * not exist: then nothing is known.
  */
 export function confirmed(progress: ProgressFindings, searched: Searched): ProgressFindings {
-  if (progress.hiding["farGap"] === undefined) return progress;
+  if (progress.limitingBounds["farGap"] === undefined) return progress;
   const isReal = ({ name, shown }: { readonly name: string; readonly shown: WitnessPath | null }): boolean =>
     shown === null || traceOf(searched, name, "", shown) !== null;
   return {
@@ -137,8 +137,8 @@ function traceOf(
   const { stem, cycle } = shown.lasso;
   // Values that the graph does not keep may still change in the first laps: the lasso starts after them.
   for (let before = 0; before < lapsMax; before += 1) {
-    const laps = Array.from({ length: before + 2 }, () => edgesOf(cycle)).flat();
-    const steps = walkGraph(cluster, [...edgesOf(stem), ...laps]);
+    const loopIterations = Array.from({ length: before + 2 }, () => edgesOf(cycle)).flat();
+    const steps = walkGraph(cluster, [...edgesOf(stem), ...loopIterations]);
     if (steps === null) return unshown(noSteps);
     const path = steps.flat();
     const start = steps.slice(0, steps.length - 2 * cycle.edges.length).flat().length;

@@ -31,11 +31,6 @@ export function currentPropertyName(name: string): string {
   return name.replace(/^[^:]+/, (family) => renamedProperties.get(family) ?? family);
 }
 
-/** Returns the current spelling of a variant name: "-prevote" became "+no-prevote". */
-export function currentVariantName(name: string): string {
-  return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
-}
-
 /** Describes the first renamed command or flag in `args`, or returns null if there is none. */
 export function describeRenamedArgument(args: readonly string[]): string | null {
   if (args[0] === "museum") return 'the command "museum" was renamed: use "bugs"';

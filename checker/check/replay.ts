@@ -58,7 +58,7 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
 
 /** What a lasso or a witness claims and does not show, or null. */
 function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState[]): string | null {
-  const { property: name, kind, loop = 0, laps = 1, steps, reason } = trace;
+  const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = progressPropertyNamed(name);
   if (property === null) return `"${name}" is no known property of progress`;
   const taken = marksAlong(trace, cluster, states);
@@ -67,7 +67,7 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
     if (why === null || property.finding !== "TimeToStableLeader") return why;
     return unseenIn(property, reason, countIn("TimeToStableLeader", withoutCalm(taken, cluster, states), states));
   }
-  const end = loop + (steps.length - loop) / laps;
+  const end = loop + (steps.length - loop) / loopIterations;
   const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
   const isShown =
     mayRepeat[property.finding](cycle, within) ||
@@ -102,7 +102,7 @@ function marksAlong(
 
 const has = (mark: number) => (taken: readonly number[]): boolean => taken.some((own) => (own & mark) !== 0);
 
-const disturbances = (taken: readonly number[], states: readonly MachineState[]): number =>
+const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, at) => {
     const isDeposition = (own & marks.deposition) !== 0 && senderOf(own) !== 0;
     return isDeposition && isDisturber(states[at]?.parts ?? [], senderOf(own));
@@ -146,7 +146,7 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
   ElectionRounds: has(marks.campaign),
   Elections: has(marks.election),
   StepDowns: has(marks.deposition),
-  Disruptions: (cycle, states) => disturbances(cycle, states) > 0,
+  Disruptions: (cycle, states) => disruptions(cycle, states) > 0,
   TimeToStableLeader: isRestless,
   "EventuallyStableLeader": isRestless,
   "EventuallyFollowed": neverShared("EventuallyFollowed"),
@@ -170,7 +170,7 @@ function countIn(
     case "StepDowns":
       return count(marks.deposition);
     case "Disruptions":
-      return disturbances(taken, states);
+      return disruptions(taken, states);
     case "TimeToStableLeader": {
       const last = taken.findLastIndex((own) => (own & marks.election) !== 0);
       return count(marks.time, taken.slice(0, 1 + last));

@@ -51,23 +51,23 @@ export async function progressRowOf(
   const seconds = (ticks: number | null) => (ticks === null ? null : (ticks * scenario.tickMs) / 1000);
   const row: ComparisonRow = {
     variant: variant.name, safety: "unknown",
-    rounds: worst("ElectionRounds"), elections: worst("Elections"), depositions: worst("StepDowns"),
-    ticks: worst("TimeToStableLeader"), disturbances: worst("Disruptions"),
-    afStable: liveness("EventuallyStableLeader"), agEfStable: liveness("StableLeaderReachable"),
-    meanSeconds: seconds(odds.mean), p99Seconds: seconds(odds.p99),
+    rounds: worst("ElectionRounds"), elections: worst("Elections"), stepDowns: worst("StepDowns"),
+    ticks: worst("TimeToStableLeader"), disruptions: worst("Disruptions"),
+    eventuallyStableLeader: liveness("EventuallyStableLeader"), stableLeaderReachable: liveness("StableLeaderReachable"),
+    meanSeconds: seconds(odds.meanTicks), p99Seconds: seconds(odds.p99Ticks),
     atLeast13s: odds.atLeast?.[0]?.probability ?? null,
     states: 0, transitions: 0, depth: 0,
     scenario: titleOf(scenario), regime,
     electionTick: scenario.electionTick, tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),
-    found: Object.fromEntries(
+    lowerBounds: Object.fromEntries(
       worstNames.flatMap((name) => {
         const atLeast = worstFinding(name)?.atLeast ?? null;
         return atLeast === null ? [] : [[name, atLeast]];
       }),
     ),
-    hiding: progress.hiding, stableStates: progress.stableStates,
-    cut: one.cut,
+    limitingBounds: progress.limitingBounds, stableStates: progress.stableStates,
+    stopReason: one.stopReason,
     traces: write === null ? {} : written(shown(analyses), write),
   };
   return withSearches(row, analyses.map(({ explored }) => explored));
@@ -104,7 +104,7 @@ const hasOdds = ({ scenario }: Setup): boolean =>
   !scenario.oneEntryPerAppend &&
   Object.values(scenario.budgets).every((budget) => budget === 0);
 
-const noOdds: Pick<Odds, "mean" | "p99" | "atLeast"> = { mean: null, p99: null };
+const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = { meanTicks: null, p99Ticks: null };
 
 function verdictOf(results: readonly Pick<Result, "verdict">[]): Verdict {
   const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);

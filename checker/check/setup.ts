@@ -14,7 +14,7 @@ import type { ScenarioFile, VariantFile } from "../../traces/formats/document.ts
 import { same, unknownName } from "../../traces/formats/parse-json.ts";
 import { variantFor } from "../../traces/history/versions.ts";
 import { UsageError } from "../usage-error.ts";
-import { currentVariantName } from "./renamed.ts";
+import { currentVariantName } from "../../traces/formats/upgrade.ts";
 import { isJsonFile, linkIn, scenarioIn, scenarioOf, variantIn, variantOf } from "./user-files.ts";
 
 export interface Setup {
@@ -92,7 +92,7 @@ function breakagesAsked({ broken, flapping, pauseTicks }: SetupOptions, members:
     links.map((link) => linkIn(link, names, flag));
   return {
     ...(broken && { broken: linksIn(broken, "--broken") }),
-    ...(flapping && { loose: linksIn(flapping, "--flapping"), endless: true }),
+    ...(flapping && { flappingLinks: linksIn(flapping, "--flapping"), unlimitedFaults: true }),
     ...(pauseTicks !== undefined && { pauseTicks }),
   };
 }

@@ -47,13 +47,13 @@ export function readText(path: string): string {
 }
 
 function madeVariant(text: string, where: string): Variant {
-  const { name, says, extends: extended, rules } = valid(readDocument("quorate-variant", text), where);
+  const { name, description, extends: extended, rules } = valid(readDocument("quorate-variant", text), where);
   const builtIn = [...variants, ...otherPrograms];
   const known = named(extended, builtIn, "variant", where);
   refuseTaken(name, [...builtIn, ...mutants], "variant", where);
   return {
     name,
-    says: says ?? `${extended}, changed by ${where}.`,
+    description: description ?? `${extended}, changed by ${where}.`,
     rules: { ...known.rules, ...rules },
     caughtBy: null,
   };
@@ -74,12 +74,12 @@ function madeScenario(text: string, where: string): Scenario {
       `${where}: term: the terms of figure-8 are those of the paper's figure; leave it out.`,
     );
   }
-  const { says, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
+  const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   return {
     ...base,
     own: file.name,
-    says: says ?? `${base.name}, changed by ${where}.`,
+    description: description ?? `${base.name}, changed by ${where}.`,
     members: size,
     term: term ?? highest,
     electionTick: electionTick ?? base.electionTick,
@@ -97,20 +97,20 @@ function madeScenario(text: string, where: string): Scenario {
 }
 
 function breakagesOf(
-  { broken, loose, pauseTicks, endless, ownRules }: ScenarioFile,
+  { broken, flappingLinks, pauseTicks, unlimitedFaults, memberOverrides }: ScenarioFile,
   names: readonly string[],
   where: string,
 ): Partial<Scenario> {
-  const own = Object.entries(ownRules ?? {}).map(([name, rules]): readonly [number, OwnRules] => [
-    numberOf(name, names, `${where}: ownRules`),
+  const own = Object.entries(memberOverrides ?? {}).map(([name, rules]): readonly [number, OwnRules] => [
+    numberOf(name, names, `${where}: memberOverrides`),
     rules,
   ]);
   return {
     ...(broken && { broken: broken.map((text) => linkIn(text, names, `${where}: broken`)) }),
-    ...(loose && { loose: loose.map((text) => linkIn(text, names, `${where}: loose`)) }),
+    ...(flappingLinks && { flappingLinks: flappingLinks.map((text) => linkIn(text, names, `${where}: flappingLinks`)) }),
     ...(pauseTicks !== undefined && { pauseTicks }),
-    ...(endless && { endless }),
-    ...(ownRules && { ownRules: Object.fromEntries(own) }),
+    ...(unlimitedFaults && { unlimitedFaults }),
+    ...(memberOverrides && { memberOverrides: Object.fromEntries(own) }),
   };
 }
 
@@ -149,7 +149,7 @@ function clusterOf(
           return asked === null ? 0 : numberOf(asked, names, `${where}: cluster (${name}).${field}`);
         };
         const itself = role === "leader" ? name : undefined;
-        const knowsLead = condition === "up" || condition === "cut";
+        const knowsLead = condition === "up" || condition === "isolated";
         const leader = knowsLead ? leaders.find((one) => one.term === term)?.name : undefined;
         return {
           name, condition, role, term, commit, log,
@@ -250,7 +250,7 @@ export async function propertiesIn(path: string): Promise<readonly UserProperty[
   const { property, properties }: typeof exported = { ...(exported["default"] as object), ...exported };
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0) return found.map((value) => checkedProperty(value, path));
-  throw new UsageError(`${path}: exports no property. Export one: export const property = { name, says, brokenState }`);
+  throw new UsageError(`${path}: exports no property. Export one: export const property = { name, description, checkState }`);
 }
 
 async function imported(path: string): Promise<Readonly<Record<string, unknown>>> {
@@ -276,24 +276,24 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
 
 /** The value as a property, or a usage error that begins with `where`. */
 export function checkedProperty(value: unknown, where: string): UserProperty {
-  const wrong = typeof value === "object" && value !== null ? wrongIn(value) : "is no object with name, says, brokenState";
+  const wrong = typeof value === "object" && value !== null ? wrongIn(value) : "is no object with name, description, checkState";
   if (wrong === null) return value as UserProperty;
   throw new UsageError(`${where}: ${wrong}. Fix the property.`);
 }
 
 function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): string | null {
-  const { name, says, brokenState, brokenStep, relevant, ...others } = given;
+  const { name, description, checkState, checkTransition, relevant, ...others } = given;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) return `${unknown}: is not one of name, says, brokenState, brokenStep, relevant`;
+  if (unknown !== undefined) return `${unknown}: is not one of name, description, checkState, checkTransition, relevant`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
     return `name: is ${shown(name)}, not letters, digits and inner spaces, 100 at most`;
   }
-  if (typeof says !== "string") return `${name}: says: is no sentence`;
-  const functions = [brokenState, brokenStep, relevant].filter((one) => one !== undefined);
+  if (typeof description !== "string") return `${name}: description: is no sentence`;
+  const functions = [checkState, checkTransition, relevant].filter((one) => one !== undefined);
   if (functions.some((one) => typeof one !== "function")) {
-    return `${name}: brokenState, brokenStep and relevant must be functions`;
+    return `${name}: checkState, checkTransition and relevant must be functions`;
   }
-  if (brokenState === undefined && brokenStep === undefined) return `${name}: lacks brokenState and brokenStep`;
+  if (checkState === undefined && checkTransition === undefined) return `${name}: lacks checkState and checkTransition`;
   const isTaken = name === "safety" || name === "liveness" || (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
   return isTaken || allProperties.some((one) => one.name === name)
     ? `name: "${name}" is a property of quorate's own`

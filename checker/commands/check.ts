@@ -56,7 +56,7 @@ export async function check(
   const states = explorations.reduce((sum, exploration) => sum + exploration.states, 0);
   const report: Report = {
     format: "quorate-report",
-    version: 1,
+    version: 2,
     results: withExpectations(results, expectations),
     explorations,
     run: { elapsedMs, statesPerSecond: Math.round((1000 * states) / Math.max(1, elapsedMs)) },

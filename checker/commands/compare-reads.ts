@@ -63,7 +63,7 @@ export async function compareReads(
     }
   });
   const elapsedMs = Math.round(performance.now() - startMs);
-  const report: Report = { format: "quorate-report", version: 1, results, explorations, run: { elapsedMs } };
+  const report: Report = { format: "quorate-report", version: 2, results, explorations, run: { elapsedMs } };
   const table = { head: ["variant", "reads by", ...networks.map(({ title }) => title)], rows, naming: 2 };
   if (options.format === "json") out(JSON.stringify(report, null, 1));
   else if (options.format === "md") out(markdownTable(table));

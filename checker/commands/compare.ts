@@ -45,7 +45,7 @@ export async function compare(names: readonly string[], options: CompareOptions,
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
   const { rows } = await compared(jobsFor(names, options), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
-  return rows.some(({ cut, safety }) => cut !== null || safety === "unknown") ? 3 : 0;
+  return rows.some(({ stopReason, safety }) => stopReason !== null || safety === "unknown") ? 3 : 0;
 }
 
 export const incidentVariants = ["etcd-3.1.4", "etcd-3.1.4+lead-fix", "etcd-3.4", "etcd-3.4+prevote"];
@@ -109,7 +109,7 @@ async function compared(
   const times = Object.fromEntries(all.map((one, at) => [`row${at}Ms`, one.elapsedMs]));
   const rows = all.map(({ row }) => row);
   const run = { elapsedMs, ...times };
-  const comparison: Comparison = { format: "quorate-comparison", version: 1, rows, run };
+  const comparison: Comparison = { format: "quorate-comparison", version: 2, rows, run };
   if (format === "json") out(JSON.stringify(comparison, null, 1));
   else if (format === "md") out(groupedByRegime(rows).map(markdownOf).join("\n\n"));
   else {
@@ -165,8 +165,8 @@ interface Cut {
 
 const wasCut = (answer: SweepAnswer): boolean =>
   answer.format === "quorate-report"
-    ? answer.explorations.some(({ cut }) => isLimit(cut))
-    : answer.format === "quorate-comparison" && answer.rows.some(({ cut }) => isLimit(cut));
+    ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
+    : answer.format === "quorate-comparison" && answer.rows.some(({ stopReason }) => isLimit(stopReason));
 
 const isLimit = (cut: string | null): boolean => cut === "states" || cut === "time" || cut === "memory";
 
@@ -184,7 +184,7 @@ function cutToo(answer: SweepAnswer, { setup: { regime } }: Job): SweepAnswer {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
-    return { ...row, regime, agEfStable: "unknown", cut: `${row.cut} on a stricter network` };
+    return { ...row, regime, stableLeaderReachable: "unknown", stopReason: `${row.stopReason} on a stricter network` };
   });
   return { ...answer, rows };
 }

@@ -11,7 +11,7 @@ import type { Table } from "./table.ts";
 /** The checks that fail, one in each line. */
 export const failedChecks = ({ rows }: Pick<Drill, "rows">): readonly string[] =>
   rows.flatMap(({ fault, variant, checks }) =>
-    checks.filter(({ holds }) => !holds).map(({ says }) => `${fault}, ${variant}: does not hold: ${says}`),
+    checks.filter(({ holds }) => !holds).map(({ description }) => `${fault}, ${variant}: does not hold: ${description}`),
   );
 
 export function drillText(document: Drill): string {
@@ -89,7 +89,7 @@ function measuredLines(row: DrillRow): readonly string[] {
 const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
 
 export function measuredTable(runs: readonly DrillRun[], { ticks }: Agreement, odds: Odds): Table {
-  const { distribution, tickMs, mean, expectedCampaigns, expectedDepositions } = odds;
+  const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
   const within = (most: number): number =>
     distribution.reduce((sum, [at, part]) => (at <= most ? sum + part : sum), 0);
   const marks = sharesShown.flatMap((share) => distribution.find(([at]) => within(at) >= share)?.[0] ?? []);
@@ -104,11 +104,11 @@ export function measuredTable(runs: readonly DrillRun[], { ticks }: Agreement, o
         percent(ticks.filter((one) => one <= most).length / ticks.length),
         percent(within(most)),
       ]),
-      ["on average after", seconds(average(ticks)), mean === null ? "-" : seconds(mean)],
+      ["on average after", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
       ["the longest", seconds(ticks.at(-1) ?? 0), longestIn(odds, ticks)],
       ["campaigns, on average", expected(average(runs.map((run) => run.campaigns))), expected(expectedCampaigns)],
-      ["leaders deposed, on average", expected(average(runs.map((run) => run.depositions))),
-        expected(expectedDepositions)],
+      ["leaders deposed, on average", expected(average(runs.map((run) => run.stepDowns))),
+        expected(expectedStepDowns)],
     ],
   };
 }
@@ -135,13 +135,13 @@ export function drillTable(rows: readonly DrillRow[]): Table {
     const { odds } = model;
     const mean = (of: (run: DrillRun) => number): number => average(runs.map(of));
     const seconds = mean((run) => run.timeToStableMs) / 1000;
-    const expected = odds?.mean == null ? null : (odds.mean * odds.tickMs) / 1000;
+    const expected = odds?.meanTicks == null ? null : (odds.meanTicks * odds.tickMs) / 1000;
     return {
       fault, variant,
       compared: `${comparableIn(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} (${fateIn(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
-      depositions: `${mean((run) => run.depositions).toFixed(1)} (${bound(model.depositionsMax)})`,
+      depositions: `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
     };
   });

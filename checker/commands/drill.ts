@@ -60,7 +60,7 @@ export async function drill(options: DrillOptions, out: (text: string) => void):
   const rows = await rowsFor(asked, program, relaysBecause === null, options, progress);
   progress.done();
   const document: Drill = {
-    format: "quorate-drill", version: 1, etcd: program.version, heartbeatMs, electionMs,
+    format: "quorate-drill", version: 2, etcd: program.version, heartbeatMs, electionMs,
     relaysBecause, rows, assumptions,
     run: { at, seconds: (performance.now() - startMs) / 1000 },
   };

@@ -188,15 +188,15 @@ function oddsFor(
   const setup = setupOf(variant, { scenario, members, electionTick, tickMs });
   const atLeast = tookMs === null ? [] : [tookMs / 1000];
   const odds = oddsOf(setup, { atLeast, maxStates });
-  const isBounded = odds.cutMass === 0 && odds.neverMass === 0;
+  const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;
   const ms = (ticks: number | null): number | null => (ticks === null ? null : ticks * tickMs);
   return {
     variant, scenario, electionTick, tickMs,
-    meanMs: ms(odds.mean),
-    p99Ms: ms(odds.p99),
+    meanMs: ms(odds.meanTicks),
+    p99Ms: ms(odds.p99Ticks),
     mostMs: isBounded ? ms(odds.distribution.at(-1)?.[0] ?? null) : null,
     expectedCampaigns: odds.expectedCampaigns,
-    expectedDepositions: odds.expectedDepositions,
+    expectedStepDowns: odds.expectedStepDowns,
     atLeastAsLong: odds.atLeast?.[0]?.probability ?? null,
   };
 }

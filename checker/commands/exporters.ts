@@ -7,29 +7,29 @@ import type { Trace } from "../../traces/formats/document.ts";
 
 export interface Exporter {
   readonly name: string;
-  readonly says: string;
+  readonly description: string;
   readonly write: (trace: Trace) => Promise<string>;
 }
 
 export const exporters: readonly Exporter[] = [
   {
     name: "md",
-    says: "the story, in Markdown",
+    description: "the story, in Markdown",
     write: async (trace) => (await import("../../traces/trace/markdown.ts")).exportMarkdown(trace),
   },
   {
     name: "log",
-    says: "etcd's log lines",
+    description: "etcd's log lines",
     write: async (trace) => (await import("../../traces/trace/markdown.ts")).exportLog(trace),
   },
   {
     name: "html",
-    says: "a page to look at and step through, in one file",
+    description: "a page to look at and step through, in one file",
     write: async (trace) => await (await import("../../traces/viewer/page.tsx")).tracePage(trace),
   },
   {
     name: "json",
-    says: "the trace itself, as other programs read it",
+    description: "the trace itself, as other programs read it",
     write: async (trace) => (await import("../../traces/formats/write.ts")).documentText(trace),
   },
 ];

@@ -194,9 +194,9 @@ export const rarity = (probability: number): string =>
 
 function tableOf(found: readonly Row[], late: Late): readonly string[] {
   const rows = found.map((row) => {
-    const { mean, atLeast = [] } = row.odds;
+    const { meanTicks, atLeast = [] } = row.odds;
     const [{ probability } = { probability: 0 }] = atLeast;
-    return [`  ${row.title}`, mean === null ? "-" : secondsOf(mean, row.odds), worstText(row), rarity(probability)];
+    return [`  ${row.title}`, meanTicks === null ? "-" : secondsOf(meanTicks, row.odds), worstText(row), rarity(probability)];
   });
   const head = ["  until a leader stays", "on average", "at worst", `${incidentSeconds} s or more`];
   return [

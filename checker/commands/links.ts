@@ -61,12 +61,12 @@ export function links(names: readonly string[], options: LinksOptions, out: (tex
   );
   progress.done();
   const table: LinksTable = {
-    format: "quorate-links", version: 1, members: members === 5 ? 5 : 3, electionTick,
+    format: "quorate-links", version: 2, members: members === 5 ? 5 : 3, electionTick,
     leader: nameOf[leader - 1] ?? "", names: nameOf, rows,
   };
   if (format === "json") out(JSON.stringify(table, null, 1));
   else for (const line of linesOf(table, format === "md")) out(line);
-  return rows.some(({ cut }) => cut !== null) ? 3 : 0;
+  return rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
 }
 
 /** The argument about timers (forms.ts, settling.ts) is for etcd's rules, with check-quorum. */
@@ -164,8 +164,8 @@ function rowOf(
     lockedOut: [...new Set(numbersOf.filter((ends) => ends.includes(leader)).flat())]
       .filter((number) => number !== leader)
       .map((number) => nameOf(number - 1)),
-    worst: found.worst, mean: found.mean, p99: found.p99, states: found.states,
-    cut: isOpen ? "states" : null,
+    worst: found.worst, meanTicks: found.mean, p99Ticks: found.p99, states: found.states,
+    stopReason: isOpen ? "states" : null,
     ...(isArgued && !isOpen ? { isArgued } : {}),
   };
 }
@@ -221,14 +221,14 @@ function brokenIn(broken: readonly string[], members: number): string {
 
 function cellOf(row: LinksRow | undefined): string {
   if (row === undefined) return "";
-  const { outcome, worst, p99, mean, lockedOut, cut, isArgued } = row;
+  const { outcome, worst, p99Ticks, meanTicks, lockedOut, stopReason, isArgued } = row;
   switch (outcome) {
     case "undisturbed":
       return `undisturbed${lockedOut.length === 0 ? "" : `, without ${lockedOut.join(" and ")}`}`;
     case "settles": {
-      const most = cut !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
-      const within = worst === "unbounded" && p99 !== null ? [`99 % within ${p99}`] : [];
-      const average = mean === null ? [] : [`${mean.toFixed(1)} on average`];
+      const most = stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
+      const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
+      const average = meanTicks === null ? [] : [`${meanTicks.toFixed(1)} on average`];
       const numbers = [...within, ...average];
       if (isArgued === true) return ["settles in the end", ...numbers].join(", ");
       return `settles: ${[most, ...numbers].join(", ")}`;

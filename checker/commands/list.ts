@@ -19,14 +19,14 @@ const topics = {
   variants: [
     ...variants,
     ...otherPrograms,
-    ...mutants.map(({ name, says, caughtBy }) => ({ name, says: `${says} Caught by ${caughtBy}.` })),
+    ...mutants.map(({ name, description, caughtBy }) => ({ name, description: `${description} Caught by ${caughtBy}.` })),
   ],
-  rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(([name, { says, values }]) => ({
-    name, says: `${says} Values: ${values.join(", ")}.`,
+  rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(([name, { description, values }]) => ({
+    name, description: `${description} Values: ${values.join(", ")}.`,
   })),
   scenarios,
   options: Object.entries(regimeSays).map(([name, says]) => ({
-    name, says: `${says} (default: ${String(defaults[name] ?? "none")})`,
+    name, description: `${says} (default: ${String(defaults[name] ?? "none")})`,
   })),
   properties: allProperties,
   exports: exporters,
@@ -40,8 +40,8 @@ export function list(topic: string | undefined, out: (line: string) => void): vo
   for (const [title, entries] of asked) {
     if (asked.length > 1) out(`${title}:`);
     const width = Math.max(...entries.map(({ name }) => name.length));
-    for (const { name, says } of entries) {
-      for (const line of wrapped(says, `  ${name.padEnd(width)}  `, " ".repeat(width + 4))) out(line);
+    for (const { name, description } of entries) {
+      for (const line of wrapped(description, `  ${name.padEnd(width)}  `, " ".repeat(width + 4))) out(line);
     }
   }
 }

@@ -79,13 +79,13 @@ const curedName = ({ name }: Exhibit): string => `${name}+cure`;
 /** The rules with the bug, then those with the cure, if there is one. */
 export function variantsOf(exhibit: Exhibit): readonly Variant[] {
   const rules = { ...variantNamed(exhibit.extends).rules, ...exhibit.rules };
-  const withBug = { name: exhibit.name, says: exhibit.says, rules: { ...rules, ...exhibit.bug } };
-  const cured = { name: curedName(exhibit), says: exhibit.cureSays, rules: { ...rules, ...exhibit.cure } };
+  const withBug = { name: exhibit.name, description: exhibit.description, rules: { ...rules, ...exhibit.bug } };
+  const cured = { name: curedName(exhibit), description: exhibit.cureSays, rules: { ...rules, ...exhibit.cure } };
   return (exhibit.cure === null ? [withBug] : [withBug, cured]).map((one) => ({ ...one, caughtBy: null }));
 }
 
-function setupFor({ name, says, start, regime }: Exhibit, variant: Variant): Setup {
-  const header = { format: "quorate-scenario", version: 1, name, says, extends: "rejoin" } as const;
+function setupFor({ name, description, start, regime }: Exhibit, variant: Variant): Setup {
+  const header = { format: "quorate-scenario", version: 2, name, description, extends: "rejoin" } as const;
   return setupOf(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
@@ -151,7 +151,7 @@ async function writeAll(
 
 /** The story above a trace, the way back, and the way to the other trace of the exhibit. */
 function frameOf(one: ShownExhibit, { bug, cure }: Pair): Frame {
-  const { name, title, says, cureSays } = one.exhibit;
+  const { name, title, description, cureSays } = one.exhibit;
   const back = { text: "← All exhibits", href: `index.html#${name}` };
   if (one === cure) {
     const toBug = pageOf(bug);
@@ -159,13 +159,13 @@ function frameOf(one: ShownExhibit, { bug, cure }: Pair): Frame {
     return { title: `${title}: the cure`, says: cureSays, links };
   }
   const toCure = (cure === null ? null : pageOf(cure)) ?? `index.html#${name}`;
-  return { title, says, links: [back, { text: "The cure", href: toCure }] };
+  return { title, says: description, links: [back, { text: "The cure", href: toCure }] };
 }
 
 function onPage({ bug, cure }: Pair, own: Variant | null): ExhibitOnPage {
-  const { name, title, says, source, cureSays } = bug.exhibit;
+  const { name, title, description, source, cureSays } = bug.exhibit;
   return {
-    name, title, says, source, found: inWords(bug), isFound: bug.result.verdict === "violated",
+    name, title, says: description, source, found: inWords(bug), isFound: bug.result.verdict === "violated",
     rules: own === null ? "With the bug" : own.name,
     cured: cure === null ? null : inWords(cure),
     cureSays, link: pageOf(bug), cureLink: cure === null ? null : pageOf(cure),
@@ -174,7 +174,7 @@ function onPage({ bug, cure }: Pair, own: Variant | null): ExhibitOnPage {
 
 const reportOf = (shown: readonly ShownExhibit[]): Report => ({
   format: "quorate-report",
-  version: 1,
+  version: 2,
   results: shown.map(({ result }) => result),
   explorations: shown.flatMap(({ explorations }) => explorations),
 });
@@ -212,10 +212,10 @@ function textOf(
 }
 
 function labelOf(exhibit: Exhibit): readonly string[] {
-  const { title, says, source, cureSays } = exhibit;
+  const { title, description, source, cureSays } = exhibit;
   const rules = { ...exhibit.rules, ...exhibit.bug };
   const changed = Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
-  const texts = [says, `Source: ${source}.`, `Rules: ${exhibit.extends}${changed}.`, `Cure: ${cureSays}`];
+  const texts = [description, `Source: ${source}.`, `Rules: ${exhibit.extends}${changed}.`, `Cure: ${cureSays}`];
   return [title, ...texts.flatMap((text) => wrapped(text, "", ""))];
 }
 

@@ -26,15 +26,15 @@ export function oddsCommand(
   const setup = setupOf(variant, setupOptions(options));
   const odds = oddsOf(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
   out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds).join("\n"));
-  return odds.cutMass <= exactness ? 0 : 3;
+  return odds.truncatedProbability <= exactness ? 0 : 3;
 }
 
 function oddsLines(odds: Odds): readonly string[] {
-  const { variant, scenario = "", neverMass = 0, cutMass, states = 0, assumptions = [] } = odds;
-  const isBound = cutMass > exactness;
-  const never = neverMass > 0 ? percent(neverMass) : "0";
+  const { variant, scenario = "", neverStableProbability = 0, truncatedProbability, states = 0, assumptions = [] } = odds;
+  const isBound = truncatedProbability > exactness;
+  const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
   const start = [variant, scenario, networkText({ ...lanRegime, ...instant }), timingText(odds)];
-  const cut = isBound ? percent(cutMass) : cutMass > 0 ? cutMass.toExponential(1) : "0";
+  const cut = isBound ? percent(truncatedProbability) : truncatedProbability > 0 ? truncatedProbability.toExponential(1) : "0";
   return [
     start.join(", "),
     ...(assumptions.includes(wholeAppends) ? ["  Not exact for this scenario: see the last assumption below."] : []),
@@ -60,13 +60,13 @@ const barWidth = 48;
 const leftOut = 0.004;
 
 /** A row is one tick, or several: then it shows the first and the last. */
-function histogram({ distribution, neverMass = 0, tickMs }: Odds): readonly string[] {
+function histogram({ distribution, neverStableProbability = 0, tickMs }: Odds): readonly string[] {
   const first = distribution[0]?.[0];
   if (first === undefined) return ["No execution was found to become stable."];
   const shareFrom = (from: number, to = Infinity): number =>
     distribution.reduce((sum, [ticks, share]) => (ticks >= from && ticks <= to ? sum + share : sum), 0);
   const last =
-    distribution.find(([ticks]) => shareFrom(ticks + 1) <= leftOut * (1 - neverMass))?.[0] ?? first;
+    distribution.find(([ticks]) => shareFrom(ticks + 1) <= leftOut * (1 - neverStableProbability))?.[0] ?? first;
   const ticksPerRow = Math.ceil((last - first + 1) / mostRows);
   const count = Math.ceil((last - first + 1) / ticksPerRow);
   const rows = Array.from({ length: count }, (_, at) => {
@@ -89,15 +89,15 @@ function histogram({ distribution, neverMass = 0, tickMs }: Odds): readonly stri
 }
 
 function figures({
-  mean,
-  median,
-  p90,
-  p99,
+  meanTicks,
+  medianTicks,
+  p90Ticks,
+  p99Ticks,
   tickMs,
   expectedCampaigns,
-  expectedDepositions,
+  expectedStepDowns,
 }: Odds): readonly string[] {
-  const named = Object.entries({ mean, median, p90, p99 });
+  const named = Object.entries({ mean: meanTicks, median: medianTicks, p90: p90Ticks, p99: p99Ticks });
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(8) + cells.map((cell) => cell.padStart(10)).join("");
   const texts = (textOf: (ticks: number) => string): readonly string[] =>
@@ -107,7 +107,7 @@ function figures({
     row("", named.map(([name]) => name)),
     row("seconds", texts((ticks) => secondsText(ticks, tickMs))),
     row("ticks", texts(rounded)),
-    `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedDepositions)} depositions`,
+    `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedStepDowns)} depositions`,
   ];
 }
 

@@ -81,7 +81,7 @@ export function linesOf(
 ): readonly string[] {
   const seconds = typeof run?.["elapsedMs"] === "number" ? `, ${(run["elapsedMs"] / 1000).toFixed(1)} s` : "";
   const states = explorations.reduce((sum, one) => sum + one.states, 0);
-  const stopped = explorations.filter(({ cut }) => cut !== null);
+  const stopped = explorations.filter(({ stopReason }) => stopReason !== null);
   const isTold = folder === null && traces.some(({ property }) => results.some(isViolationOf(property)));
   return [
     ...groupsOf(results).flatMap((group) => [...groupLines(group, folder, { verbose, traces, scenarios }), ""]),
@@ -126,7 +126,7 @@ function groupLines(
         (note) => !told.has(note) && (verbose || !isViolated || !note.startsWith("fairness")),
       );
       notes.forEach((note) => told.add(note));
-      const says = result.verdict === "holds" ? progressPropertyNamed(result.property)?.says : undefined;
+      const says = result.verdict === "holds" ? progressPropertyNamed(result.property)?.description : undefined;
       const meaning = says === undefined || result.reason !== undefined ? {} : { reason: asClause(says) };
       return resultLines({ ...result, ...meaning, notes }, folder, isViolated && trace ? storyOf(trace) : []);
     }),
@@ -158,15 +158,15 @@ const columns = 80;
 
 const grouped = (value: number): string => value.toLocaleString("en");
 
-const stoppedLine = ({ variant, states, cut, frontier }: Exploration): string =>
-  colours.yellow(`${variant}: cut by ${cut} after ${grouped(states)} states, with ${grouped(frontier ?? 0)} left to expand`);
+const stoppedLine = ({ variant, states, stopReason, frontier }: Exploration): string =>
+  colours.yellow(`${variant}: cut by ${stopReason} after ${grouped(states)} states, with ${grouped(frontier ?? 0)} left to expand`);
 
 /** Bounds that belong to the regime: steps that they refuse are not part of the question. */
 const assumptions = ["skew", "delay"];
 
 /** What a search saw. */
 function explorationLines(exploration: Exploration): readonly string[] {
-  const { variant, scenario = "", states, transitions, depth, boundHits, actions, cut, endedEarly } = exploration;
+  const { variant, scenario = "", states, transitions, depth, boundHits, actions, stopReason, endedEarly } = exploration;
   const refused = (isAssumed: boolean): string =>
     Object.entries(boundHits)
       .filter(([name, count]) => count > 0 && assumptions.includes(name) === isAssumed)
@@ -180,7 +180,7 @@ function explorationLines(exploration: Exploration): readonly string[] {
     ...(byRegime === "" ? [] : [`  steps that the network and clocks rule out: ${byRegime}`]),
     ...(byBounds === "" ? [] : [`  steps refused by a bound: ${byBounds}`]),
     ...(endedEarly === true || never.length === 0 ? [] : [`  actions never taken: ${never.join(", ")}`]),
-    ...(cut === null ? [] : [`  ${stoppedLine(exploration)}`]),
+    ...(stopReason === null ? [] : [`  ${stoppedLine(exploration)}`]),
   ];
 }
 

@@ -60,12 +60,12 @@ export async function simulateCommand(
   );
   const simulation: Simulation = {
     format: "quorate-simulation",
-    version: 1,
+    version: 2,
     variant: variant.name,
     scenario: titleOf(scenario),
     regime,
     seed, walksAsked: walks, stepsOfWalk: steps,
-    walks: simulated.walks, steps: simulated.steps, cut: simulated.cut,
+    walks: simulated.walks, steps: simulated.steps, stopReason: simulated.stopReason,
     results: withExpectations(results, expectations),
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
@@ -137,9 +137,9 @@ function resultOf(
 
 /** What was violated, how to see it again, and a reminder that the rest is not proved. */
 function linesOf(simulation: Simulation, folder: string | null): readonly string[] {
-  const { variant, scenario, seed, walks, walksAsked, steps, stepsOfWalk, cut, results } = simulation;
+  const { variant, scenario, seed, walks, walksAsked, steps, stepsOfWalk, stopReason, results } = simulation;
   const grouped = (value: number): string => value.toLocaleString("en");
-  const stopped = cut === null ? "" : colours.yellow(`; ${cut}, of ${grouped(walksAsked)} walks asked for`);
+  const stopped = stopReason === null ? "" : colours.yellow(`; ${stopReason}, of ${grouped(walksAsked)} walks asked for`);
   const unbroken = results.filter(({ verdict }) => verdict === "unknown").length;
   return [
     colours.bold(`${variant}, ${scenario}: random walks from seed ${seed}`),

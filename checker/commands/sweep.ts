@@ -83,8 +83,8 @@ async function answered(path: string, { jobs, queue, store: folder, quiet }: Swe
   if (missing.length > 0) await ask(missing, onOutcome, signalled());
   progress.done();
   return {
-    format: "quorate-sweep", version: 1, name: plan.name,
-    ...(plan.says === undefined ? {} : { says: plan.says }),
+    format: "quorate-sweep", version: 2, name: plan.name,
+    ...(plan.description === undefined ? {} : { description: plan.description }),
     rules,
     cells: cells.map(({ id, fields, command }) => ({
       id,
@@ -156,8 +156,8 @@ function measuresOf(answer: SweepAnswer): Found {
       const seconds = (ticks: number | null): string =>
         ticks === null ? "–" : ((ticks * answer.tickMs) / 1000).toFixed(2);
       return {
-        "mean s": seconds(answer.mean),
-        "p99 s": seconds(answer.p99),
+        "mean s": seconds(answer.meanTicks),
+        "p99 s": seconds(answer.p99Ticks),
         "P(≥ 13 s)": probability(answer.atLeast?.[0]?.probability ?? null),
       };
     }

@@ -87,12 +87,12 @@ const worstCell = (name: string, of: (row: ComparisonRow) => Worst) => (row: Com
   const worst = of(row);
   if (worst === "unbounded") return "∞";
   if (worst !== null) return String(worst);
-  const found = row.found[name];
+  const found = row.lowerBounds[name];
   return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
 };
 
 function secondsCell(row: ComparisonRow): string {
-  const ticks = row.ticks ?? row.found["TimeToStableLeader"];
+  const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
   if (ticks === "unbounded") return "∞";
   if (ticks === undefined) return "unknown";
   const seconds = ((ticks * row.tickMs) / 1000).toFixed(1);
@@ -114,14 +114,14 @@ export const columns: readonly Column[] = [
   { title: "safety", cell: ({ safety }) => safety },
   { title: "rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
   { title: "elections", cell: worstCell("Elections", ({ elections }) => elections) },
-  { title: "depositions", cell: worstCell("StepDowns", ({ depositions }) => depositions) },
-  { title: "by a stale member", cell: worstCell("Disruptions", ({ disturbances }) => disturbances) },
+  { title: "depositions", cell: worstCell("StepDowns", ({ stepDowns }) => stepDowns) },
+  { title: "by a stale member", cell: worstCell("Disruptions", ({ disruptions }) => disruptions) },
   { title: "seconds, worst", cell: secondsCell },
-  { title: "EventuallyStableLeader", cell: ({ afStable }) => afStable },
-  { title: "StableLeaderReachable", cell: ({ agEfStable }) => agEfStable },
+  { title: "EventuallyStableLeader", cell: ({ eventuallyStableLeader }) => eventuallyStableLeader },
+  { title: "StableLeaderReachable", cell: ({ stableLeaderReachable }) => stableLeaderReachable },
   {
     title: "states",
-    cell: ({ states, cut }) => `${states.toLocaleString("en")}${cut === null ? "" : " (incomplete)"}`,
+    cell: ({ states, stopReason }) => `${states.toLocaleString("en")}${stopReason === null ? "" : " (incomplete)"}`,
   },
 ];
 
@@ -138,10 +138,10 @@ const columnsOfSteps: readonly Column[] = [
   { title: "the cluster's leader", cell: leaderCell },
 ];
 
-function leaderCell({ afStable, agEfStable, ticks, tickMs }: ComparisonRow): string {
-  if (agEfStable === "violated") return "may be lost for good";
-  if (afStable === "violated") return "may be lost until the new member is up";
-  if (afStable === "unknown" || typeof ticks !== "number") return "unknown";
+function leaderCell({ eventuallyStableLeader, stableLeaderReachable, ticks, tickMs }: ComparisonRow): string {
+  if (stableLeaderReachable === "violated") return "may be lost for good";
+  if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
+  if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 
@@ -182,12 +182,12 @@ export function tableOf(rows: readonly ComparisonRow[]): Table {
 }
 
 /** What may hide something in a row: hits of search bounds, and a search that was stopped. */
-export function hidingLines({ variant, hiding, cut }: ComparisonRow): readonly string[] {
-  const hits = Object.entries(hiding).map(([name, count]) => `${name} ${count.toLocaleString("en")}`);
+export function hidingLines({ variant, limitingBounds, stopReason }: ComparisonRow): readonly string[] {
+  const hits = Object.entries(limitingBounds).map(([name, count]) => `${name} ${count.toLocaleString("en")}`);
   return [
     ...(hits.length === 0 ? [] : [`${variant}: not proved, as the search reached its bounds: ${hits.join(", ")}`]),
-    ...(cut === null
+    ...(stopReason === null
       ? []
-      : [`${variant}: cut by ${cut}; what is violated or unbounded remains so`]),
+      : [`${variant}: cut by ${stopReason}; what is violated or unbounded remains so`]),
   ];
 }

@@ -52,9 +52,9 @@ export async function predicted(fault: Fault, setting: Setting, run: SearchRun):
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ prompt: true })),
-    campaignsMax: within("ElectionRounds"), depositionsMax: within("StepDowns"), ticksMax: within("TimeToStableLeader"),
+    campaignsMax: within("ElectionRounds"), maxStepDowns: within("StepDowns"), ticksMax: within("TimeToStableLeader"),
     electionsMin: mayStay === null ? null : Number(!mayStay), electionsMax: within("Elections"),
-    depositionsMaxPrompt: worstIn(prompt)("StepDowns"),
+    maxStepDownsSync: worstIn(prompt)("StepDowns"),
   };
 }
 
@@ -83,11 +83,11 @@ export function checksOf(
   tickMs: number,
 ): readonly DrillCheck[] {
   const comparable = comparableIn({ fault, preVote, runs });
-  const check = (says: string, holds: (run: DrillRun) => boolean): DrillCheck => ({
-    says, holds: comparable.runs.every(holds),
+  const check = (description: string, holds: (run: DrillRun) => boolean): DrillCheck => ({
+    description, holds: comparable.runs.every(holds),
   });
-  const ofLogs = (says: string, holds: (logs: JudgedLogs) => boolean): DrillCheck => ({
-    says, holds: logs.every(holds),
+  const ofLogs = (description: string, holds: (logs: JudgedLogs) => boolean): DrillCheck => ({
+    description, holds: logs.every(holds),
   });
   const atMost = (
     what: string,
@@ -95,25 +95,25 @@ export function checksOf(
     of: (run: DrillRun) => number,
   ): readonly DrillCheck[] =>
     typeof most === "number" ? [check(`${what}: at most ${most}`, (run) => of(run) <= most)] : [];
-  const { odds, ticksMax, campaignsMax, depositionsMax, electionsMin, electionsMax } = model;
+  const { odds, ticksMax, campaignsMax, maxStepDowns, electionsMin, electionsMax } = model;
   const latestMs = ticksMax === 0 ? 0 : (Number(ticksMax) + ticksApart) * tickMs;
   return [
     ofLogs("every line of raft is explained", ({ verdict }) => verdict === "explained"),
-    ofLogs("every line is read, and no safety rule broken", ({ unread, brokenChecks }) =>
-      unread === 0 && brokenChecks.length === 0),
+    ofLogs("every line is read, and no safety rule broken", ({ unparsed, brokenChecks }) =>
+      unparsed === 0 && brokenChecks.length === 0),
     ofLogs("every episode has a cause", ({ withoutCause }) => withoutCause === 0),
     ofLogs("the logs tell the variant", ({ variantTold, variant }) => variantTold === variant),
     ...(electionsMin === 1 ? [check("the leader loses its place", ({ elections }) => elections > 0)] : []),
     ...atMost("elections", electionsMax, ({ elections }) => elections),
     ...atMost("campaigns", campaignsMax, ({ campaigns }) => campaigns),
-    ...atMost("depositions", depositionsMax, ({ depositions }) => depositions),
+    ...atMost("depositions", maxStepDowns, ({ stepDowns }) => stepDowns),
     ...(typeof ticksMax === "number"
       ? [check(`stable within ${ticksMax} ticks`, ({ timeToStableMs }) => timeToStableMs <= latestMs)]
       : []),
     ...(odds === null ? [] : withinOdds(comparable, odds)),
     ...(clients === undefined
       ? []
-      : [{ says: "no linearizable read returned old data", holds: clients.linearizable.stale === 0 }]),
+      : [{ description: "no linearizable read returned old data", holds: clients.linearizable.stale === 0 }]),
   ];
 }
 
@@ -125,9 +125,9 @@ function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly Drill
   const isPossible = ({ timeToStableMs }: DrillRun): boolean =>
     timeToStableMs >= (first - ticksApart) * tickMs && likely(timeToStableMs) > likelyMin;
   return [
-    { says: "each time is one that the model has", holds: runs.every(isPossible) },
+    { description: "each time is one that the model has", holds: runs.every(isPossible) },
     ...(isTypical
-      ? [{ says: "the times are spread as in the model's odds", holds: agrees(agreementOf(runs, odds)) }]
+      ? [{ description: "the times are spread as in the model's odds", holds: agrees(agreementOf(runs, odds)) }]
       : []),
   ];
 }
@@ -153,7 +153,7 @@ export async function evaluatedLogs(logFiles: readonly string[], setting: Settin
     raftLines: lines.raft,
     unexplained: lines.raft - lines.matched,
     first: firstUnexplained?.text ?? null,
-    unread: explanation.sources.reduce((sum, { unknown }) => sum + unknown, 0),
+    unparsed: explanation.sources.reduce((sum, { unknown }) => sum + unknown, 0),
     episodes: explanation.episodes.length,
     withoutCause: explanation.isWhole ? 0 : explanation.missing.length,
     brokenChecks: explanation.checks.filter(({ holds }) => !holds).map(({ name }) => name),

@@ -6,7 +6,7 @@
 import type { MemberInFile, ScenarioFile } from "../../traces/formats/document.ts";
 
 export interface Fault {
-  readonly says: string;
+  readonly description: string;
   /** All links of a follower, only its link with the leader, or the leader's process, which is stopped. */
   readonly breaks: "follower" | "link" | "leader";
   /** In ticks, given the election timeout in ticks; or until the follower has campaigned alone. */
@@ -20,7 +20,7 @@ export interface Fault {
 export const faultNames = ["rejoin", "link", "flapping", "stall", "short-stall"] as const;
 export type FaultName = (typeof faultNames)[number];
 
-const header = { format: "quorate-scenario", version: 1, name: "drill", extends: "rejoin" } as const;
+const header = { format: "quorate-scenario", version: 2, name: "drill", extends: "rejoin" } as const;
 
 /** mn-1 is the follower, sn-2 leads. */
 const startWith = (follower: Partial<MemberInFile>): ScenarioFile => {
@@ -39,17 +39,17 @@ const longStall = (electionTick: number): number => 2 * electionTick;
 
 export const faults: Readonly<Record<FaultName, Fault>> = {
   rejoin: {
-    says: "a follower is cut off, campaigns alone, is killed, and comes back behind the others",
+    description: "a follower is cut off, campaigns alone, is killed, and comes back behind the others",
     breaks: "follower", lasts: "untilCampaign", ends: "restarts",
     start: (preVote) => (preVote ? "partition" : "rejoin"),
   },
   link: {
-    says: "the link between the leader and one follower breaks, and stays so",
+    description: "the link between the leader and one follower breaks, and stays so",
     breaks: "link", lasts: (electionTick) => 6 * electionTick, ends: "never",
     start: () => ({ ...startWith({}), broken: ["mn-1--sn-2"] }),
   },
   flapping: {
-    says: "that link comes back once the follower has campaigned",
+    description: "that link comes back once the follower has campaigned",
     breaks: "link", lasts: "untilCampaign", ends: "heals",
     start: (preVote) =>
       startWith({
@@ -58,12 +58,12 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
       }),
   },
   stall: {
-    says: "the leader stands still for two election timeouts, as while its disk hangs",
+    description: "the leader stands still for two election timeouts, as while its disk hangs",
     breaks: "leader", lasts: longStall, ends: "heals",
     start: (_preVote, electionTick) => stalled(longStall(electionTick)),
   },
   "short-stall": {
-    says: "the leader stands still for half an election timeout",
+    description: "the leader stands still for half an election timeout",
     breaks: "leader", lasts: shortStall, ends: "heals",
     start: (_preVote, electionTick) => stalled(shortStall(electionTick)),
   },

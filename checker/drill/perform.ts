@@ -152,7 +152,7 @@ function measuredFrom(
     campaigns: count("becameCandidate"),
     preCampaigns: count("becamePreCandidate"),
     elections: count("becameLeader"),
-    depositions,
+    stepDowns: depositions,
     timeToStableMs: elected === undefined ? 0 : elected.atMs - ms,
   };
 }

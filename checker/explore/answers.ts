@@ -239,7 +239,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     this.#properties.forEach((property, index) => {
       if (property.relevant(state)) this.relevant[index] = (this.relevant[index] ?? 0) + 1;
     });
-    return bits(this.#properties, ({ brokenState }) => (brokenState?.(state) ?? null) !== null);
+    return bits(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
   }
 
   /** The properties of steps that this change of one part violates, a bit each. */
@@ -248,7 +248,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     const [from, to] = [this.#seenOf(before), this.#seenOf(after)];
     if (from === to) return 0;
     const [seenBefore, seenAfter] = [this.#seen.valueOf(from), this.#seen.valueOf(to)];
-    return bits(this.#properties, ({ brokenStep }) => (brokenStep?.(seenBefore, seenAfter) ?? null) !== null);
+    return bits(this.#properties, ({ checkTransition }) => (checkTransition?.(seenBefore, seenAfter) ?? null) !== null);
   }
 
   #seenOf(id: number): number {

@@ -115,12 +115,12 @@ export interface Relabelling<Part, Shared = unknown> {
 /** A property of states and steps. It sees only what the system lets it observe. */
 export interface Property<Seen, SharedSeen> {
   readonly name: string;
-  readonly says: string;
+  readonly description: string;
   readonly source: string;
   /** Why this state violates it, or null. `null` in place of the function: a property of steps only. */
-  readonly brokenState: ((state: SeenState<Seen, SharedSeen>) => string | null) | null;
+  readonly checkState: ((state: SeenState<Seen, SharedSeen>) => string | null) | null;
   /** Why a step of one slot violates it, or null; with the slot's observation before and after. */
-  readonly brokenStep: ((before: Seen, after: Seen) => string | null) | null;
+  readonly checkTransition: ((before: Seen, after: Seen) => string | null) | null;
   /** Does this state exercise the property? If none does, `holds` is vacuous. */
   readonly relevant: (state: SeenState<Seen, SharedSeen>) => boolean;
 }

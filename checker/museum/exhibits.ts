@@ -13,7 +13,7 @@ export interface Exhibit {
   readonly name: string;
   readonly title: string;
   /** What goes wrong, in two or three sentences. */
-  readonly says: string;
+  readonly description: string;
   /** Who had the bug, when, and where to read about it. */
   readonly source: string;
   /** The variant to which `rules` and the bug are added. */
@@ -64,7 +64,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-9464-disruptive-rejoin",
     title: "Thirteen seconds",
-    says:
+    description:
       "A member comes back one term ahead, and its term deposes the healthy leader. The voters then " +
       "follow the member that came back, so the next leader does not learn of that term and is deposed " +
       "too.",
@@ -79,7 +79,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-8501-prevote-deadlock",
     title: "The longest log has the lowest term",
-    says:
+    description:
       "One survivor has the longer log, the other the higher term. The first could win, but its requests " +
       "are ignored; the second is heard, but cannot win.",
     source: "etcd's library before 3.4.0 (etcd#8501, 2017); openraft 0.10.0-alpha.21 (openraft#1796, 2026)",
@@ -102,7 +102,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-10355-stale-leader-lease",
     title: "Two survivors who believe in the dead",
-    says:
+    description:
       "A member that asks for pre-votes still believes that the dead leader is alive, and so refuses the " +
       "other's request. No timeout is drawn anew, so both go on in the same rhythm.",
     source: "etcd's library up to 3.3.12 with pre-vote, as TiDB's PD had it (etcd#10355, etcd#9586, 2018)",
@@ -117,7 +117,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-8243-prevote-response-term",
     title: "The answer that came from last year",
-    says:
+    description:
       "A member that is several terms behind grants a pre-vote, but answers with its own old term. The " +
       "other member drops the answer as stale.",
     source: "etcd's library before 3.3.0 (etcd#8243, 2017); canonical/raft before 0.14.0 (canonical/raft#279, 2022)",
@@ -138,7 +138,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "raft-figure-8-old-term-commit",
     title: "Figure 8: copies are counted",
-    says:
+    description:
       "A leader counts an entry of an older term as committed once a majority has a copy. Then a rival " +
       "with a newer entry is elected, and overwrites it.",
     source: "Raft §5.4.2; canonical/raft before its PR 336 (2022)",
@@ -159,7 +159,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "canonical-142-prevote-refused",
     title: "Nobody has a vote left to promise",
-    says:
+    description:
       "A member refuses a pre-vote if it has voted for another member in the present term. All have voted " +
       "for the leader, and it is dead.",
     source: "canonical/raft 0.9.21, which dqlite uses (canonical/raft PR 142, 2020)",
@@ -174,7 +174,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "canonical-196-double-vote",
     title: "The cure that voted twice",
-    says:
+    description:
       "A member that asks for pre-votes first clears its own vote, so that it can grant others. It may " +
       "then vote again in the same term, which allows two leaders.",
     source: "canonical/raft 0.9.23, the first cure of the bug before (canonical/raft#196, PR 247, 2021)",
@@ -189,7 +189,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "openraft-1838-fixed-timeout",
     title: "The dice are thrown once",
-    says:
+    description:
       "A member draws its random election timeout when it starts, and keeps it. Two members with the same " +
       "timeout campaign together, vote for themselves, and wait equally long for the next try.",
     source: "openraft 0.9 (openraft PR 1838, 2026)",
@@ -204,7 +204,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "nuraft-134-prevote-ignores-log",
     title: "A rehearsal without the exam",
-    says:
+    description:
       "While no leader is known, every pre-vote is granted, whatever the log. A member that is far behind " +
       "gets them, raises the term and loses the election, again and again.",
     source: "ClickHouse's fork of NuRaft (ClickHouse/NuRaft PR 134, 2026)",
@@ -225,7 +225,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-5451-stuck-candidate",
     title: "Nobody answers the one who is ahead",
-    says:
+    description:
       "A member comes back one term ahead. Leases make the others ignore its vote requests, and its " +
       "higher term makes it ignore the leader. So it asks for votes for ever, beside a healthy cluster.",
     source: "A draft of etcd's leader lease that review caught (etcd PR 5451, PR 5468, 2016)",
@@ -239,7 +239,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "raft-constrained-election",
     title: "The only one who could lead may not",
-    says:
+    description:
       "One member reaches all others, and they reach only that one. But it lacks the last entry, so they " +
       "refuse to vote for it. Four of five members run, and there is never a leader.",
     source: "Raft itself, and so every etcd (OmniPaxos, EuroSys 2023: constrained election)",
@@ -263,7 +263,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "openraft-2080-quorum-loss",
     title: "The old leader holds the bridge",
-    says:
+    description:
       "The leader has lost its quorum and does not notice. One follower still hears it, and so ignores " +
       "the two others, with which it could elect a new leader.",
     source: "openraft 0.10 (openraft#2080, 2026); OmniPaxos' quorum loss",
@@ -284,7 +284,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "raft-chained-partition",
     title: "One broken link",
-    says:
+    description:
       "The link between the leader and one follower breaks. The follower is elected with the third " +
       "member's vote. The old leader is deposed, times out and is elected again, and so on.",
     source: "The Raft paper's rules; DLedger before its PR 25 (2019) met the like; OmniPaxos: chained",
@@ -299,7 +299,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-8129-lease-lockout",
     title: "Locked out by a lease",
-    says:
+    description:
       "The link between the leader and one follower breaks. The third member's lease protects the leader, " +
       "so the follower asks for votes in vain and gets no entries until the link is back.",
     source: "etcd from 3.0 on (etcd#8129, 2017)",
@@ -313,7 +313,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "hashicorp-609-prevote-resets-timer",
     title: "A member that asks too often keeps all others quiet",
-    says:
+    description:
       "Granting a pre-vote resets the election timer. A member with a short timeout asks before the " +
       "others' timers expire. It does not hear their answers, and they never campaign.",
     source: "hashicorp/raft 1.7.0 (PR 609, 2024); Redpanda before its PR 11726 (redpanda#11657, 2023)",
@@ -325,7 +325,7 @@ export const exhibits: readonly Exhibit[] = [
     start: {
       electionTick: 5,
       cluster: [a, b, c].map((name) => ({ name, term: 5, log: entries(10), commit: 10 })),
-      ownRules: { [a]: { electionTick: 2 } },
+      memberOverrides: { [a]: { electionTick: 2 } },
       broken: [`${b}->${a}`, `${c}->${a}`],
     },
     property: "StableLeaderReachable",
@@ -333,7 +333,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "ra-439-ignored-prevote",
     title: "The candidate that does not listen",
-    says:
+    description:
       "A candidate with the shorter log raises the term again and again. The member with the longer log " +
       "asks for pre-votes at the candidate's term, and the candidate ignores them because that term is " +
       "not higher.",
@@ -356,7 +356,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "tikv-16429-hibernated-follower",
     title: "The heir is asleep",
-    says:
+    description:
       "An idle follower stops its election timer until its leader is back, but the leader has died. One " +
       "follower is awake but lacks the newest entry, so it is refused; the one that has it sleeps on.",
     source: "TiKV 5.4 to 7.5 with hibernating regions (tikv#16429, 2024)",
@@ -377,7 +377,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "redpanda-30815-lagging-follower",
     title: "Elections in spite of a healthy leader",
-    says:
+    description:
       "Only appends that fit reset a follower's election timer. A follower that is behind times out " +
       "before they arrive, and deposes the healthy leader.",
     source: "Redpanda 26.1.9 and 26.1.10 (redpanda#30815, 2026), with pre-votes",
@@ -398,7 +398,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "raft-single-server-change",
     title: "Two majorities that never met",
-    says:
+    description:
       "A membership change counts as soon as it is in a member's log, and a new leader may make one at " +
       "once. Two leaders each remove a member. The two majorities that are left share no member, and both " +
       "commit.",
@@ -425,7 +425,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "etcd-10998-learner-vote",
     title: "The learner who should have voted",
-    says:
+    description:
       "A learner has been promoted, but does not know it yet when the leader dies. The only other voter " +
       "needs its vote, but it believes that it is a learner and does not vote.",
     source:
@@ -448,7 +448,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "hashicorp-697-snapshot-loop",
     title: "The same snapshot for ever",
-    says:
+    description:
       "A follower gets a snapshot, but keeps a conflicting entry that was never committed. So the entries " +
       "after the snapshot do not fit, and it gets the snapshot again.",
     source: "hashicorp/raft in July 2026 (hashicorp/raft#697)",
@@ -468,7 +468,7 @@ export const exhibits: readonly Exhibit[] = [
   {
     name: "hashicorp-661-torn-vote",
     title: "Half a vote",
-    says:
+    description:
       "A vote is saved in two writes, its term first. A member has crashed between them, and now finds that it voted " +
       "in the new term for the candidate of an old one. That one asks, gets the vote without a look at its log, " +
       "and leads without a committed entry.",

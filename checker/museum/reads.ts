@@ -12,7 +12,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
   {
     name: "etcd-741-stale-read",
     title: "The king who was not told",
-    says:
+    description:
       "A leader answers reads from what it knows. Meanwhile the others have elected a new leader and write " +
       "there, and the old one goes on answering with old data.",
     source: "etcd 0.4 (etcd#741, 2014); every Raft that reads from its leader without asking others",
@@ -28,7 +28,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
   {
     name: "etcd-7331-early-read",
     title: "First day in office",
-    says:
+    description:
       "A new leader has every committed entry, but does not know yet that the last ones are committed. A " +
       "quorum confirms that it leads, and so it answers a read without them.",
     source: "etcd 3.1.0 and 3.1.1 (etcd#7331, 2017)",
@@ -43,7 +43,7 @@ export const exhibitsOfReads: readonly Exhibit[] = [
   {
     name: "etcd-20418-read-retry",
     title: "A yes to another question",
-    says:
+    description:
       "A server waits too long for its leader, and asks again with the same id. A late answer to the first " +
       "request then seems to confirm the second one, and all reads before it. But the leader is deposed by now.",
     source: "etcd 3.4.20 to 3.4.41, 3.5.0 to 3.5.27 and 3.6.0 to 3.6.8 (etcd#20418, 2025)",

@@ -33,24 +33,24 @@ const hasPair = (
 
 export const electionSafety: ClusterProperty = {
   name: "ElectionSafety",
-  says: "At most one member leads in any one term.",
+  description: "At most one member leads in any one term.",
   source: "Raft §5.2, Figure 3",
-  brokenState: ({ parts }) =>
+  checkState: ({ parts }) =>
     firstOfPairs(parts, (one, other) =>
       isLeader(one) && isLeader(other) && one.term === other.term
         ? `member ${one.id} and member ${other.id} both lead in term ${one.term}`
         : null,
     ),
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) => parts.some(isLeader),
 };
 
 export const leaderAppendOnly: ClusterProperty = {
   name: "LeaderAppendOnly",
-  says: "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
+  description: "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
   source: "Raft §5.3, Figure 3",
-  brokenState: null,
-  brokenStep: (before, after) => {
+  checkState: null,
+  checkTransition: (before, after) => {
     const leadsOn = isLeader(before) && isLeader(after) && before.term === after.term;
     const lost = leadsOn ? lostUpTo(before, after, lastIndexOf(before.log)) : null;
     return lost === null ? null : `member ${before.id} leads term ${before.term}, but ${lost}`;
@@ -77,9 +77,9 @@ function lostUpTo(before: SeenMember, after: SeenMember, to: number): string | n
  */
 export const logMatching: ClusterProperty = {
   name: "LogMatching",
-  says: "Logs that hold an entry of the same index and term are the same up to there.",
+  description: "Logs that hold an entry of the same index and term are the same up to there.",
   source: "Raft §5.3, Figure 3",
-  brokenState: ({ parts }) =>
+  checkState: ({ parts }) =>
     firstOfPairs(parts, (one, other) => {
       const indexes = overlaps(one.log, other.log);
       const differing = indexes.find((some) => !agrees(some));
@@ -91,7 +91,7 @@ export const logMatching: ClusterProperty = {
         `${differing.terms.join(" and ")}`
       );
     }),
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) =>
     hasPair(parts, (one, other) => {
       const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
@@ -107,9 +107,9 @@ export const logMatching: ClusterProperty = {
  */
 export const leaderCompleteness: ClusterProperty = {
   name: "LeaderCompleteness",
-  says: "An entry committed in one term is in the logs of the leaders of all later terms.",
+  description: "An entry committed in one term is in the logs of the leaders of all later terms.",
   source: "Raft §5.4, Figure 3",
-  brokenState: ({ parts }) =>
+  checkState: ({ parts }) =>
     firstOfPairs(parts, (leader, member) => {
       if (!isLeader(leader) || member.term > leader.term) return null;
       const missed = missedBy(leader, member);
@@ -119,7 +119,7 @@ export const leaderCompleteness: ClusterProperty = {
         `${member.term} knows entries up to index ${member.commit} as committed, and ${missed}`
       );
     }),
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) =>
     hasPair(
       parts,
@@ -143,9 +143,9 @@ function missedBy(leader: SeenMember, member: SeenMember): string | null {
 /** A member applies what it knows as committed, in order; so what is committed must agree. */
 export const stateMachineSafety: ClusterProperty = {
   name: "StateMachineSafety",
-  says: "No two members apply different entries at the same index.",
+  description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
-  brokenState: ({ parts }) =>
+  checkState: ({ parts }) =>
     firstOfPairs(parts, (one, other) => {
       const differs = firstDisagreement(one.log, other.log, Math.min(one.commit, other.commit));
       if (differs === undefined) return null;
@@ -154,7 +154,7 @@ export const stateMachineSafety: ClusterProperty = {
         `with entries of terms ${differs.terms.join(" and ")}`
       );
     }),
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) =>
     hasPair(parts, (one, other) => {
       const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
@@ -166,10 +166,10 @@ const nobody = 0;
 
 export const voteOncePerTerm: ClusterProperty = {
   name: "VoteOncePerTerm",
-  says: "A vote, once cast, is neither changed nor forgotten within its term.",
+  description: "A vote, once cast, is neither changed nor forgotten within its term.",
   source: "Raft §5.2, Figure 2 (votedFor)",
-  brokenState: null,
-  brokenStep: (before, after) => {
+  checkState: null,
+  checkTransition: (before, after) => {
     const isSameTerm = before.term === after.term;
     if (!isSameTerm || before.vote === nobody || before.vote === after.vote) return null;
     const now = after.vote === nobody ? "has forgotten it" : `now votes for member ${after.vote}`;
@@ -180,10 +180,10 @@ export const voteOncePerTerm: ClusterProperty = {
 
 export const termMonotonic: ClusterProperty = {
   name: "TermMonotonic",
-  says: "A member's term never falls.",
+  description: "A member's term never falls.",
   source: "Raft §5.1, Figure 2 (currentTerm)",
-  brokenState: null,
-  brokenStep: (before, after) =>
+  checkState: null,
+  checkTransition: (before, after) =>
     after.term < before.term
       ? `member ${before.id} was in term ${before.term} and is now in term ${after.term}`
       : null,
@@ -192,10 +192,10 @@ export const termMonotonic: ClusterProperty = {
 
 export const commitMonotonic: ClusterProperty = {
   name: "CommitMonotonic",
-  says: "A member's commit index never falls.",
+  description: "A member's commit index never falls.",
   source: "Raft Figure 2 (commitIndex); etcd keeps it over a restart (HardState)",
-  brokenState: null,
-  brokenStep: (before, after) =>
+  checkState: null,
+  checkTransition: (before, after) =>
     after.commit < before.commit
       ? `member ${before.id} knew index ${before.commit} as committed, and now only ${after.commit}`
       : null,
@@ -204,10 +204,10 @@ export const commitMonotonic: ClusterProperty = {
 
 export const committedEntriesSurvive: ClusterProperty = {
   name: "CommittedEntriesSurvive",
-  says: "What a member knows as committed stays in its log as it is.",
+  description: "What a member knows as committed stays in its log as it is.",
   source: "Raft §5.3 (appends), §5.4",
-  brokenState: null,
-  brokenStep: (before, after) => {
+  checkState: null,
+  checkTransition: (before, after) => {
     const lost = lostUpTo(before, after, before.commit);
     if (lost === null) return null;
     return `member ${before.id} knew index ${before.commit} as committed, but ${lost}`;
@@ -217,13 +217,13 @@ export const committedEntriesSurvive: ClusterProperty = {
 
 export const noPanic: ClusterProperty = {
   name: "NoPanic",
-  says: "The library never panics.",
+  description: "The library never panics.",
   source: "raft.go, log.go (calls of Panicf)",
-  brokenState: ({ parts }) => {
+  checkState: ({ parts }) => {
     const panicked = parts.find(({ panic }) => panic !== null);
     return panicked === undefined ? null : `member ${panicked.id} panicked: ${panicked.panic}`;
   },
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) => parts.some(({ up }) => up),
 };
 
@@ -233,9 +233,9 @@ export const noPanic: ClusterProperty = {
  */
 export const freshReads: ClusterProperty = {
   name: "LinearizableReads",
-  says: "A linearizable read sees at least what was committed when it was asked.",
+  description: "A linearizable read sees at least what was committed when it was asked.",
   source: "Raft dissertation §6.4",
-  brokenState: ({ shared }) => {
+  checkState: ({ shared }) => {
     const stale = shared.reads?.stale ?? null;
     if (stale === null) return null;
     const { slot, index, floor } = stale;
@@ -244,7 +244,7 @@ export const freshReads: ClusterProperty = {
       `but index ${floor} was committed before the read was asked`
     );
   },
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ shared }) => shared.reads?.hasRead === true,
 };
 

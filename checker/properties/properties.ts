@@ -21,7 +21,7 @@ export const safetyProperties: readonly ClusterProperty[] = [
 /** An invariant that bounds what the environment counts, one for each number k. */
 interface Bound {
   readonly name: "ElectionRounds" | "StepDowns";
-  readonly says: string;
+  readonly description: string;
   readonly source: string;
   readonly count: (environment: SeenEnvironment) => number;
   readonly reason: (count: number) => string;
@@ -30,48 +30,48 @@ interface Bound {
 const bounds: readonly Bound[] = [
   {
     name: "ElectionRounds",
-    says: "The campaigns of an execution are at most k.",
+    description: "The campaigns of an execution are at most k.",
     source: "the incident, whose cluster campaigned nine times in 13 seconds",
     count: ({ campaigns }) => campaigns,
     reason: (count) => (count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`),
   },
   {
     name: "StepDowns",
-    says: "The step-downs of leaders in an execution are at most k.",
+    description: "The step-downs of leaders in an execution are at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
-    count: ({ depositions }) => depositions,
+    count: ({ stepDowns }) => stepDowns,
     reason: (count) => `leaders were deposed ${count} time${count === 1 ? "" : "s"}`,
   },
 ];
 
-const bounded = ({ name, says, source, count, reason }: Bound, most: number): ClusterProperty => ({
+const bounded = ({ name, description, source, count, reason }: Bound, most: number): ClusterProperty => ({
   name: `${name}:${most}`,
-  says: says.replace(/k\.$/, `${most}.`),
+  description: description.replace(/k\.$/, `${most}.`),
   source,
-  brokenState: ({ shared }) => (count(shared) > most ? reason(count(shared)) : null),
-  brokenStep: null,
+  checkState: ({ shared }) => (count(shared) > most ? reason(count(shared)) : null),
+  checkTransition: null,
   relevant: ({ shared }) => count(shared) > 0,
 });
 
 /** The parts of a name such as ElectionRounds:3; null: it has no number. */
-function numbered(name: string): { readonly family: string; readonly most: number } | null {
+function numbered(name: string): { readonly family: string; readonly max: number } | null {
   const [, family = "", most] = /^(\w+):(0|[1-9]\d{0,5})$/.exec(name) ?? [];
-  return most === undefined ? null : { family, most: Number(most) };
+  return most === undefined ? null : { family, max: Number(most) };
 }
 
 /** The property of states and steps with this name, or null. */
 export function propertyNamed(name: string): ClusterProperty | null {
-  const { family, most = 0 } = numbered(name) ?? {};
+  const { family, max = 0 } = numbered(name) ?? {};
   const bound = bounds.find((one) => one.name === family);
-  if (bound !== undefined) return bounded(bound, most);
+  if (bound !== undefined) return bounded(bound, max);
   return [...safetyProperties, invariants.freshReads].find((property) => property.name === name) ?? null;
 }
 
 /** How far the environment must count: one more than the property allows. */
 export function countsFor(name: string): { campaigns?: number; depositionsCounted?: number } {
-  const { family, most = 0 } = numbered(name) ?? {};
-  if (family === "ElectionRounds") return { campaigns: most + 1 };
-  return family === "StepDowns" ? { depositionsCounted: most + 1 } : {};
+  const { family, max = 0 } = numbered(name) ?? {};
+  if (family === "ElectionRounds") return { campaigns: max + 1 };
+  return family === "StepDowns" ? { depositionsCounted: max + 1 } : {};
 }
 
 /* Progress properties are computed from the whole graph of an exploration. */
@@ -94,14 +94,14 @@ export const livenessGroup: readonly string[] = [
 
 export interface ProgressProperty {
   readonly name: string;
-  readonly says: string;
+  readonly description: string;
   /** The finding that decides it, and the most that it allows; null: any number. */
   readonly finding: WorstName | LivenessName;
-  readonly most: number | null;
+  readonly max: number | null;
 }
 
-const ofProgress = (finding: ProgressProperty["finding"], says: string): ProgressProperty => ({
-  name: finding, says, finding, most: null,
+const ofProgress = (finding: ProgressProperty["finding"], description: string): ProgressProperty => ({
+  name: finding, description, finding, max: null,
 });
 
 const progressProperties: readonly ProgressProperty[] = [
@@ -116,25 +116,25 @@ const progressProperties: readonly ProgressProperty[] = [
   ofProgress("EventuallyCaughtUp", "Everyone who is up, and can reach the leader, has its whole log again and again."),
   {
     name: "NoDisruption",
-    says: "No member with a stale log deposes a leader that has its quorum. Counted.",
+    description: "No member with a stale log deposes a leader that has its quorum. Counted.",
     finding: "Disruptions",
-    most: 0,
+    max: 0,
   },
 ];
 
 const stableWithin = "The stable leader is elected within t ticks in every execution.";
 
 export function progressPropertyNamed(name: string): ProgressProperty | null {
-  const { family, most = 0 } = numbered(name) ?? {};
-  if (family === "TimeToStableLeader") return { name, says: stableWithin, finding: "TimeToStableLeader", most };
+  const { family, max = 0 } = numbered(name) ?? {};
+  if (family === "TimeToStableLeader") return { name, description: stableWithin, finding: "TimeToStableLeader", max };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
 /** k and t stand for numbers. */
-export const allProperties: readonly { readonly name: string; readonly says: string }[] = [
+export const allProperties: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
   invariants.freshReads,
-  ...bounds.map(({ name, says }) => ({ name: `${name}:k`, says })),
+  ...bounds.map(({ name, description }) => ({ name: `${name}:k`, description })),
   ...progressProperties,
-  { name: "TimeToStableLeader:t", says: stableWithin },
+  { name: "TimeToStableLeader:t", description: stableWithin },
 ];

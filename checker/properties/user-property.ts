@@ -20,10 +20,10 @@ import type { ClusterProperty } from "./invariants.ts";
 export interface UserProperty {
   readonly name: string;
   /** What it claims, in a sentence. */
-  readonly says: string;
-  readonly brokenState?: (state: StateView) => string | null;
+  readonly description: string;
+  readonly checkState?: (state: StateView) => string | null;
   /** Called for each member that a step changes. */
-  readonly brokenStep?: (before: MemberView, after: MemberView) => string | null;
+  readonly checkTransition?: (before: MemberView, after: MemberView) => string | null;
   /** Does this state exercise the property? If none does, it is reported as vacuous. */
   readonly relevant?: (state: StateView) => boolean;
 }
@@ -89,7 +89,7 @@ export const isUserProperty = (property: ClusterProperty): property is AdaptedPr
 
 /** If a function of the property throws or returns nonsense, a `UsageError` names it. */
 export function adapted(property: UserProperty, from: string): AdaptedProperty {
-  const { name, says, brokenState, brokenStep, relevant } = property;
+  const { name, description, checkState, checkTransition, relevant } = property;
   const ask = <Answer>(part: string, answer: () => Answer): Answer => {
     try {
       return answer();
@@ -105,13 +105,13 @@ export function adapted(property: UserProperty, from: string): AdaptedProperty {
     );
   };
   return {
-    name, says, source: from, from,
-    brokenState:
-      brokenState === undefined ? null : (state) => reason("brokenState", () => brokenState(viewOf(state))),
-    brokenStep:
-      brokenStep === undefined
+    name, description, source: from, from,
+    checkState:
+      checkState === undefined ? null : (state) => reason("checkState", () => checkState(viewOf(state))),
+    checkTransition:
+      checkTransition === undefined
         ? null
-        : (before, after) => reason("brokenStep", () => brokenStep(viewIn(before), viewIn(after))),
+        : (before, after) => reason("checkTransition", () => checkTransition(viewIn(before), viewIn(after))),
     relevant: (state) => relevant === undefined || ask("relevant", () => relevant(viewOf(state))),
   };
 }

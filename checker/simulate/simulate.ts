@@ -17,7 +17,7 @@ export interface Simulated {
   /** Per property: the first walk that violates it, up to that step; null: none does. */
   readonly found: readonly (FoundViolation | null)[];
   /** Why it stopped before all walks were done, or null. */
-  readonly cut: "time" | "interrupted" | null;
+  readonly stopReason: "time" | "interrupted" | null;
 }
 
 export interface FoundViolation {
@@ -33,7 +33,7 @@ export interface Walks {
   /** The most steps of a walk. */
   readonly steps: number;
   /** Called after each step: the reason to stop now, or null. */
-  readonly stop: () => Simulated["cut"];
+  readonly stop: () => Simulated["stopReason"];
   readonly onWalk: (walks: number, steps: number) => void;
 }
 
@@ -45,8 +45,8 @@ export async function simulate(
 ): Promise<Simulated> {
   const found = new Array<FoundViolation | null>(violations.length).fill(null);
   let [begun, taken] = [0, 0];
-  let cut: Simulated["cut"] = null;
-  while (begun < walks && cut === null && found.includes(null)) {
+  let stopReason: Simulated["stopReason"] = null;
+  while (begun < walks && stopReason === null && found.includes(null)) {
     const own = seed + begun;
     const machine = machineOf();
     const path: MachineStep[] = [];
@@ -57,8 +57,8 @@ export async function simulate(
         if (found[at] === null && violation(before, step.after) !== null)
           found[at] = { seed: own, path: [...path] };
       });
-      cut = stop();
-      if (path.length >= steps || cut !== null || !found.includes(null)) break;
+      stopReason = stop();
+      if (path.length >= steps || stopReason !== null || !found.includes(null)) break;
     }
     begun += 1;
     taken += path.length;
@@ -66,7 +66,7 @@ export async function simulate(
     // Signals arrive only between turns of the event loop.
     await new Promise((resolve) => setImmediate(resolve));
   }
-  return { walks: begun, steps: taken, found, cut };
+  return { walks: begun, steps: taken, found, stopReason };
 }
 
 type Kind = Action["kind"];
@@ -77,7 +77,7 @@ type Kind = Action["kind"];
  */
 const weights: Readonly<Record<Exclude<Kind, "read" | "readAgain">, number>> = {
   tick: 8, deliver: 24, peersConnect: 8, advance: 24,
-  duplicate: 2, lose: 2, propose: 3, transfer: 1, crash: 1, restart: 3, cut: 1, heal: 3,
+  duplicate: 2, lose: 2, propose: 3, transfer: 1, crash: 1, restart: 3, isolate: 1, cut: 1, heal: 3,
   stall: 1, resume: 8, change: 3,
 };
 

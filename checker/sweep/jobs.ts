@@ -76,10 +76,10 @@ export async function answerTo(
   const write = out === undefined ? null : traceWriter(out, folderFor(setup));
   if (ask === "compare" || ask === "progress") {
     const row = await (ask === "compare" ? rowOf : progressRowOf)(setup, own, write);
-    return { format: "quorate-comparison", version: 1, rows: [row] };
+    return { format: "quorate-comparison", version: 2, rows: [row] };
   }
   const found = await evaluateAll(setup, propertiesNamed(ask.split(",")), own, write);
-  return { format: "quorate-report", version: 1, ...found };
+  return { format: "quorate-report", version: 2, ...found };
 }
 
 /** A folder for each regime, as the name of a trace has only variant, scenario and property. */

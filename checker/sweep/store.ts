@@ -54,11 +54,11 @@ export function answerIn(text: string): SweepAnswer | null {
 export function cutOf(answer: SweepAnswer): string | null {
   switch (answer.format) {
     case "quorate-comparison":
-      return answer.rows[0]?.cut ?? null;
+      return answer.rows[0]?.stopReason ?? null;
     case "quorate-report":
-      return answer.explorations.find(({ cut }) => cut !== null)?.cut ?? null;
+      return answer.explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ?? null;
     case "quorate-odds":
-      return answer.cutMass <= 1e-9 ? null : "states";
+      return answer.truncatedProbability <= 1e-9 ? null : "states";
   }
 }
 

@@ -75,15 +75,16 @@ function movesIn(context: Context, hasClients: boolean): (member: Member) => Mem
 }
 
 /** Kinds of action that exist only where members stall or are replaced are left out elsewhere. */
-const kindsIn = ({ pauseTicks, steps, budgets }: Scenario): readonly string[] =>
+const kindsIn = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): readonly string[] =>
   actionKinds.filter((kind) => {
+    if (kind === "cut") return flappingLinks !== undefined;
     if (kind === "stall" || kind === "resume") return pauseTicks !== undefined;
     if (kind === "read" || kind === "readAgain") return (budgets.reads ?? 0) > 0;
     return kind !== "change" || steps !== undefined;
   });
 
-const mayFlap = (spending: Spending, { endless }: Scenario): boolean =>
-  endless === true && (spending === "partitions" || spending === "heals");
+const mayFlap = (spending: Spending, { unlimitedFaults }: Scenario): boolean =>
+  unlimitedFaults === true && (spending === "partitions" || spending === "heals");
 
 /**
  * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A

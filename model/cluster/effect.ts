@@ -88,8 +88,8 @@ export function effectOf(
     const demand = { ...noDemand(slot), clock: "stops", spends, inFlight: -lost } as const;
     return { action, kind, part, demand, messages, marks: 0, events, sent };
   }
-  const depositions = isDeposed ? 1 : 0;
-  const demand = { slot, clock, spends, campaigns, depositions, inFlight: -taken };
+  const stepDowns = isDeposed ? 1 : 0;
+  const demand = { slot, clock, spends, campaigns, stepDowns, inFlight: -taken };
   const isFree = clock === null && spends === null && campaigns === 0 && !isDeposed && taken === 0;
   return {
     action,
@@ -147,7 +147,7 @@ export const noDemand = (slot: number): Demand => ({
   clock: null,
   spends: null,
   campaigns: 0,
-  depositions: 0,
+  stepDowns: 0,
   inFlight: 0,
 });
 

@@ -13,7 +13,7 @@ export interface Environment {
   readonly clocks: readonly number[];
   readonly left: Left;
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
   /** Messages in all channels; counted only if the regime is prompt, otherwise 0. */
   readonly inFlight: number;
   /** Absent: no client reads. */
@@ -64,7 +64,7 @@ export interface Demand {
   readonly clock: "ticks" | "stops" | "starts" | "waits" | null;
   readonly spends: Spending | null;
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
   /** How many messages enter the channels; below 0: leave them. */
   readonly inFlight: number;
   readonly read?: ReadDemand;
@@ -82,13 +82,13 @@ export interface ReadDemand {
 }
 
 export const demandKey = (demand: Demand): string =>
-  `${demand.slot} ${demand.clock} ${demand.spends} ${demand.campaigns} ${demand.depositions} ${demand.inFlight}` +
+  `${demand.slot} ${demand.clock} ${demand.spends} ${demand.campaigns} ${demand.stepDowns} ${demand.inFlight}` +
   (demand.read === undefined ? "" : ` ${Object.values(demand.read).join()}`);
 
 export const environmentKey = (environment: Environment): string => {
-  const { clocks, left, campaigns, depositions, inFlight } = environment;
+  const { clocks, left, campaigns, stepDowns, inFlight } = environment;
   const spent = spendings.map((name) => left[name]).join();
-  const key = `${clocks.join()} ${spent} ${campaigns} ${depositions} ${inFlight}`;
+  const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
   return environment.clients === undefined ? key : `${key} ${clientsKey(environment.clients, left)}`;
 };
 
@@ -108,7 +108,7 @@ export function initialEnvironment(
     clocks: up.map((isUp) => (isUp ? 0 : -1)),
     left: { ...budgets, losses: regime.loss, dups: regime.dup },
     campaigns: 0,
-    depositions: 0,
+    stepDowns: 0,
     inFlight: 0,
     ...(hasClients && { clients: { committed, floors: up.map(() => noIndex), stale: null } }),
   };
@@ -143,14 +143,14 @@ export function guard(
   if (clocks === null) return { shared: null, refusedBy: "skew" };
   const left =
     spends === null ? environment.left : { ...environment.left, [spends]: mayStillSpend - 1 };
-  const counted = environment.depositions + demand.depositions;
-  const depositions = Math.min(counted, regime.depositionsCounted ?? 0);
+  const counted = environment.stepDowns + demand.stepDowns;
+  const stepDowns = Math.min(counted, regime.depositionsCounted ?? 0);
   return {
     shared: {
       clocks: clocks.relative,
       left,
       campaigns: isCounted ? campaigns : 0,
-      depositions,
+      stepDowns,
       inFlight: regime.prompt ? environment.inFlight + demand.inFlight : 0,
       ...(clients && { clients: clientsAfter(clients, demand) }),
     },
@@ -231,10 +231,10 @@ export function renamedEnvironment(environment: Environment, slots: readonly num
 }
 
 export const observeEnvironment = (environment: Environment): SeenEnvironment => {
-  const { campaigns, depositions, clients, left } = environment;
-  if (clients === undefined) return { campaigns, depositions };
+  const { campaigns, stepDowns, clients, left } = environment;
+  if (clients === undefined) return { campaigns, stepDowns };
   const hasRead = left.reads === 0 || clients.floors.some((floor) => floor > noIndex);
-  return { campaigns, depositions, reads: { hasRead, stale: clients.stale } };
+  return { campaigns, stepDowns, reads: { hasRead, stale: clients.stale } };
 };
 
 /* The steps of a cluster, as data that a trace holds and a replay finds again. */
@@ -251,6 +251,7 @@ export const actionKinds = [
   "restart",
   "peersConnect",
   "advance",
+  "isolate",
   "cut",
   "heal",
   "stall",
@@ -294,7 +295,7 @@ export type Action =
     }
   | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
   /** Of one link, or of all links of the member. */
-  | { readonly kind: "cut" | "heal"; readonly member: NodeId; readonly link?: BrokenLink }
+  | { readonly kind: "isolate" | "cut" | "heal"; readonly member: NodeId; readonly link?: BrokenLink }
   /** It stands still while the others tick once; in the end it goes on. */
   | { readonly kind: "stall" | "resume"; readonly member: NodeId }
   | {
@@ -337,7 +338,7 @@ export const senderOf = (edgeMarks: number): number => edgeMarks >> senderShift;
 export interface SeenEnvironment {
   /** Since the initial state; counted up to one beyond the bound. */
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
   /** Where clients read: has one, and the last answer, if it is stale. */
   readonly reads?: { readonly hasRead: boolean; readonly stale: Clients["stale"] };
 }

@@ -241,17 +241,17 @@ function nextChange(node: NodeState, { changes, bySlot }: Context): Change | nul
 
 function faults(slot: number, member: Member, context: Context): readonly MemberMove[] {
   const fault = (
-    kind: "crash" | "cut" | "heal" | "peersConnect",
+    kind: "crash" | "isolate" | "heal" | "peersConnect",
     part: Member,
     demand: Demand | null,
   ): MemberMove => environmentMove({ kind, member: member.node.id }, part, demand);
-  const { pauseTicks, loose, endless } = context.breakages;
+  const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
   const isAllowed = (spends: Spending): boolean => context.isTarget(slot) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
-  const mayBreak = endless !== true || loose === undefined;
+  const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): Demand => ({
     ...spending(slot, spends, taken),
-    spends: endless === true ? null : spends,
+    spends: unlimitedFaults === true ? null : spends,
   });
   const mayConnect = member.owedTicks > 0 && !member.cut;
   const mayCut = mayBreak && !member.cut && isAllowed("partitions");
@@ -264,7 +264,7 @@ function faults(slot: number, member: Member, context: Context): readonly Member
   return [
     ...(mayConnect ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)] : []),
     ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
-    ...(mayCut && pauseTicks === undefined ? [fault("cut", cutOff, breaking("partitions", waiting))] : []),
+    ...(mayCut && pauseTicks === undefined ? [fault("isolate", cutOff, breaking("partitions", waiting))] : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
       ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
@@ -275,14 +275,14 @@ function faults(slot: number, member: Member, context: Context): readonly Member
 
 /** Loose links of this member break or heal. Messages already in flight on them still arrive. */
 function linkFaults(slot: number, member: Member, context: Context): readonly MemberMove[] {
-  const { loose = [], endless } = context.breakages;
-  const own = loose.filter(({ from }) => from === member.node.id);
+  const { flappingLinks = [], unlimitedFaults } = context.breakages;
+  const own = flappingLinks.filter(({ from }) => from === member.node.id);
   return own.flatMap(({ to, oneWay }) => {
     const link = { to, oneWay };
     const isBroken = member.broken?.some((known) => known.to === to) === true;
     const [kind, spends] = isBroken ? (["heal", "heals"] as const) : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
-    const demand: Demand = { ...noDemand(slot), clock: "waits", spends: endless === true ? null : spends };
+    const demand: Demand = { ...noDemand(slot), clock: "waits", spends: unlimitedFaults === true ? null : spends };
     const action = { kind, member: member.node.id, link } as const;
     return [environmentMove(action, withLink(member, link, !isBroken), demand)];
   });

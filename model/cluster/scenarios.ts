@@ -34,16 +34,16 @@ export interface Breakages {
   /** Links that are broken from the start, and stay so unless they are `loose`. */
   readonly broken?: readonly Link[];
   /** Links that the environment breaks and heals one by one, within the budgets. */
-  readonly loose?: readonly Link[];
+  readonly flappingLinks?: readonly Link[];
   /** A target is stalled for so many ticks, as by a disk that hangs, instead of cut off. */
   readonly pauseTicks?: number;
   /** Cuts and heals go on for ever: they spend no budget, and count as no fault. */
-  readonly endless?: true;
+  readonly unlimitedFaults?: true;
 }
 
 export interface Scenario extends Breakages {
   readonly name: ScenarioName;
-  readonly says: string;
+  readonly description: string;
   /** 3 or 5; from 2 to 7 where a new member replaces another. */
   readonly members: number;
   /** The term of the cluster at the start; a rejoining member is one ahead. */
@@ -56,7 +56,7 @@ export interface Scenario extends Breakages {
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
   /** Rules and settings in which single members differ, by number. */
-  readonly ownRules?: Readonly<Record<number, OwnRules>>;
+  readonly memberOverrides?: Readonly<Record<number, OwnRules>>;
   /** Absent: the membership never changes. */
   readonly steps?: readonly OperatorStep[];
   /** The name of a user's own scenario, which changes the one called `name`. */
@@ -98,21 +98,21 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "rejoin",
-    says: "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
+    description: "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
     budgets: noFaults,
     targets: [],
   },
   {
     ...incident,
     name: "rejoin-far-behind",
-    says: "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
+    description: "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
     budgets: noFaults,
     targets: [],
   },
   {
     ...incident,
     name: "partition",
-    says: "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
+    description: "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
     budgets: { ...noFaults, crashes: 1, restarts: 1, partitions: 1, heals: 1, soloCampaigns: 1 },
     targets: [2],
   },
@@ -120,14 +120,14 @@ export const scenarios: readonly Scenario[] = [
     ...incident,
     ...etcdsOwn,
     name: "leader-crash",
-    says: "A healthy cluster whose leader may crash and restart.",
+    description: "A healthy cluster whose leader may crash and restart.",
     budgets: { ...noFaults, crashes: 1, restarts: 1, proposals: 1 },
     targets: [3],
   },
   {
     ...incident,
     name: "bootstrap",
-    says: "A new cluster: no term, no log, no leader; any member may crash and restart once.",
+    description: "A new cluster: no term, no log, no leader; any member may crash and restart once.",
     term: 0,
     ...coarse,
     budgets: { ...noFaults, crashes: 1, restarts: 1 },
@@ -136,7 +136,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "figure-8",
-    says: "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
+    description: "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
     term: 4,
     ...coarse,
     budgets: { ...noFaults, proposals: 1 },
@@ -146,7 +146,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "replace-member",
-    says: "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
+    description: "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
     members: 4,
     electionTick: 3,
     budgets: { ...noFaults, crashes: 1 },
@@ -156,7 +156,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "replace-dead-member",
-    says: "mn-1 has died and is replaced by mn-3, which may never come up.",
+    description: "mn-1 has died and is replaced by mn-3, which may never come up.",
     members: 4,
     electionTick: 3,
     budgets: noFaults,
@@ -166,7 +166,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "reads",
-    says: "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
+    description: "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
     budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
     targets: [3],
   },
@@ -199,8 +199,8 @@ export interface Start {
 }
 
 /** The rules of each member, by slot. */
-export const rulesBySlot = (rules: Rules, { ownRules = {} }: Scenario): readonly Rules[] =>
-  rules.members.map((id) => (ownRules[id] === undefined ? rules : { ...rules, ...ownRules[id] }));
+export const rulesBySlot = (rules: Rules, { memberOverrides = {} }: Scenario): readonly Rules[] =>
+  rules.members.map((id) => (memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] }));
 
 export function initialState(rules: Rules, scenario: Scenario, regime: Regime): Start {
   const bySlot = rulesBySlot(rules, scenario);
@@ -326,8 +326,8 @@ export function changesOf({ steps = [] }: Scenario, settings: Settings): readonl
 /** A member of a user's own scenario, as plain data, in the order of their numbers. */
 export interface StartingMember {
   readonly name: string;
-  /** "cut": up, but no message reaches or leaves it; "restarted": it has just restarted. */
-  readonly condition: "up" | "down" | "cut" | "restarted";
+  /** "isolated": up, but no message reaches or leaves it; "restarted": it has just restarted. */
+  readonly condition: "up" | "down" | "isolated" | "restarted";
   readonly role: "follower" | "leader";
   readonly term: number;
   /** A member's number; 0: nobody. */
@@ -363,7 +363,7 @@ function startingMembers(
       own.role === "leader"
         ? leading(id, disk.term, disk.log, disk.commit, progress, rules)
         : { ...freshNode(id, disk, rules, "open"), lead: nodeId(own.lead) };
-    const member = { ...memberOf(node), cut: own.condition === "cut" };
+    const member = { ...memberOf(node), cut: own.condition === "isolated" };
     return own.condition === "down" ? crashed(member) : member;
   });
 }

@@ -88,15 +88,15 @@ const hashicorp13: VersionRules = {
 
 export interface Variant {
   readonly name: string;
-  readonly says: string;
+  readonly description: string;
   readonly rules: VersionRules;
   /** The property that must catch it, for a planted bug; null for a real variant. */
   readonly caughtBy: string | null;
 }
 
-const variant = (name: string, says: string, rules: VersionRules): Variant => ({
+const variant = (name: string, description: string, rules: VersionRules): Variant => ({
   name,
-  says,
+  description,
   rules,
   caughtBy: null,
 });
@@ -160,11 +160,11 @@ export const otherPrograms: readonly Variant[] = [
 ];
 
 /** A version with pre-vote by default, and the same without it, without tick advance, or both. */
-function withOptions(name: string, says: string, rules: VersionRules): readonly Variant[] {
+function withOptions(name: string, description: string, rules: VersionRules): readonly Variant[] {
   const noPreVote = { ...rules, preVote: false };
   const noAdvance = "--initial-election-tick-advance=false";
   return [
-    variant(name, says, rules),
+    variant(name, description, rules),
     variant(`${name}+no-prevote`, "With --pre-vote=false.", noPreVote),
     variant(`${name}+no-tick-advance`, `With ${noAdvance}.`, { ...rules, restartTicks: "none" }),
     variant(`${name}+no-prevote+no-tick-advance`, `With --pre-vote=false and ${noAdvance}.`, {
@@ -222,7 +222,7 @@ export function releaseNamed(name: string): Variant | null {
   return {
     ...base,
     name: `etcd-${release}${options}`,
-    says: `${base.name} as of its release ${release}.`,
+    description: `${base.name} as of its release ${release}.`,
     rules: { ...base.rules, ...changed?.rules },
   };
 }
@@ -247,13 +247,13 @@ const basic: VersionRules = { ...etcd34, checkQuorum: false, restartTicks: "none
 
 function mutant(
   bug: Bug,
-  says: string,
+  description: string,
   caughtBy: string,
   scenario: ScenarioName,
   rules: VersionRules,
 ): Mutant {
   const name = `mutant:${bug.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-  return { name, says, caughtBy, scenario, rules: { ...rules, bug } };
+  return { name, description, caughtBy, scenario, rules: { ...rules, bug } };
 }
 
 export const mutants: readonly Mutant[] = [

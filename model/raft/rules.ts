@@ -6,12 +6,12 @@
 import type { NodeId } from "./node.ts";
 
 export interface Rule<Value extends string | boolean = string | boolean> {
-  readonly says: string;
+  readonly description: string;
   readonly values: readonly Value[];
 }
 
-const rule = <const Value extends string | boolean>(says: string, ...values: Value[]): Rule<Value> => ({
-  says, values,
+const rule = <const Value extends string | boolean>(description: string, ...values: Value[]): Rule<Value> => ({
+  description, values,
 });
 
 /** What differs between etcd 3.1 and 3.4, and etcd's options. Every variant says what it has. */

@@ -110,15 +110,15 @@ type KnownBy<Names extends string> = Readonly<Record<Names, readonly Reduction[]
 
 /** Every reduction knows these. */
 type StartFields =
-  | "name" | "own" | "says" | "members" | "term" | "electionTick" | "tickMs" | "budgets" | "targets"
+  | "name" | "own" | "description" | "members" | "term" | "electionTick" | "tickMs" | "budgets" | "targets"
   | "oneEntryPerAppend" | "cluster";
 
 const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
   broken: ["numbers", "names", "ample"],
-  loose: ["numbers", "names", "ample"],
-  endless: ["numbers", "names", "ample"],
+  flappingLinks: ["numbers", "names", "ample"],
+  unlimitedFaults: ["numbers", "names", "ample"],
   pauseTicks: ["numbers", "names", "ample"],
-  ownRules: ["numbers", "names", "ample"],
+  memberOverrides: ["numbers", "names", "ample"],
   // Logs then name members, and not all members are alike.
   steps: ["numbers", "ample"],
   voters: ["numbers", "ample"],

@@ -61,8 +61,8 @@ function clusterIn(name: string, rules: Rules, scenario: Scenario, regime: Regim
   return (keeps === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
 }
 
-const hasBreakages = ({ broken, loose, pauseTicks, ownRules }: Scenario): boolean =>
-  [broken, loose, pauseTicks, ownRules].some((given) => given !== undefined);
+const hasBreakages = ({ broken, flappingLinks, pauseTicks, memberOverrides }: Scenario): boolean =>
+  [broken, flappingLinks, pauseTicks, memberOverrides].some((given) => given !== undefined);
 
 /** Can a member fall behind the others' terms without end, because it is down or nobody tells it? */
 const mayFallBehind = (
@@ -71,7 +71,7 @@ const mayFallBehind = (
 ): boolean =>
   answersOldLeader === "never" ||
   budgets.crashes > budgets.restarts ||
-  members.some(({ condition }) => condition === "down" || condition === "cut");
+  members.some(({ condition }) => condition === "down" || condition === "isolated");
 
 const staysDown = ({ budgets }: Scenario): boolean => budgets.crashes === 0 && budgets.restarts === 0;
 

@@ -37,18 +37,18 @@ export type Classes = readonly (readonly number[])[];
 const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
 
 type FaultsOfMembers = Pick<Scenario, "targets" | "budgets"> &
-  Partial<Pick<Scenario, "loose" | "endless" | "ownRules">>;
+  Partial<Pick<Scenario, "flappingLinks" | "unlimitedFaults" | "memberOverrides">>;
 
 /** The classes of a scenario with this many members. */
 export function classesOf(
   members: number,
-  { targets, budgets, loose = [], endless, ownRules = {} }: FaultsOfMembers,
+  { targets, budgets, flappingLinks = [], unlimitedFaults, memberOverrides = {} }: FaultsOfMembers,
 ): Classes {
-  const ends = loose.flatMap(({ from, to }) => [from, to]).map(Number);
-  const named = [...ends, ...Object.keys(ownRules).map(Number)];
+  const ends = flappingLinks.flatMap(({ from, to }) => [from, to]).map(Number);
+  const named = [...ends, ...Object.keys(memberOverrides).map(Number)];
   const all = Array.from({ length: members }, (_, slot) => slot);
   const slots = all.filter((slot) => !named.includes(slot + 1));
-  const haveTargets = endless === true || targeted.some((name) => budgets[name] > 0);
+  const haveTargets = unlimitedFaults === true || targeted.some((name) => budgets[name] > 0);
   const isTarget = (slot: number): boolean => haveTargets && targets.includes(slot + 1);
   const classes = [slots.filter(isTarget), slots.filter((slot) => !isTarget(slot))];
   return classes.filter((own) => own.length > 1);

@@ -27,13 +27,13 @@ interface Run {
 /** Spin's model checks it in every state, so ours has the same to do. */
 const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number }, unknown> = {
   name: "ElectionSafety",
-  says: "At most one node leads in any one term.",
+  description: "At most one node leads in any one term.",
   source: "Raft §5.2, Figure 3",
-  brokenState: ({ parts }) => {
+  checkState: ({ parts }) => {
     const terms = parts.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
     return new Set(terms).size < terms.length ? "two leaders of one term" : null;
   },
-  brokenStep: null,
+  checkTransition: null,
   relevant: ({ parts }) => parts.some(({ role }) => role === "leader"),
 };
 

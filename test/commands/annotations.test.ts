@@ -36,7 +36,7 @@ function annotation(line: string): Annotation {
 test("annotations say what is not as asked, and no text of theirs ends or begins a command", () => {
   const reason = "50 % of it, a\r\n::error::made up";
   const report: Report = {
-    format: "quorate-report", version: 1, explorations: [],
+    format: "quorate-report", version: 2, explorations: [],
     results: [
       result({}),
       result({ variant: "a:b,c", verdict: "violated", reason, depth: 7, trace: "t.json" }),

@@ -86,7 +86,7 @@ test("a report is one valid document, and the same one again but for its run", a
   const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
   assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
   assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
-  assert.ok(report.value.explorations.every(({ cut, states }) => cut === null && states > 1000));
+  assert.ok(report.value.explorations.every(({ stopReason, states }) => stopReason === null && states > 1000));
 });
 
 test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
@@ -153,14 +153,14 @@ test("a search that is stopped says cut, exits 3, and never claims that anything
   assert.ok(report.ok);
   assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
   const [exploration] = report.value.explorations;
-  assert.equal(exploration?.cut, "states");
+  assert.equal(exploration?.stopReason, "states");
   assert.ok((exploration.frontier ?? 0) > 0);
 });
 
 /** It says on standard error that the search has begun, which would take minutes to its end. */
 const telling = `let asked = 0;
-const brokenState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
-export const property = { name: "Telling", says: "Nothing is wrong.", brokenState };
+const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
+export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
 `;
 
 test("Ctrl-C ends a search with what is known", async (context) => {
@@ -170,12 +170,12 @@ test("Ctrl-C ends a search with what is known", async (context) => {
   const { child, ended, out } = ofItsOwn(asked);
   child.stderr?.once("data", () => child.kill("SIGINT"));
   assert.equal(await ended, 3);
-  assert.match(out(), /"cut": "interrupted"/);
+  assert.match(out(), /"stopReason": "interrupted"/);
 });
 
 test("a variant's file is checked, and explored like any other", async (context) => {
   const path = join(folder(context), "mine.json");
-  const document = { format: "quorate-variant", version: 1, name: "mine", extends: "etcd-3.4" };
+  const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
   const { code, out } = await quorate("check", path, "--network", "sync", "--property", "TimeToStableLeader:10");
   assert.equal(code, 0, out);

@@ -36,7 +36,7 @@ test("what the incident calls recorded is what the long searches found", () => {
   const late = stored("incident").rows.find(
     ({ variant, regime }) => variant === "etcd-3.4+prevote" && !regime.prompt,
   );
-  assert.equal(recorded.isBounded, late?.afStable === "holds");
+  assert.equal(recorded.isBounded, late?.eventuallyStableLeader === "holds");
 });
 
 test("the long searches find it again", { skip: whenDeep }, async (context) => {

@@ -24,7 +24,7 @@ test("check gives results, what shows them, and what was explored", async () => 
     ],
   );
   assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
-  assert.equal(explorations[0]?.cut, null);
+  assert.equal(explorations[0]?.stopReason, null);
   assert.equal((await quorate.check(prompt)).results.length, 10, "by default all of safety");
 });
 
@@ -33,7 +33,7 @@ test("a search is cut by its limits and by its signal, and tells its progress", 
   const few = await quorate.check(asking, { maxStates: 5000 });
   assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
   const aborted = await quorate.check(asking, { signal: AbortSignal.abort() });
-  assert.equal(aborted.explorations[0]?.cut, "interrupted");
+  assert.equal(aborted.explorations[0]?.stopReason, "interrupted");
   let told = 0;
   const abort = new AbortController();
   const onProgress = ({ states }: quorate.SearchProgress): void => {
@@ -41,7 +41,7 @@ test("a search is cut by its limits and by its signal, and tells its progress", 
     abort.abort();
   };
   const { explorations } = await quorate.check(asking, { signal: abort.signal, onProgress });
-  assert.equal(explorations[0]?.cut, "interrupted");
+  assert.equal(explorations[0]?.stopReason, "interrupted");
   assert.ok(told > 0);
 });
 
@@ -49,8 +49,8 @@ test("a search is cut by its limits and by its signal, and tells its progress", 
 async function found(): Promise<quorate.Trace> {
   const claim: quorate.UserProperty = {
     name: "NeverLeads",
-    says: "mn-0 never leads.",
-    brokenState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
+    description: "mn-0 never leads.",
+    checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
   };
   const trace = (await quorate.check(prompt, { properties: [claim] })).traces["NeverLeads"];
   assert.ok(trace !== undefined);
@@ -86,7 +86,7 @@ test("a trace is exported in each format that the library lists for texts", asyn
 
 test("the odds are those of the command line, and ask no more than a question", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
-  assert.equal(((odds.mean ?? 0) * odds.tickMs / 1000).toFixed(2), "3.72");
+  assert.equal(((odds.meanTicks ?? 0) * odds.tickMs / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
 });
 

@@ -29,7 +29,7 @@ function clockOf(ms: number): () => number {
 test("a search stops at the number of states asked for", async () => {
   for (const statesMax of [1, 100, 4096, 4097, states - 1]) {
     const explored = await exploring(wide, { limits: { ...noLimits, statesMax } });
-    assert.equal(explored.cut, "states");
+    assert.equal(explored.stopReason, "states");
     assert.ok(explored.states >= statesMax && explored.states <= states);
     assert.ok(explored.frontier > 0);
   }
@@ -38,7 +38,7 @@ test("a search stops at the number of states asked for", async () => {
 test("a search whose levels hold one state each stops at exactly as many as asked for", async () => {
   for (const statesMax of [1, 7, 30]) {
     const explored = await exploring(counters(1, 40), { limits: { ...noLimits, statesMax } });
-    assert.deepEqual([explored.cut, explored.states], ["states", statesMax]);
+    assert.deepEqual([explored.stopReason, explored.states], ["states", statesMax]);
   }
 });
 
@@ -46,7 +46,7 @@ test("a search that needs no more than the states asked for is not cut", async (
   const explored = await exploring(wide, {
     limits: { ...noLimits, statesMax: states + 1 },
   });
-  assert.equal(explored.cut, null);
+  assert.equal(explored.stopReason, null);
   assert.equal(explored.states, states);
   assert.equal(explored.frontier, 0);
 });
@@ -54,7 +54,7 @@ test("a search that needs no more than the states asked for is not cut", async (
 test("a search stops when its time is over", async () => {
   const limits = { ...noLimits, secondsMax: 0.5 };
   const explored = await exploring(wide, { limits, nowMs: clockOf(100) });
-  assert.equal(explored.cut, "time");
+  assert.equal(explored.stopReason, "time");
   assert.ok(explored.states < states && explored.frontier > 0);
 });
 
@@ -66,7 +66,7 @@ test("a search stops when it is interrupted, with what it has", async () => {
       return asked === asks;
     };
     const explored = await exploring(wide, { isInterrupted, keepsGraph: true });
-    assert.equal(explored.cut, "interrupted");
+    assert.equal(explored.stopReason, "interrupted");
     assert.ok(explored.states < states && explored.frontier > 0);
     const expanded = explored.states - explored.frontier;
     assert.equal(explored.graph?.states, expanded);
@@ -108,7 +108,7 @@ test("the searches of one question share its time, and each has some", async () 
   const { explorations } = await evaluateAll(setup, propertiesNamed(["ElectionRounds", "safety", "StepDowns:9"]), run);
   assert.ok(nowMs() - startMs < 3000);
   assert.ok(explorations.length >= 3);
-  for (const { cut, states } of explorations) assert.ok(cut === "time" && states > 1, `${cut} after ${states} states`);
+  for (const { stopReason, states } of explorations) assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
 });
 
 test("a search that fills the heap is cut, and the process goes on", { skip: whenDeep }, () => {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { check, replay } from "../../checker/api.ts";
-import type { Asked, ScenarioFile } from "../../checker/api.ts";
+import type { ModelConfig, ScenarioFile } from "../../checker/api.ts";
 import type { LinksRow } from "../../traces/formats/document.ts";
 import { readDocument } from "../../traces/formats/validate-document.ts";
 import { quorate } from "./in-process.ts";
@@ -16,7 +16,7 @@ import { isDeep, whenDeep } from "../deep.ts";
 /** mn-0, mn-1 and the leader sn-2 are well; timeouts are short, and nobody ticks before all is delivered. */
 const healthy: ScenarioFile = {
   format: "quorate-scenario",
-  version: 1,
+  version: 2,
   name: "links",
   extends: "leader-crash",
   electionTick: 3,
@@ -27,7 +27,7 @@ const healthy: ScenarioFile = {
 const maxStates = 60_000;
 
 async function judged(
-  variant: Asked["variant"],
+  variant: ModelConfig["variant"],
   change: Partial<ScenarioFile>,
   properties: readonly string[],
 ): Promise<Readonly<Record<string, string | number>>> {
@@ -53,7 +53,7 @@ test("the paper's Raft deposes for ever over one broken link, and not with pre-v
 });
 
 test("a link that comes and goes deposes the leader each time without pre-vote, and never with it", { skip: whenDeep }, async () => {
-  const change = { loose: ["mn-0--sn-2"], endless: true } as const;
+  const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
   assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
   assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
 });
@@ -77,13 +77,13 @@ test("a leader that stands still loses its place once another had time to stand 
 });
 
 test("members may have rules and timeouts of their own", async () => {
-  const flapping = { loose: ["mn-0--sn-2"], endless: true } as const;
+  const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
   const ask = ["StepDowns:0"];
-  const without = { ...flapping, ownRules: { "mn-0": { preVote: false } } };
-  const elsewhere = { ...flapping, ownRules: { "mn-1": { preVote: false } } };
+  const without = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
+  const elsewhere = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
   assert.deepEqual(await judged("etcd-3.4+prevote", without, ask), { [ask[0] ?? ""]: "violated" });
   assert.deepEqual(await judged("etcd-3.4+prevote", elsewhere, ask), { [ask[0] ?? ""]: "holds" });
-  const slow = { broken: ["sn-2--mn-0", "sn-2--mn-1"], ownRules: { "mn-0": { electionTick: 8 } } };
+  const slow = { broken: ["sn-2--mn-0", "sn-2--mn-1"], memberOverrides: { "mn-0": { electionTick: 8 } } };
   const found = await judged("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
   assert.deepEqual(found["Elections"], 1);
 });
@@ -119,14 +119,14 @@ async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[
   const read = readDocument("quorate-links", out);
   assert.ok(read.ok, read.ok ? "" : read.error);
   const { rows, names, members } = read.value;
-  for (const { variant, broken, mean, outcome, couldLead, cut } of rows) {
+  for (const { variant, broken, meanTicks, outcome, couldLead, stopReason } of rows) {
     assert.equal(outcome === "never", couldLead.length === 0, broken.join());
-    assert.equal(cut, null);
+    assert.equal(stopReason, null);
     const numbered = broken.join().replace(/[\w]+-\d+/g, (name) => String(names.indexOf(name) + 1));
     const reference = sampled[`${variant}: ${members === 3 ? broken.join() : numbered}`];
     if (reference === undefined) continue;
     const [expected, error] = reference;
-    assert.ok(Math.abs((mean ?? 0) - expected) < 4 * error, `${variant}: ${broken.join()}: ${mean}`);
+    assert.ok(Math.abs((meanTicks ?? 0) - expected) < 4 * error, `${variant}: ${broken.join()}: ${meanTicks}`);
   }
   return rows;
 }
@@ -135,7 +135,7 @@ test("every pattern of links broken one way or both has its answer, as the real 
   const rows = await linksRows("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
   const exact = rows.find((row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2");
-  assert.ok(Math.abs((exact?.mean ?? 0) - 31 / 5) < 1e-9);
+  assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
   // With pre-vote there is a worst case wherever somebody can lead.
   const settling = rows.filter(({ variant, couldLead }) => variant.endsWith("+prevote") && couldLead.length > 0);
   assert.ok(settling.every(({ worst }) => typeof worst === "number"));
@@ -145,13 +145,13 @@ test("where a search saw only a part, that a cluster settles is argued", async (
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
   const read = readDocument("quorate-links", (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out);
   assert.ok(read.ok);
-  assert.deepEqual(read.value.rows.map(({ isArgued, cut }) => [isArgued, cut]), [[true, null]]);
+  assert.deepEqual(read.value.rows.map(({ isArgued, stopReason }) => [isArgued, stopReason]), [[true, null]]);
 });
 
 test("rules for which nothing is argued are refused, and the error asks check the same question", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-links-"));
   const own = join(folder, "once.json");
-  const variant = { format: "quorate-variant", version: 1, name: "once", extends: "etcd-3.4" };
+  const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
   writeFileSync(own, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
   const { code, err } = await quorate("links", own, "--election-tick", "4", "--broken", "mn-0--sn-2");
   assert.equal(code, 2);

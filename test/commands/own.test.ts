@@ -22,8 +22,8 @@ const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { prompt:
 
 const own = (name: string, isBroken: (members: readonly MemberView[]) => boolean): UserProperty => ({
   name,
-  says: "A claim.",
-  brokenState: ({ members }) => (isBroken(members) ? "it is broken" : null),
+  description: "A claim.",
+  checkState: ({ members }) => (isBroken(members) ? "it is broken" : null),
 });
 
 /** Terms by their number: a canonical label is not one. */
@@ -46,7 +46,7 @@ async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
     isInterrupted: () => false,
     onProgress: () => undefined,
   });
-  assert.equal(explored.cut, null);
+  assert.equal(explored.stopReason, null);
   return explored.violations[0] !== null;
 }
 
@@ -77,7 +77,7 @@ test("built-in properties keep their reductions beside one of one's own", async 
   const { results, explorations } = await check(prompt, asked);
   const labels = results.map(({ property, regime }) => [property, regime.labels]);
   assert.deepEqual(labels, [["ElectionSafety", "canonical"], ["TermsBelow153", "absolute"]]);
-  const report = { format: "quorate-report", version: 1, results, explorations } as const;
+  const report = { format: "quorate-report", version: 2, results, explorations } as const;
   const order = linesOf(report, null).flatMap((line) => {
     const [first = ""] = stripVTControlCharacters(line).trim().split(/[ ,]/);
     return ["etcd-3.4+prevote", "ElectionSafety", "TermsBelow153"].includes(first) ? [first] : [];
@@ -109,17 +109,17 @@ test("what goes wrong in a property is an error of the property, with the step",
     members.some(({ role }) => role === "preCandidate");
   const noMember = undefined as unknown as MemberView;
   const failing: readonly (readonly [RegExp, (members: readonly MemberView[]) => unknown])[] = [
-    [/brokenState threw TypeError: .*term.*Fix the property/, () => noMember.term],
-    [/brokenState threw TypeError: .*read only/, (members) => Object.assign(members[0] ?? {}, { term: 1 })],
-    [/brokenState returned nothing; give a sentence, or null/, () => undefined],
-    [/brokenState returned true; give a sentence/, () => true],
-    [/brokenState returned a promise/, () => Promise.resolve(null)],
-    [/brokenState returned an empty text/, () => " "],
+    [/checkState threw TypeError: .*term.*Fix the property/, () => noMember.term],
+    [/checkState threw TypeError: .*read only/, (members) => Object.assign(members[0] ?? {}, { term: 1 })],
+    [/checkState returned nothing; give a sentence, or null/, () => undefined],
+    [/checkState returned true; give a sentence/, () => true],
+    [/checkState returned a promise/, () => Promise.resolve(null)],
+    [/checkState returned an empty text/, () => " "],
   ];
   for (const [expected, ask] of failing) {
-    const brokenState = (({ members }) =>
-      candidate(members) ? ask(members) : null) as NonNullable<UserProperty["brokenState"]>;
-    const property = { name: "Failing", says: "It fails.", brokenState };
+    const checkState = (({ members }) =>
+      candidate(members) ? ask(members) : null) as NonNullable<UserProperty["checkState"]>;
+    const property = { name: "Failing", description: "It fails.", checkState };
     await assert.rejects(check(prompt, { properties: [property] }), expected);
   }
 });
@@ -133,20 +133,20 @@ function folder(context: TestContext): string {
 test("a property's file is TypeScript or JavaScript, and what is wrong with it is one error", async (context) => {
   const base = folder(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
-    ["a.ts", "export const property: object = { name: 'A', says: 's', brokenState: (s: object) => null };", "A"],
-    ["b.mjs", "export const properties = [{ name: 'B', says: 's', brokenStep: () => null }];", "B"],
-    ["c.cjs", "module.exports = { property: { name: 'C', says: 's', brokenState: () => null } };", "C"],
+    ["a.ts", "export const property: object = { name: 'A', description: 's', checkState: (s: object) => null };", "A"],
+    ["b.mjs", "export const properties = [{ name: 'B', description: 's', checkTransition: () => null }];", "B"],
+    ["c.cjs", "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };", "C"],
     ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
     ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Mend the file/],
     ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: is no object with name/],
-    ["i.ts", "export const property = { name: 'I', says: 's', broken: () => null };", /broken: is not one of name/],
-    ["j.ts", "export const property = { name: 'J', says: 's', brokenState: true };", /J: brokenState.* must be functions/],
-    ["k.ts", "export const property = { name: 'K', says: 's' };", /K: lacks brokenState and brokenStep/],
-    ["l.ts", "export const property = { name: 'ElectionSafety', says: 's', brokenState: () => null };", /of quorate's own/],
-    ["m.ts", "export const property = { name: 'TimeToStableLeader:7', says: 's', brokenState: () => null };", /of quorate's own/],
-    ["n.ts", "export const property = { name: 'N', brokenState: () => null };", /says: is no sentence/],
-    ["o.ts", "export const property = { name: 'a,b', says: 's', brokenState: () => null };", /name: is "a,b"/],
+    ["i.ts", "export const property = { name: 'I', description: 's', broken: () => null };", /broken: is not one of name/],
+    ["j.ts", "export const property = { name: 'J', description: 's', checkState: true };", /J: checkState.* must be functions/],
+    ["k.ts", "export const property = { name: 'K', description: 's' };", /K: lacks checkState and checkTransition/],
+    ["l.ts", "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };", /of quorate's own/],
+    ["m.ts", "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };", /of quorate's own/],
+    ["n.ts", "export const property = { name: 'N', checkState: () => null };", /description: is no sentence/],
+    ["o.ts", "export const property = { name: 'a,b', description: 's', checkState: () => null };", /name: is "a,b"/],
   ];
   for (const [name, source, expected] of sources) {
     const path = join(base, name);
@@ -159,7 +159,7 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
 
 const asRejoin: ScenarioFile = {
   format: "quorate-scenario",
-  version: 1,
+  version: 2,
   name: "as-rejoin",
   extends: "rejoin",
   electionTick: 3,
@@ -213,7 +213,7 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
 });
 
 test("a variant of one's own has a name of its own and extends a known one", async () => {
-  const variant = { format: "quorate-variant", version: 1, name: "mine", extends: "etcd-3.4" } as const;
+  const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" } as const;
   const rules = { preVote: true };
   const { traces } = await check({ ...prompt, variant: { ...variant, rules } }, { properties: ["TimeToStableLeader"] });
   const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));

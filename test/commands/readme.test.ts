@@ -25,7 +25,7 @@ for (const figure of figures) {
 /** Long searches may become smaller: their tables hold answers, and sizes as they were. */
 const answersIn = (rows: readonly object[]): readonly object[] =>
   rows.map((row) => Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))));
-const sizes = ["states", "transitions", "depth", "stableStates", "found", "hiding", "cut"];
+const sizes = ["states", "transitions", "depth", "stableStates", "lowerBounds", "limitingBounds", "stopReason"];
 
 test("the README has exactly the two commands for set-up, and a minute's length", () => {
   const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);

@@ -47,7 +47,7 @@ test("a walk is the same again, takes every kind of action, and each is enabled"
   assert.notDeepEqual(walks[3], walks[4]);
   const kinds = new Set(walks.flat().map(({ kind }) => kind));
   assert.deepEqual([...kinds].sort(), [
-    "advance", "crash", "cut", "deliver", "duplicate", "heal", "lose", "peersConnect",
+    "advance", "crash", "deliver", "duplicate", "heal", "isolate", "lose", "peersConnect",
     "propose", "restart", "tick", "transfer",
   ]);
   let state = machine.initial;
@@ -143,7 +143,7 @@ test("walks that find nothing are cut, exit code 3, the same bytes again, and ne
   assert.deepEqual(withoutRun(first), withoutRun(second));
   const read = readDocument("quorate-simulation", first.text);
   assert.ok(read.ok);
-  assert.deepEqual([read.value.walks, read.value.steps, read.value.cut], [3, 180, null]);
+  assert.deepEqual([read.value.walks, read.value.steps, read.value.stopReason], [3, 180, null]);
   assert.deepEqual(read.value.results.map(({ verdict }) => verdict), ["unknown", "unknown"]);
   const better = read.value.results.map((one) => ({ ...one, verdict: "holds" }));
   const holds = { ...read.value, results: better };

@@ -51,7 +51,7 @@ const run: DrillRun = {
   campaigns: 2,
   preCampaigns: 0,
   elections: 1,
-  depositions: 1,
+  stepDowns: 1,
   timeToStableMs: 900,
   soloCampaigns: 1,
   wroteMeanwhile: true,
@@ -65,7 +65,7 @@ const logs: JudgedLogs = {
   raftLines: 60,
   unexplained: 0,
   first: null,
-  unread: 0,
+  unparsed: 0,
   episodes: 1,
   withoutCause: 0,
   brokenChecks: [],
@@ -74,27 +74,27 @@ const logs: JudgedLogs = {
 /** The leader stays. */
 const stayed: DrillRun = {
   ...run,
-  campaigns: 0, elections: 0, depositions: 0, timeToStableMs: 0, soloCampaigns: 0,
+  campaigns: 0, elections: 0, stepDowns: 0, timeToStableMs: 0, soloCampaigns: 0,
 };
 
 /** Half of the times are 0.8 s, half 1.0 s. */
 const model: DrillModel = {
   scenario: "rejoin",
   odds: {
-    format: "quorate-odds", version: 1, variant: "etcd-3.4", electionTick: 5, tickMs: 100,
+    format: "quorate-odds", version: 2, variant: "etcd-3.4", electionTick: 5, tickMs: 100,
     distribution: [[8, 0.5], [10, 0.5]],
-    mean: 9, median: 8, p90: 10, p99: 10, expectedCampaigns: 2, expectedDepositions: 1, cutMass: 0,
+    meanTicks: 9, medianTicks: 8, p90Ticks: 10, p99Ticks: 10, expectedCampaigns: 2, expectedStepDowns: 1, truncatedProbability: 0,
   },
   campaignsMax: "unbounded",
   electionsMin: 1,
   electionsMax: "unbounded",
-  depositionsMax: 1,
-  depositionsMaxPrompt: 1,
+  maxStepDowns: 1,
+  maxStepDownsSync: 1,
   ticksMax: "unbounded",
 };
 
 const never: DrillModel = {
-  ...model, odds: null, campaignsMax: 0, depositionsMax: 0, ticksMax: 0, electionsMin: 0, electionsMax: 0,
+  ...model, odds: null, campaignsMax: 0, maxStepDowns: 0, ticksMax: 0, electionsMin: 0, electionsMax: 0,
 };
 
 const failing = (
@@ -103,7 +103,7 @@ const failing = (
   asked = setting,
   judged: readonly JudgedLogs[] = [logs],
 ): readonly string[] =>
-  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(({ says, holds }) => (holds ? [] : [says]));
+  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(({ description, holds }) => (holds ? [] : [description]));
 
 test("what the model allows passes every check", () => {
   assert.deepEqual(failing([run, { ...run, timeToStableMs: 750 }], model), []);
@@ -113,7 +113,7 @@ test("what the model allows passes every check", () => {
 test("a run that the model does not allow fails the check that it should", () => {
   const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
     ["the leader loses its place", { elections: 0 }],
-    ["depositions: at most 1", { depositions: 2 }],
+    ["depositions: at most 1", { stepDowns: 2 }],
     ["each time is one that the model has", { timeToStableMs: 650 }],
     ["each time is one that the model has", { timeToStableMs: 1250 }],
   ];
@@ -126,7 +126,7 @@ test("logs that no server of this version writes fail the check that they should
   const wrong: readonly (readonly [string, Partial<JudgedLogs>])[] = [
     ["every line of raft is explained", { verdict: "unexplained" }],
     ["every line of raft is explained", { verdict: "unknown" }],
-    ["every line is read, and no safety rule broken", { unread: 1 }],
+    ["every line is read, and no safety rule broken", { unparsed: 1 }],
     ["every line is read, and no safety rule broken", { brokenChecks: ["x"] }],
     ["every episode has a cause", { withoutCause: 1 }],
     ["the logs tell the variant", { variantTold: "etcd-3.4+prevote" }],
@@ -147,7 +147,7 @@ test("a member that campaigned twice alone is another start: it is counted, not 
   assert.deepEqual(failing([run, twice], model), []);
   const slow = { ...run, depositions: 2, wasBusy: true };
   assert.deepEqual(failing([run, slow], model), [], "nor one in which the machine was too busy");
-  assert.equal(failing([run, twice], model, setting, [{ ...logs, unread: 1 }]).length, 1);
+  assert.equal(failing([run, twice], model, setting, [{ ...logs, unparsed: 1 }]).length, 1);
 });
 
 /* Many runs: are their times spread as in the odds? */
@@ -211,14 +211,14 @@ test("the model is asked what is done to the servers", async () => {
 });
 
 const drill: Drill = {
-  format: "quorate-drill", version: 1, etcd: "3.4.23", heartbeatMs: 100, electionMs: 500, relaysBecause: null,
+  format: "quorate-drill", version: 2, etcd: "3.4.23", heartbeatMs: 100, electionMs: 500, relaysBecause: null,
   rows: [
     {
       fault: "rejoin", variant: "etcd-3.4", preVote: false, tickAdvance: true, logger: "zap",
       runs: [run, { ...run, soloCampaigns: 2 }],
       logs: [{ ...logs, raftLines: 120 }],
       model,
-      checks: [{ says: "all is well", holds: false }],
+      checks: [{ description: "all is well", holds: false }],
     },
   ],
   assumptions: ["none"],

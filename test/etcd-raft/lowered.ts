@@ -81,6 +81,7 @@ export function inputOf({ action }: Pick<MachineStep, "action">): OpenInput | nu
       return { kind: "readIndex", context: action.context };
     case "lose":
     case "crash":
+    case "isolate":
     case "cut":
     case "heal":
     case "peersConnect":
@@ -124,6 +125,7 @@ function movesOf(
     case "lose":
       return [{ name, type: "drop", message: sender(action.message) }];
     case "crash":
+    case "isolate":
     case "cut":
     case "heal":
     case "peersConnect":

@@ -43,10 +43,10 @@ export const planted: readonly Planted[] = [
   ...ruleNames().map((rule): Planted => {
     const options = optionsThatMatter[rule] ?? { checkQuorum: true, preVote: true };
     const rules = { ...etcd34, ...options, [rule]: etcd314[rule] };
-    const says = `etcd-3.4 with ${rule} of 3.1.4`;
+    const description = `etcd-3.4 with ${rule} of 3.1.4`;
     return {
       name: `${rule}: ${String(etcd314[rule])}`,
-      variant: { name: says, says, rules, caughtBy: null },
+      variant: { name: description, description, rules, caughtBy: null },
       // Of four voters two refusals end a campaign, or three: some 400 walks of `replace-member` show it.
       scenario: rule === "tally" ? "partition" : null,
       alike: rule === "tally" ? "of three or five voters the answer that makes a quorum of either ends a campaign" : null,

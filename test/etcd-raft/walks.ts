@@ -35,7 +35,7 @@ const regimes: readonly Partial<Regime>[] = [
 /** The library takes pre-votes without leases too; no server asks that of it. */
 export const preVoteAlone: Variant = {
   name: "etcd-3.4+prevote+no-check-quorum",
-  says: "Pre-vote without check-quorum.",
+  description: "Pre-vote without check-quorum.",
   rules: { ...etcd34, checkQuorum: false, preVote: true },
   caughtBy: null,
 };

@@ -58,8 +58,8 @@ function agrees(all: readonly Return[]): boolean {
     mean: times.reduce((sum, time) => sum + time, 0) / times.length,
   };
   const electionTick = 10;
-  const { mean } = odds({ variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick });
-  const expected = { ...most, mean: (mean ?? Infinity) / electionTick };
+  const { meanTicks } = odds({ variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick });
+  const expected = { ...most, mean: (meanTicks ?? Infinity) / electionTick };
   console.table({ library: found, model: expected });
   const isNear = Math.abs(found.mean / expected.mean - 1) < 0.15;
   return isNear && found.deposed <= expected.deposed && found.took <= expected.took * 1.05;

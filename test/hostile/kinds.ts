@@ -136,7 +136,7 @@ async function reported(random: Random): Promise<string | null> {
     variant: text(), scenario: text(), property: text(), reason: text(), verdict: "violated",
     trace: text(), depth: 3, notes: [text()], regime: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   };
-  const report = { format: "quorate-report", version: 1, explorations: [], results: [result] } as unknown as Report;
+  const report = { format: "quorate-report", version: 2, explorations: [], results: [result] } as unknown as Report;
   const github = githubOf(report);
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));

@@ -90,7 +90,7 @@ export const traces: readonly string[] = [lassoTrace, walk].map(documentText);
 export const recording: string = readFileSync(fromHere("../conformance/sample.jsonl"), "utf8");
 
 export const plan: string = JSON.stringify({
-  format: "quorate-sweep-plan", version: 1, name: "Mine", says: "Mine.",
+  format: "quorate-sweep-plan", version: 2, name: "Mine", description: "Mine.",
   matrix: { variant: ["etcd-3.1.4", "etcd-3.4"], electionTick: ["3..5", 9], loss: [0, 1], delay: ["sync"], ask: ["compare", "safety"] },
   exclude: [{ loss: 1, ask: "compare" }],
   include: [{ variant: "raft-basic", ask: "odds" }],
@@ -99,12 +99,12 @@ export const plan: string = JSON.stringify({
 });
 
 export const variant: string = JSON.stringify({
-  format: "quorate-variant", version: 1, name: "mine", says: "Mine.", extends: "etcd-3.4",
+  format: "quorate-variant", version: 2, name: "mine", description: "Mine.", extends: "etcd-3.4",
   rules: { preVote: true, checkQuorum: false },
 });
 
 export const scenario: string = JSON.stringify({
-  format: "quorate-scenario", version: 1, name: "mine", says: "Mine.", extends: "rejoin",
+  format: "quorate-scenario", version: 2, name: "mine", description: "Mine.", extends: "rejoin",
   members: 3, electionTick: 4, tickMs: 100, budgets: { crashes: 1 }, targets: ["mn-0"],
   cluster: ["mn-0", "mn-1", "sn-2"].map((name, at) => ({
     name, role: at === 0 ? "leader" : "follower", term: 3 - (at % 2), commit: 1,

@@ -126,7 +126,7 @@ test("the model says what the same start would have done under what helps", asyn
   assert.equal(vote?.model?.now.variant, "etcd-3.1.4");
   assert.equal(vote?.model?.then.variant, "etcd-3.4+prevote");
   assert.ok((vote?.model?.now.meanMs ?? 0) > (vote?.model?.then.meanMs ?? Infinity));
-  assert.equal(vote?.model?.then.expectedDepositions?.toFixed(6), "1.000000");
+  assert.equal(vote?.model?.then.expectedStepDowns?.toFixed(6), "1.000000");
 });
 
 test("an explanation fits its schema, and an edited one is refused with the place", async () => {

@@ -19,12 +19,12 @@ test("a member that returns to hashicorp/raft deposes two leaders at most, howev
 
 test("with hashicorp/raft such a return takes two election timeouts on average", () => {
   const electionTick = 5;
-  const { mean, neverMass, cutMass } = odds({
+  const { meanTicks, neverStableProbability, truncatedProbability } = odds({
     variant: "hashicorp-raft-1.3", scenario: returning(12), electionTick,
   });
-  assert.deepEqual([neverMass, cutMass], [0, 0]);
+  assert.deepEqual([neverStableProbability, truncatedProbability], [0, 0]);
   // 150 clusters of the real library took 2.2 on average, and 3.6 at most.
-  assert.ok(mean !== null && mean > 2 * electionTick && mean < 2.3 * electionTick, `${mean} ticks`);
+  assert.ok(meanTicks !== null && meanTicks > 2 * electionTick && meanTicks < 2.3 * electionTick, `${meanTicks} ticks`);
 });
 
 const autopilot = fileURLToPath(new URL("../hashicorp-raft/autopilot.json", import.meta.url));

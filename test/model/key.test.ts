@@ -116,20 +116,20 @@ const noClients = { committed: index(0), floors: [0, 0, 0].map(index), stale: nu
 
 const otherEnvironments: readonly Environment[] = [
   { clocks: [0, 1, -1] }, { clocks: [1, 0, -1] }, { clocks: [0, 0, 0] }, { campaigns: 1 },
-  { depositions: 1 }, { inFlight: 1 },
+  { stepDowns: 1 }, { inFlight: 1 },
   ...[{}, { committed: index(1) }, { floors: [0, 1, 0].map(index) }, { stale }]
     .map((change) => ({ clients: { ...noClients, ...change } })),
   ...Object.keys(environment.left).map((name) => ({ left: { ...environment.left, [name]: 7 } })),
 ].map((change) => ({ ...environment, ...change }));
 
 const demand: Demand = {
-  slot: 0, clock: null, spends: null, campaigns: 0, depositions: 0, inFlight: 0,
+  slot: 0, clock: null, spends: null, campaigns: 0, stepDowns: 0, inFlight: 0,
 };
 
 const nothingRead = { committed: index(0), isAsked: false, answer: null, isOver: false };
 
 const otherDemands: readonly Demand[] = [
-  { slot: 1 }, { campaigns: 1 }, { depositions: 1 }, { inFlight: 1 }, { inFlight: -1 },
+  { slot: 1 }, { campaigns: 1 }, { stepDowns: 1 }, { inFlight: 1 }, { inFlight: -1 },
   ...[{}, { committed: index(1) }, { isAsked: true }, { answer: index(0) }, { isOver: true }]
     .map((change) => ({ read: { ...nothingRead, ...change } })),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),

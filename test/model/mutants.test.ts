@@ -54,13 +54,13 @@ function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly
   });
   const [from, to] = path.slice(-2);
   assert.ok(from !== undefined && to !== undefined);
-  const broken = property.brokenState?.({
+  const broken = property.checkState?.({
     parts: seenBy(to),
     shared: system.observeShared(to.shared),
   });
   const reasons = stepsBetween(system, from, to).flatMap(({ after }) =>
     seenBy(from).map((before, slot) =>
-      property.brokenStep?.(before, seenBy(after)[slot] ?? before),
+      property.checkTransition?.(before, seenBy(after)[slot] ?? before),
     ),
   );
   assert.ok([broken, ...reasons].some((reason) => typeof reason === "string"));

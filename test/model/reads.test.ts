@@ -4,21 +4,21 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check, replay } from "../../checker/api.ts";
-import type { Asked, Checked } from "../../checker/api.ts";
+import type { ModelConfig, CheckResult } from "../../checker/api.ts";
 import { setupOf } from "../../checker/check/setup.ts";
 import { compareReads } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { isDeep, whenDeep } from "../deep.ts";
 
-const asked = (variant: Asked["variant"], budgets: Asked["budgets"] = {}, regime: Asked["regime"] = {}) =>
+const asked = (variant: ModelConfig["variant"], budgets: ModelConfig["budgets"] = {}, regime: ModelConfig["regime"] = {}) =>
   check({ variant, budgets, regime }, { properties: ["LinearizableReads"] });
 
 const withRules = (rules: Partial<VersionRules>) =>
-  ({ format: "quorate-variant", version: 1, name: "other", extends: "etcd-3.4", rules }) as const;
+  ({ format: "quorate-variant", version: 2, name: "other", extends: "etcd-3.4", rules }) as const;
 
 /** The verdict and the length of the counterexample, which must replay. */
-function verdictOf({ results: [result], traces }: Checked): string {
+function verdictOf({ results: [result], traces }: CheckResult): string {
   const trace = traces["LinearizableReads"];
   if (trace !== undefined) assert.ok(replay(trace).ok);
   return `${result?.verdict ?? ""} ${result?.depth ?? ""}`.trim();

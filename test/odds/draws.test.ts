@@ -140,7 +140,7 @@ test("the chain is the same whether timeouts are drawn at the reset or left open
   for (const [ticks, probability] of lazy.distribution.entries()) {
     assert.ok(Math.abs(probability - (eager.distribution[ticks] ?? 0)) < 1e-11, `${ticks} ticks`);
   }
-  for (const count of ["campaigns", "depositions"] as const) {
+  for (const count of ["campaigns", "stepDowns"] as const) {
     assert.ok(Math.abs(lazy[count] - eager[count]) < 1e-9, count);
   }
 });
@@ -163,7 +163,7 @@ const quietRounds = 4 * electionTick;
 interface Sample {
   readonly ticks: number;
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
 }
 
 /** One execution: random order, random timeouts, until nothing has happened for long. */
@@ -172,17 +172,17 @@ function simulated(cluster: ReturnType<typeof clusterOf>, random: () => number):
   const order = orders[Math.floor(random() * orders.length)] ?? [];
   const draw = (): number => electionTick + Math.floor(random() * electionTick);
   let { nodes } = eagerStart(cluster, draw);
-  let [ticks, campaigns, depositions] = [0, 0, 0];
+  let [ticks, campaigns, stepDowns] = [0, 0, 0];
   for (let round = 1, last = 0; round - last <= quietRounds; round += 1) {
     const after = eagerRound(nodes, order, cluster.rules, draw);
     nodes = after.nodes;
     if (after.happened.elections > 0) ticks = round;
     campaigns += after.happened.campaigns;
-    depositions += after.happened.depositions;
+    stepDowns += after.happened.stepDowns;
     const isCalm = nodes.some(({ role }) => role === "leader");
-    if (!isCalm || after.happened.campaigns + after.happened.depositions > 0) last = round;
+    if (!isCalm || after.happened.campaigns + after.happened.stepDowns > 0) last = round;
   }
-  return { ticks, campaigns, depositions };
+  return { ticks, campaigns, stepDowns };
 }
 
 const meanOf = (values: readonly number[]): number =>
@@ -214,12 +214,12 @@ for (const [variant, count] of [
     const samples = Array.from({ length: count }, () => simulated(cluster, random));
     const values = (of: keyof Sample): readonly number[] => samples.map((sample) => sample[of]);
     const times = values("ticks");
-    agrees("mean ticks", times, odds.mean ?? NaN);
+    agrees("mean ticks", times, odds.meanTicks ?? NaN);
     for (const least of [7, 10, 15, 20, 25]) {
       const reached = times.map((ticks) => (ticks >= least ? 1 : 0));
       agrees(`at least ${least} ticks`, reached, tail(odds, least));
     }
     agrees("campaigns", values("campaigns"), odds.expectedCampaigns ?? NaN);
-    agrees("depositions", values("depositions"), odds.expectedDepositions ?? NaN);
+    agrees("stepDowns", values("stepDowns"), odds.expectedStepDowns ?? NaN);
   });
 }

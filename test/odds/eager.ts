@@ -16,7 +16,7 @@ export type Draw = () => number;
 
 export interface Happened {
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
   readonly elections: number;
 }
 
@@ -25,7 +25,7 @@ export interface EagerCluster {
   readonly happened: Happened;
 }
 
-const nothing: Happened = { campaigns: 0, depositions: 0, elections: 0 };
+const nothing: Happened = { campaigns: 0, stepDowns: 0, elections: 0 };
 
 /** The start of a cluster with timeouts drawn, and the ticks that a restarted member is owed. */
 export function eagerStart({ initial: [{ parts }], rules }: Cluster, draw: Draw): EagerCluster {
@@ -83,7 +83,7 @@ function after(happened: Happened, before: NodeState, { node, events }: Step): H
   const isDeposed = steppedDown && count("quorumNotActive") === 0;
   return {
     campaigns: happened.campaigns + count("becameCandidate"),
-    depositions: happened.depositions + (isDeposed ? 1 : 0),
+    stepDowns: happened.stepDowns + (isDeposed ? 1 : 0),
     elections: happened.elections + count("becameLeader"),
   };
 }

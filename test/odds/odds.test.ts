@@ -29,8 +29,8 @@ function asked(
   return oddsOf(question, more);
 }
 
-const total = ({ distribution, cutMass, neverMass = 0 }: Odds): number =>
-  distribution.reduce((sum, [, probability]) => sum + probability, 0) + cutMass + neverMass;
+const total = ({ distribution, truncatedProbability, neverStableProbability = 0 }: Odds): number =>
+  distribution.reduce((sum, [, probability]) => sum + probability, 0) + truncatedProbability + neverStableProbability;
 
 const near = (found: number, expected: number, about: string): void => {
   assert.ok(Math.abs(found - expected) < 1e-9, `${about}: ${found} is not ${expected}`);
@@ -40,30 +40,30 @@ test("the probabilities of every variant add up to 1, and every cluster becomes 
   for (const { name } of variants) {
     const odds = asked(name, "rejoin", 2);
     near(total(odds), 1, name);
-    assert.ok(odds.cutMass < 1e-9, name);
-    assert.equal(odds.neverMass, 0, name);
-    assert.ok(odds.mean !== null && odds.mean > 0, name);
+    assert.ok(odds.truncatedProbability < 1e-9, name);
+    assert.equal(odds.neverStableProbability, 0, name);
+    assert.ok(odds.meanTicks !== null && odds.meanTicks > 0, name);
   }
 });
 
 test("the first of a new cluster to time out leads it: the least of three draws", () => {
   const electionTick = 4;
   const odds = asked("etcd-3.4", "bootstrap", electionTick);
-  const { distribution, expectedCampaigns, expectedDepositions } = odds;
+  const { distribution, expectedCampaigns, expectedStepDowns } = odds;
   const noneBefore = (ticks: number): number => ((2 * electionTick - ticks) / electionTick) ** 3;
   assert.deepEqual(distribution.map(([ticks]) => ticks), [4, 5, 6, 7]);
   for (const [ticks, probability] of distribution) {
     near(probability, noneBefore(ticks) - noneBefore(ticks + 1), `${ticks} ticks`);
   }
-  assert.ok(expectedCampaigns !== null && expectedDepositions !== null);
+  assert.ok(expectedCampaigns !== null && expectedStepDowns !== null);
   near(expectedCampaigns, 1, "campaigns");
-  near(expectedDepositions, 0, "depositions");
+  near(expectedStepDowns, 0, "depositions");
 });
 
 test("a cluster that is stable from the start takes no time", () => {
   const odds = asked("etcd-3.1.4", "partition", 5);
   assert.deepEqual(odds.distribution, [[0, 1]]);
-  assert.deepEqual([odds.mean, odds.p99, odds.expectedCampaigns], [0, 0, 0]);
+  assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
 });
 
 test("a cluster that has lost its quorum never becomes stable, which is not a cut", () => {
@@ -73,15 +73,15 @@ test("a cluster that has lost its quorum never becomes stable, which is not a cu
   const [{ parts, shared }] = cluster.initial;
   const lost = parts.map((member, slot) => (slot === 0 ? member : crashed(member)));
   const rounds = roundsOf({ ...cluster, initial: [{ parts: lost, shared }] }, 1000);
-  const { neverMass, cutMass, distribution } = lastElectionOf(rounds.chain([0, 1, 2]));
-  assert.deepEqual([neverMass, cutMass, distribution], [1, 0, []]);
+  const { neverStableProbability, truncatedProbability, distribution } = lastElectionOf(rounds.chain([0, 1, 2]));
+  assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
 });
 
 test("states beyond the limit are cut off, and then nothing is said of the mean", () => {
   const odds = asked("etcd-3.4", "rejoin", 2, { maxStates: 2 });
-  assert.ok(odds.cutMass > 0.5);
-  assert.equal(odds.neverMass, 0);
-  assert.deepEqual([odds.mean, odds.p99, odds.expectedCampaigns], [null, null, null]);
+  assert.ok(odds.truncatedProbability > 0.5);
+  assert.equal(odds.neverStableProbability, 0);
+  assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [null, null, null]);
   near(total(odds), 1, "with what is cut off");
 });
 
@@ -123,16 +123,16 @@ test("the document fits its schema, and the same question gives the same bytes",
 
 test("quantiles and tails are those of the distribution, or null where they are not known", () => {
   const pairs: Distribution["pairs"] = [[1, 0.25], [2, 0.25], [5, 0.4]];
-  const whole = { pairs: [...pairs, [9, 0.1] as const], neverMass: 0, cutMass: 0 };
+  const whole = { pairs: [...pairs, [9, 0.1] as const], neverStableProbability: 0, truncatedProbability: 0 };
   assert.deepEqual([0.25, 0.5, 0.9, 0.99].map((share) => quantileOf(whole, share)), [1, 2, 5, 9]);
-  near(meanOf(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "mean");
+  near(meanOf(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
   near(atLeast(whole, 5), 0.5, "5 or more");
   near(atLeast(whole, 10), 0, "10 or more");
-  const never = { pairs, neverMass: 0.1, cutMass: 0 };
+  const never = { pairs, neverStableProbability: 0.1, truncatedProbability: 0 };
   assert.deepEqual([0.9, 0.99].map((share) => quantileOf(never, share)), [5, null]);
   assert.equal(meanOf(never), null);
   near(atLeast(never, 6), 0.1, "what never ends takes any time");
-  const cut = { pairs, neverMass: 0, cutMass: 0.1 };
+  const cut = { pairs, neverStableProbability: 0, truncatedProbability: 0.1 };
   assert.deepEqual([0.2, 0.45, 0.95].map((share) => quantileOf(cut, share)), [1, 2, null]);
   assert.equal(ticksFrom(13, 300), 44);
   assert.equal(ticksFrom(1.5, 300), 5);
@@ -145,7 +145,7 @@ test("a long election timeout is scaled up from a shorter one, within the error 
   const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
   assert.match(told.assumptions?.[0] ?? "", /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./);
   assert.doesNotMatch(exact.assumptions?.join(" ") ?? "", /Scaled/);
-  for (const name of ["mean", "p99"] as const) {
+  for (const name of ["meanTicks", "p99Ticks"] as const) {
     const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
     assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
   }
@@ -153,15 +153,15 @@ test("a long election timeout is scaled up from a shorter one, within the error 
 });
 
 const to = (state: number, probability: number, hasEvent: boolean, gain = 0): Transition => ({
-  to: state, probability, elections: hasEvent ? 1 : 0, campaigns: gain, depositions: 0,
+  to: state, probability, elections: hasEvent ? 1 : 0, campaigns: gain, stepDowns: 0,
 });
 
 const isNear = (found: number | undefined, expected: number): void => {
   assert.ok(Math.abs((found ?? NaN) - expected) < 1e-9, `${found} is not ${expected}`);
 };
 
-function addsUp({ distribution, neverMass, cutMass }: LastElection): void {
-  isNear(distribution.reduce((sum, part) => sum + part, 0) + neverMass + cutMass, 1);
+function addsUp({ distribution, neverStableProbability, truncatedProbability }: LastElection): void {
+  isNear(distribution.reduce((sum, part) => sum + part, 0) + neverStableProbability + truncatedProbability, 1);
 }
 
 const meanRound = ({ distribution }: LastElection): number =>
@@ -180,7 +180,7 @@ test("a geometric wait has its distribution, mean and expected gains", () => {
   }
   isNear(meanRound(found), 1 / chance);
   isNear(found.campaigns, 1 / chance);
-  assert.ok(found.cutMass < 1e-12 && found.neverMass === 0);
+  assert.ok(found.truncatedProbability < 1e-12 && found.neverStableProbability === 0);
   addsUp(found);
 });
 
@@ -210,9 +210,9 @@ test("the gambler is ruined as often, and plays as long, as theory says", () => 
 
 test("a gambler who waits at ruin for ever never ends, with the probability of ruin", () => {
   const found = lastElectionOf(gamble(3, 7, false));
-  isNear(found.neverMass, 1 - 3 / 7);
+  isNear(found.neverStableProbability, 1 - 3 / 7);
   isNear(found.distribution.reduce((sum, part) => sum + part, 0), 3 / 7);
-  assert.ok(found.cutMass < 1e-12);
+  assert.ok(found.truncatedProbability < 1e-12);
   addsUp(found);
 });
 
@@ -238,7 +238,7 @@ test("an event some rounds before the end counts in its own round, if it was the
 
 test("a start from which nothing is left to happen takes no round", () => {
   const chain: Chain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
-  const expected = { distribution: [1], campaigns: 0, depositions: 0, neverMass: 0, cutMass: 0 };
+  const expected = { distribution: [1], campaigns: 0, depositions: 0, neverStableProbability: 0, truncatedProbability: 0 };
   assert.deepEqual(lastElectionOf(chain), expected);
 });
 
@@ -250,7 +250,7 @@ test("what leads into states that were not followed is cut off, and not called e
   };
   const found = lastElectionOf(chain);
   assert.deepEqual(found.distribution, [0, 0.75]);
-  assert.deepEqual([found.cutMass, found.neverMass], [0.25, 0]);
+  assert.deepEqual([found.truncatedProbability, found.neverStableProbability], [0.25, 0]);
 });
 
 test("probabilities that do not add up to 1 are an error", () => {

@@ -32,7 +32,7 @@ const nonZero = (counts: Readonly<Record<string, number>>) =>
 export async function assertPlain(question: Setup, statesMax: number): Promise<"whole" | "beginning"> {
   const system = clusterOf(question);
   const first = await withGraph(question, statesMax);
-  const isWhole = first.cut === null;
+  const isWhole = first.stopReason === null;
   if (isWhole) {
     const plain = plainSearch(system);
     assert.deepEqual(countsOf(first), countsOf(plain));
@@ -47,11 +47,11 @@ export async function assertPlain(question: Setup, statesMax: number): Promise<"
 
 /** All that no way to search may change. */
 function toldOf(system: Cluster, found: Found): unknown {
-  const { cut, frontier, boundHits, actions, relevant } = found;
+  const { stopReason, frontier, boundHits, actions, relevant } = found;
   const violations = found.violations.map((violation) =>
     violation === null ? null : [violation.depth, violation.path().map((state) => stateKey(system, state))],
   );
-  return { ...countsOf(found), cut, frontier, boundHits, actions, relevant, violations };
+  return { ...countsOf(found), stopReason, frontier, boundHits, actions, relevant, violations };
 }
 
 /** What leaves each of the first states, by the plain rules. */
@@ -100,7 +100,7 @@ export async function assertReductions(question: Setup, statesMax: number): Prom
 /** null: the graph is too large, or a bound was hit that may hide something. */
 async function wholeSearch(question: Setup, statesMax: number): Promise<Found | null> {
   const found = await withGraph(question, statesMax);
-  if (found.cut !== null) return null;
+  if (found.stopReason !== null) return null;
   const isHiding = (found.boundHits["farGap"] ?? 0) > 0 || (found.boundHits["capacity"] ?? 0) > 0;
   return isHiding ? null : found;
 }

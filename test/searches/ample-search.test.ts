@@ -58,7 +58,7 @@ function ampleStep(cluster: Cluster, state: State, steps: readonly Step[]): Step
  * makes up its ticks before it reads on, and what it ignores now it ignores then.
  */
 const takesAway = ({ kind }: Action): boolean =>
-  ["lose", "duplicate", "crash", "cut", "peersConnect"].includes(kind);
+  ["lose", "duplicate", "crash", "isolate", "peersConnect"].includes(kind);
 
 /** Why the step may not come first: another that it does not commute with; null: there is none. */
 function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): string | null {

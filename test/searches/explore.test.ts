@@ -21,7 +21,7 @@ for (const parameters of [...rejoinLines, ...(isDeep ? deepRejoinLines : [])]) {
     const explored = await exploring(rejoinT(boundsOf(parameters)));
     assert.deepEqual(countsOf(explored), knownCounts[parameters]);
     assert.equal(explored.frontier, 0);
-    assert.equal(explored.cut, null);
+    assert.equal(explored.stopReason, null);
   });
 }
 
@@ -120,7 +120,7 @@ test("without its canonical form such a graph is cut where asked", async () => {
   const explored = await exploring(unreduced, {
     limits: { ...noLimits, statesMax: 1000 },
   });
-  assert.equal(explored.cut, "states");
+  assert.equal(explored.stopReason, "states");
   assert.ok(explored.states >= 1000 && explored.frontier > 0);
 });
 
@@ -128,22 +128,22 @@ type CounterProperty = Property<number, number>;
 
 const never: CounterProperty = {
   name: "Never",
-  says: "",
+  description: "",
   source: "",
-  brokenState: () => null,
-  brokenStep: null,
+  checkState: () => null,
+  checkTransition: null,
   relevant: () => false,
 };
 const sumBelow = (most: number): CounterProperty => ({
   ...never,
-  brokenState: ({ parts }) =>
+  checkState: ({ parts }) =>
     parts.reduce((sum, part) => sum + part, 0) < most ? null : "too much",
   relevant: ({ parts }) => parts.every((part) => part > 0),
 });
 const noStepTo = (value: number): CounterProperty => ({
   ...never,
-  brokenState: null,
-  brokenStep: (before, after) => (after === value && before === value - 1 ? "stepped" : null),
+  checkState: null,
+  checkTransition: (before, after) => (after === value && before === value - 1 ? "stepped" : null),
 });
 
 test("a property is found broken at the least depth, on a state or on a step", async () => {
@@ -171,7 +171,7 @@ test("a violation names the step on which it happens, and the path to it is shor
 test("the search stops once every property is broken, unless it is to go on", async () => {
   const stopped = await exploring(counters(2, 400), { properties: [sumBelow(1)], exploresAll: false });
   assert.equal(stopped.isDecided, true);
-  assert.equal(stopped.cut, null);
+  assert.equal(stopped.stopReason, null);
   assert.ok(stopped.frontier > 0 && stopped.states < 401 ** 2);
   const wentOn = await exploring(counters(2, 400), { properties: [sumBelow(1)], exploresAll: true });
   assert.equal(wentOn.isDecided, false);
@@ -230,9 +230,9 @@ test("a table that grows loses none of its states: all of them are found again l
 test("a violation is heard of once, while the search for others goes on", async () => {
   const above = (most: number): Property<number, number> => ({
     name: `AtMost:${most}`,
-    says: "", source: "",
-    brokenState: ({ parts }) => (Math.max(...parts) > most ? "more" : null),
-    brokenStep: null,
+    description: "", source: "",
+    checkState: ({ parts }) => (Math.max(...parts) > most ? "more" : null),
+    checkTransition: null,
     relevant: () => true,
   });
   const heard: (readonly number[])[] = [];

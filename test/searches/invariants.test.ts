@@ -47,14 +47,14 @@ const member = (
 });
 
 /** What a property says of a state of members 1, 2, …, written by what is not usual about them. */
-const onState = ({ brokenState }: ClusterProperty, ...members: readonly Written[]): string | null =>
-  brokenState?.({
+const onState = ({ checkState }: ClusterProperty, ...members: readonly Written[]): string | null =>
+  checkState?.({
     parts: members.map((written, at) => member(at + 1, written)),
-    shared: { campaigns: 0, depositions: 0 },
+    shared: { campaigns: 0, stepDowns: 0 },
   }) ?? null;
 
-const onStep = ({ brokenStep }: ClusterProperty, before: Written, after: Written): string | null =>
-  brokenStep?.(member(1, before), member(1, after)) ?? null;
+const onStep = ({ checkTransition }: ClusterProperty, before: Written, after: Written): string | null =>
+  checkTransition?.(member(1, before), member(1, after)) ?? null;
 
 const leads = { role: "leader" } as const;
 
@@ -194,7 +194,7 @@ test("a property has something to say of a state only where it could be broken t
   const has = ({ relevant }: ClusterProperty, ...members: readonly Written[]): boolean =>
     relevant({
       parts: members.map((written, at) => member(at + 1, written)),
-      shared: { campaigns: 0, depositions: 0 },
+      shared: { campaigns: 0, stepDowns: 0 },
     });
   const [entry, other] = [{ log: logOf([1]) }, { log: logOf([2]) }];
   const committed = { ...entry, commit: 1 };
@@ -287,15 +287,15 @@ test("a property is found by its name, a family's with its number", () => {
 });
 
 test("bounds on counts are broken just beyond their number", () => {
-  const seen = (campaigns: number, depositions: number) => ({
+  const seen = (campaigns: number, stepDowns: number) => ({
     parts: [],
-    shared: { campaigns, depositions },
+    shared: { campaigns, stepDowns },
   });
   const rounds = propertyNamed("ElectionRounds:3");
-  assert.equal(rounds?.brokenState?.(seen(3, 9)), null);
-  assert.equal(rounds?.brokenState?.(seen(4, 0)), "there have been 4 campaigns");
-  const depositions = propertyNamed("StepDowns:0");
-  assert.equal(depositions?.brokenState?.(seen(9, 0)), null);
-  assert.equal(depositions?.brokenState?.(seen(0, 1)), "leaders were deposed 1 time");
-  assert.equal(depositions?.relevant(seen(0, 0)), false);
+  assert.equal(rounds?.checkState?.(seen(3, 9)), null);
+  assert.equal(rounds?.checkState?.(seen(4, 0)), "there have been 4 campaigns");
+  const stepDowns = propertyNamed("StepDowns:0");
+  assert.equal(stepDowns?.checkState?.(seen(9, 0)), null);
+  assert.equal(stepDowns?.checkState?.(seen(0, 1)), "leaders were deposed 1 time");
+  assert.equal(stepDowns?.relevant(seen(0, 0)), false);
 });

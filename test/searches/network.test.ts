@@ -45,11 +45,11 @@ test("what is said of another network is what the long searches found", () => {
   const { rows } = stored("incident");
   const unboundedIn = (row: ComparisonRow | undefined): readonly string[] => [
     ...(row?.elections === "unbounded" ? ["Elections"] : []),
-    ...(row?.depositions === "unbounded" ? ["StepDowns"] : []),
-    ...(row?.disturbances === "unbounded" ? ["Disruptions"] : []),
+    ...(row?.stepDowns === "unbounded" ? ["StepDowns"] : []),
+    ...(row?.disruptions === "unbounded" ? ["Disruptions"] : []),
     ...(row?.rounds === "unbounded" ? ["ElectionRounds"] : []),
     ...(row?.ticks === "unbounded" ? ["TimeToStableLeader"] : []),
-    ...(row?.afStable === "violated" ? ["EventuallyStableLeader"] : []),
+    ...(row?.eventuallyStableLeader === "violated" ? ["EventuallyStableLeader"] : []),
   ];
   for (const variant of new Set(rows.map((row) => row.variant))) {
     const own = (isInstant: boolean): ComparisonRow | undefined =>

@@ -197,7 +197,7 @@ test("a member that is dead from the start to the end is not numbered, and no an
   const dead = { name: "sn-2", condition: "down", term: 5, log: [{ term: 5, last: 10 }], commit: 10 } as const;
   const alive = { ...dead, condition: "up", lead: "sn-2" } as const;
   const cluster = [{ ...alive, name: "mn-0" }, { ...alive, name: "mn-1" }, dead];
-  const header = { format: "quorate-scenario", version: 1, name: "dead", extends: "rejoin" } as const;
+  const header = { format: "quorate-scenario", version: 2, name: "dead", extends: "rejoin" } as const;
   const explored = (keeps: "all" | "progress") => {
     const asked = { scenario: { ...header, electionTick: 3, cluster }, regime: { prompt: true, keeps } };
     return exploring(clusterOf(setupOf("etcd-3.4", asked)), { keepsGraph: true });

@@ -34,10 +34,10 @@ function named(name: string): ClusterProperty {
 /** Broken in most searches, so that there are depths to compare. */
 const never = (name: string, shows: (members: readonly SeenMember[]) => boolean): ClusterProperty => ({
   name,
-  says: "",
+  description: "",
   source: "",
-  brokenState: ({ parts }) => (shows(parts) ? "it is so" : null),
-  brokenStep: null,
+  checkState: ({ parts }) => (shows(parts) ? "it is so" : null),
+  checkTransition: null,
   relevant: () => true,
 });
 
@@ -61,10 +61,10 @@ interface Seen {
 
 async function seen(question: Setup, statesMax: number): Promise<Seen> {
   const limits = { ...noLimits, statesMax };
-  const { states, cut, depth, violations } = await exploring(clusterOf(question), { properties, limits });
+  const { states, stopReason, depth, violations } = await exploring(clusterOf(question), { properties, limits });
   return {
     states,
-    wholeTo: cut === null ? Infinity : depth - 1,
+    wholeTo: stopReason === null ? Infinity : depth - 1,
     depths: violations.map((violation) => violation?.depth ?? null),
   };
 }
@@ -106,7 +106,7 @@ async function canonicalDepths(cluster: Cluster, canonical: Cluster) {
     const depth = explored.pathTo(number).length - 1;
     depths.set(key, Math.min(depths.get(key) ?? depth, depth));
   }
-  return { depths, wholeTo: explored.cut === null ? Infinity : explored.depth - 1 };
+  return { depths, wholeTo: explored.stopReason === null ? Infinity : explored.depth - 1 };
 }
 
 type Depths = Awaited<ReturnType<typeof canonicalDepths>>;
@@ -174,7 +174,7 @@ test("a planted bug that gives old entries other indexes is found as soon with c
 async function progressIn(question: Setup, statesMax: number): Promise<unknown> {
   const limits = { ...noLimits, statesMax };
   const explored = await exploring(clusterOf(question), { limits, keepsGraph: true });
-  if (explored.cut !== null) return null;
+  if (explored.stopReason !== null) return null;
   const { worst, liveness } = progressOf(explored);
   return [
     worst.map((found) => [found.name, found.worst ?? found.atLeast]),

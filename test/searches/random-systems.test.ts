@@ -131,18 +131,18 @@ type RandomProperty = Property<number, number>;
 /** Broken where the places, as digits, and the shared part make up certain numbers. */
 const stateProperty = (divisor: number, rest: number): RandomProperty => ({
   name: `state ${divisor} ${rest}`,
-  says: "",
+  description: "",
   source: "",
-  brokenState: ({ parts, shared }) =>
+  checkState: ({ parts, shared }) =>
     parts.reduce((sum, place) => 3 * sum + place, shared) % divisor === rest ? "broken" : null,
-  brokenStep: null,
+  checkTransition: null,
   relevant: () => true,
 });
 
 const stepProperty = (from: number, to: number): RandomProperty => ({
   ...stateProperty(1, 1),
   name: `step ${from} ${to}`,
-  brokenStep: (before, after) => (before === from && after === to ? "broken" : null),
+  checkTransition: (before, after) => (before === from && after === to ? "broken" : null),
 });
 
 const properties = [
@@ -154,7 +154,7 @@ const properties = [
 
 /** The least depth at which a state or a step breaks a property; null: none does. */
 function leastBreach(
-  { brokenState, brokenStep }: RandomProperty,
+  { checkState, checkTransition }: RandomProperty,
   system: RandomSystem,
   states: readonly State[],
   { depths }: PlainCounts,
@@ -163,11 +163,11 @@ function leastBreach(
     parts.map(({ place }) => place);
   const found = states.flatMap((state) => {
     const depth = depths.get(stateKey(system, state)) ?? 0;
-    const isBroken = brokenState?.({ parts: places(state), shared: state.shared }) ?? null;
+    const isBroken = checkState?.({ parts: places(state), shared: state.shared }) ?? null;
     const broken = reducedSuccessors(system, state).steps.filter(({ after }) =>
       places(state).some((place, slot) => {
         const next = places(after)[slot] ?? place;
-        return place !== next && (brokenStep?.(place, next) ?? null) !== null;
+        return place !== next && (checkTransition?.(place, next) ?? null) !== null;
       }),
     );
     return [...(isBroken === null ? [] : [depth]), ...broken.map(() => depth + 1)];
@@ -206,11 +206,11 @@ test("a search that is stopped anywhere says so", async (context) => {
     const stride = Math.ceil(full.states / 12);
     for (let statesMax = 1; statesMax <= full.states + stride; statesMax += stride) {
       const explored = await exploring(system, { limits: { ...noLimits, statesMax } });
-      if (explored.cut === null) {
+      if (explored.stopReason === null) {
         assert.equal(explored.frontier, 0);
         assert.deepEqual(countsOf(explored), countsOf(full));
       } else {
-        assert.equal(explored.cut, "states");
+        assert.equal(explored.stopReason, "states");
         assert.ok(explored.frontier > 0 && explored.states >= statesMax);
       }
     }

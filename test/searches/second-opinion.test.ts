@@ -33,7 +33,7 @@ function brokenOf(property: string): Broken | null {
   if (plain !== undefined) return plain;
   const [family, most] = property.split(":");
   if (family === "ElectionRounds") return (_, { shared }) => shared.campaigns > Number(most);
-  if (family === "StepDowns") return (_, { shared }) => shared.depositions > Number(most);
+  if (family === "StepDowns") return (_, { shared }) => shared.stepDowns > Number(most);
   return null;
 }
 

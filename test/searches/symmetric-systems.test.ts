@@ -74,12 +74,12 @@ test("a search with exchanged slots finds each orbit, at its least depth, and no
 
 type ToyProperty = Property<string, number>;
 
-const property = (name: string, brokenState: ToyProperty["brokenState"]): ToyProperty => ({
+const property = (name: string, checkState: ToyProperty["checkState"]): ToyProperty => ({
   name,
-  says: "",
+  description: "",
   source: "",
-  brokenState,
-  brokenStep: null,
+  checkState,
+  checkTransition: null,
   relevant: () => true,
 });
 

@@ -112,7 +112,7 @@ async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
     const depth = explored.pathTo(number).length - 1;
     depths.set(orbit, Math.min(depths.get(orbit) ?? depth, depth));
   }
-  const wholeTo = explored.cut === null ? Infinity : explored.depth - 1;
+  const wholeTo = explored.stopReason === null ? Infinity : explored.depth - 1;
   return { depths, wholeTo, states: explored.states, explored };
 }
 
@@ -173,15 +173,15 @@ const renamedSeen = (member: SeenMember, to: readonly number[]): SeenMember =>
 
 /** Does it say the same of these states and steps, and of the same ones renamed? */
 function saysTheSame(
-  { brokenState, brokenStep, relevant }: ClusterProperty,
+  { checkState, checkTransition, relevant }: ClusterProperty,
   [before, after]: readonly [readonly SeenMember[], readonly SeenMember[]],
   to: readonly number[],
 ): boolean {
-  const shared = { campaigns: 1, depositions: 1 };
+  const shared = { campaigns: 1, stepDowns: 1 };
   const says = (of: readonly SeenMember[], then: readonly SeenMember[]): unknown => [
-    brokenState === null || brokenState({ parts: of, shared }) === null,
+    checkState === null || checkState({ parts: of, shared }) === null,
     relevant({ parts: of, shared }),
-    of.map((member, slot) => brokenStep?.(member, then[slot] ?? member) == null).sort(),
+    of.map((member, slot) => checkTransition?.(member, then[slot] ?? member) == null).sort(),
   ];
   const placed = (members: readonly SeenMember[]): readonly SeenMember[] =>
     members.map((member) => renamedSeen(member, to)).sort((a, b) => a.id - b.id);
@@ -199,10 +199,10 @@ const seenSteps = fc
 /** It names a member, as a property for this reduction must not. */
 const firstLeads: ClusterProperty = {
   name: "The first member leads only in term 2",
-  says: "",
+  description: "",
   source: "",
-  brokenState: ({ parts }) => (parts[0]?.role === "leader" && parts[0].term !== 2 ? "it leads" : null),
-  brokenStep: null,
+  checkState: ({ parts }) => (parts[0]?.role === "leader" && parts[0].term !== 2 ? "it leads" : null),
+  checkTransition: null,
   relevant: () => true,
 };
 
@@ -237,7 +237,7 @@ const bootstrap = (variant: string): Setup =>
 const leadsFirst = (slot: number): ClusterProperty => ({
   ...firstLeads,
   name: `Member ${slot + 1} never leads`,
-  brokenState: ({ parts }) => (parts[slot]?.role === "leader" ? "it leads" : null),
+  checkState: ({ parts }) => (parts[slot]?.role === "leader" ? "it leads" : null),
 });
 
 test("symmetry would hide what a property that names a member asks, so it is refused there", async () => {
@@ -247,7 +247,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     (await exploring(cluster, { properties })).violations.map((violation) => violation !== null);
   assert.deepEqual(await broken(named), [true, true, true]);
   assert.ok((await broken(symmetric)).includes(false), "nothing is hidden, so this test shows nothing");
-  const own = adapted({ name: "Mine", says: "Mine.", brokenState: () => null }, "mine.ts");
+  const own = adapted({ name: "Mine", description: "Mine.", checkState: () => null }, "mine.ts");
   const rounds = progressPropertyNamed("ElectionRounds");
   assert.ok(rounds !== null);
   for (const asked of [{ properties: [own], progress: [] }, { properties: [], progress: [rounds] }]) {

@@ -18,7 +18,7 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   context.after(redis.kill);
   const plan = join(folder, "plan.json");
   const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], ask: ["odds"] };
-  writeFileSync(plan, JSON.stringify({ format: "quorate-sweep-plan", version: 1, name: "tiny", matrix }));
+  writeFileSync(plan, JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }));
   const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
 
   const sweep = quorate(["sweep", plan, "--store", join(folder, "store"), "--format", "csv"], env);

@@ -28,7 +28,7 @@ test("a sweep gives what its commands print, and asks again only what is new", a
   const folder = folderFor(context);
   const swept = async (matrix: object): Promise<Sweep> => {
     const path = join(folder, "plan.json");
-    const head = { format: "quorate-sweep-plan", version: 1, name: "tiny", limits: { maxStates: 500 } };
+    const head = { format: "quorate-sweep-plan", version: 2, name: "tiny", limits: { maxStates: 500 } };
     writeFileSync(path, JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }));
     const { code, out, err } = await quorate("sweep", path, "--store", join(folder, "store"), "--format", "json", "--jobs", "1");
     assert.equal(code, 3, `${err} its searches are cut`);
@@ -62,8 +62,8 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
   const [file = ""] = readdirSync(join(folder, "rules"));
   writeFileSync(join(folder, "rules", file), JSON.stringify(answer).slice(0, 300));
   assert.equal(store.get(cell.id), null);
-  const explorations = [{ variant: "", states: 1, transitions: 1, depth: 1, boundHits: {}, actions: {}, cut: "time" }];
-  store.put(other.id, { format: "quorate-report", version: 1, results: [], explorations });
+  const explorations = [{ variant: "", states: 1, transitions: 1, depth: 1, boundHits: {}, actions: {}, stopReason: "time" }];
+  store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
   assert.equal(store.get(other.id), null);
   assert.throws(() => storeIn("/dev/null/x", "rules").put(cell.id, answer), /cannot be written .* Give a folder/);
 });
@@ -99,7 +99,7 @@ test("the stored answers are what the checker finds now", async () => {
     const { id, fields, command } = cell;
     const answer = await answerTo(cell, silentRun(noLimits));
     const cells = [{ id, fields, command, answer }];
-    const found = { format: "quorate-sweep", version: 1, name: "", rules: "", cells } as const;
+    const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
     const { head: titles, rows: [row = []] } = sweepTable(found);
     const isSame = (one: ReadonlyMap<string, string>): boolean =>
       one.get("variant") === fields.variant && one.get("electionTick") === "3" && one.get("loss") === "0";
@@ -124,7 +124,7 @@ test("with pre-vote the wait is at most two election timeouts, and four less two
 
 const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
   format: "quorate-sweep-plan",
-  version: 1,
+  version: 2,
   name: "test",
   ...more,
 });
@@ -186,7 +186,7 @@ test("a variant's file beside the plan is part of the question", (context) => {
   const path = join(folder, "plan.json");
   writeFileSync(path, JSON.stringify(planOf({ matrix: { variant: ["mine.json"], electionTick: [3] } })));
   const idWith = (preVote: boolean): string | undefined => {
-    const variant = { format: "quorate-variant", version: 1, name: "mine", extends: "etcd-3.4" };
+    const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
     writeFileSync(join(folder, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
     return readPlan(path).cells[0]?.id;
   };

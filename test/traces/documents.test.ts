@@ -31,7 +31,7 @@ const regime: fc.Arbitrary<Regime> = fc.record({
 });
 
 const report = fc.record({
-  format: fc.constant("quorate-report"), version: fc.constant(1),
+  format: fc.constant("quorate-report"), version: fc.constant(2),
   results: fc.array(
     fc.record(
       {
@@ -47,12 +47,12 @@ const report = fc.record({
     fc.record(
       {
         variant: name, scenario: name, states: count, transitions: count, depth: count,
-        boundHits: counts, actions: counts, frontier: count, cut: orNull(name),
+        boundHits: counts, actions: counts, frontier: count, stopReason: orNull(name),
       },
       {
         requiredKeys: [
           "variant", "states", "transitions", "depth", "boundHits", "actions",
-          "cut",
+          "stopReason",
         ],
       },
     ),
@@ -62,24 +62,24 @@ const report = fc.record({
 
 const row = fc.record({
   variant: name, safety: verdict, rounds: orNull(worst), elections: orNull(worst),
-  depositions: orNull(worst), ticks: orNull(worst), afStable: verdict, agEfStable: verdict,
+  stepDowns: orNull(worst), ticks: orNull(worst), eventuallyStableLeader: verdict, stableLeaderReachable: verdict,
   meanSeconds: orNull(amount), p99Seconds: orNull(amount), atLeast13s: orNull(probability),
   states: count, scenario: name, regime, electionTick: count, tickMs: count,
-  disturbances: orNull(worst), found: counts, hiding: counts, stableStates: count,
-  transitions: count, depth: count, cut: orNull(name), traces: fc.dictionary(name, name),
+  disruptions: orNull(worst), lowerBounds: counts, limitingBounds: counts, stableStates: count,
+  transitions: count, depth: count, stopReason: orNull(name), traces: fc.dictionary(name, name),
 }) as fc.Arbitrary<ComparisonRow>;
 
 const comparison: fc.Arbitrary<Comparison> = fc.record({
-  format: fc.constant("quorate-comparison" as const), version: fc.constant(1 as const),
+  format: fc.constant("quorate-comparison" as const), version: fc.constant(2 as const),
   rows: fc.array(row, { maxLength: 3 }),
 });
 
 const odds: fc.Arbitrary<Odds> = fc.record({
-  format: fc.constant("quorate-odds" as const), version: fc.constant(1 as const),
-  variant: name, electionTick: count, tickMs: count, mean: orNull(amount),
+  format: fc.constant("quorate-odds" as const), version: fc.constant(2 as const),
+  variant: name, electionTick: count, tickMs: count, meanTicks: orNull(amount),
   distribution: fc.array(fc.tuple(count, probability), { maxLength: 5 }),
-  median: orNull(amount), p90: orNull(amount), p99: orNull(amount), cutMass: probability,
-  expectedCampaigns: orNull(amount), expectedDepositions: orNull(amount),
+  medianTicks: orNull(amount), p90Ticks: orNull(amount), p99Ticks: orNull(amount), truncatedProbability: probability,
+  expectedCampaigns: orNull(amount), expectedStepDowns: orNull(amount),
 });
 
 const someRules = fc.constantFrom(...variants).chain(({ rules }) =>
@@ -89,8 +89,8 @@ const someRules = fc.constantFrom(...variants).chain(({ rules }) =>
 );
 
 const variantFile: fc.Arbitrary<VariantFile> = fc.record({
-  format: fc.constant("quorate-variant" as const), version: fc.constant(1 as const),
-  name, says: name, extends: name, rules: someRules,
+  format: fc.constant("quorate-variant" as const), version: fc.constant(2 as const),
+  name, description: name, extends: name, rules: someRules,
 });
 
 function readsBack(some: fc.Arbitrary<QuorateDocument>): void {

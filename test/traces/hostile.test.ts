@@ -11,7 +11,7 @@ import { lassoTrace } from "./toy-traces.ts";
 const formats = ["quorate-trace", "quorate-report", "quorate-variant", "quorate-comparison"] as const;
 
 const variant = {
-  format: "quorate-variant", version: 1, name: "mine",
+  format: "quorate-variant", version: 2, name: "mine",
   extends: "etcd-3.4", rules: {},
 };
 

@@ -31,7 +31,7 @@ export const toyMachine: Machine = {
         soloCampaigns: 0, proposals: 0, transfers: 0,
       },
       campaigns: 0,
-      depositions: 0,
+      stepDowns: 0,
       inFlight: 0,
     },
   },

@@ -22,7 +22,7 @@ test("every line is explained by 3.1.4, and by no variant with later rules", () 
   const found = validationOf(incident, { variant: "auto" }, () => false);
   assert.equal(found.variant, "etcd-3.1.4");
   assert.equal(found.verdict, "explained");
-  assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, setAside: 0 });
+  assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
   // Ticks at a restart pass unseen: of them the lines alone do not tell.
   assert.deepEqual(found.explainedBy, ["etcd-3.1.4+no-tick-advance", "etcd-3.1.4+late-tick-advance"]);
 });

@@ -18,7 +18,7 @@ const recorded = await historyIn(join(dirname(fileURLToPath(import.meta.url)), "
 test("changes of membership and snapshots are explained, every line of them", () => {
   const { variant, verdict, lines } = validationOf(recorded, { variant: "auto" }, () => false);
   assert.deepEqual([variant, verdict], ["etcd-3.4+prevote", "explained"]);
-  assert.deepEqual(lines, { raft: 180, matched: 180, missing: 0, setAside: 2 });
+  assert.deepEqual(lines, { raft: 180, matched: 180, missing: 0, ignored: 2 });
 });
 
 for (const variant of ["etcd-3.4", "etcd-3.5", "etcd-3.6"]) {

@@ -32,7 +32,7 @@ export function setupIn({ variant, scenario, regime }: Question): Setup | null {
   }
 }
 
-const header = { version: 1, name: "own" } as const;
+const header = { version: 2, name: "own" } as const;
 const names = ["mn-0", "mn-1", "sn-2"] as const;
 const name = fc.constantFrom(...names);
 const asGiven = fc.constant(undefined);
@@ -85,7 +85,7 @@ type Cluster = NonNullable<ScenarioFile["cluster"]>;
 const cluster = fc
   .tuple(fc.boolean(), ...[0, 1].map(() =>
     fc.record({
-      condition: rarely(fc.constantFrom("restarted", "down", "cut"), 2),
+      condition: rarely(fc.constantFrom("restarted", "down", "isolated"), 2),
       last: fc.constantFrom(20, 20, 18),
       ahead: fc.constantFrom(0, 0, 0, 1, 2),
     })))
@@ -96,7 +96,7 @@ const cluster = fc
     { name: names[2], role: "leader", term: 7, log: [{ term: 7, last: 20 }], commit: isCommitted ? 20 : 18 },
   ]);
 
-const ownRules = fc
+const memberOverrides = fc
   .tuple(name, fc.oneof(changedRule, fc.constantFrom({ electionTick: 4 }, { electionTick: 3 })))
   .map(([member, rules]) => ({ [member]: rules }));
 
@@ -107,9 +107,9 @@ const scenario = fc
     budgets,
     targets: rarely(fc.subarray([...names]), 1),
     cluster: rarely(cluster, 1),
-    broken: rarely(link), loose: rarely(link), pauseTicks: rarely(fc.constantFrom(1, 2, 4)),
-    endless: rarely(fc.constant(true), 8),
-    ownRules: rarely(ownRules), voters: rarely(fc.constant(["mn-0", "sn-2"])),
+    broken: rarely(link), flappingLinks: rarely(link), pauseTicks: rarely(fc.constantFrom(1, 2, 4)),
+    unlimitedFaults: rarely(fc.constant(true), 8),
+    memberOverrides: rarely(memberOverrides), voters: rarely(fc.constant(["mn-0", "sn-2"])),
     oneEntryPerAppend: rarely(fc.constant(true)),
   })
   .map((own): ScenarioFile => ({ format: "quorate-scenario", ...header, ...given(own) }) as ScenarioFile);

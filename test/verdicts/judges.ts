@@ -101,8 +101,8 @@ export const oddsJudge = (runs: number): Judge => async (question) => {
   if (asked === null) return 0;
   // The odds say that they assume this.
   const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
-  const { distribution, cutMass } = oddsOf(setup, { maxStates: 2000 });
-  if (cutMass > exactness) return 0;
+  const { distribution, truncatedProbability } = oddsOf(setup, { maxStates: 2000 });
+  if (truncatedProbability > exactness) return 0;
   for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
     // A run that ends too early may make a first sample differ, but no later one.
     const patience = sample === 1 ? 1 : 5;
@@ -132,7 +132,7 @@ export async function linksJudge({ variant, electionTick, broken }: LinksQuestio
   for (const parts of endsOfRounds(cluster.initial[0].parts, electionTick)) {
     const initial: Cluster["initial"] = [{ ...cluster.initial[0], parts }];
     const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
-    if (explored.cut !== null) return 0;
+    if (explored.stopReason !== null) return 0;
     found.push(progressOf(explored));
   }
   const verdicts = found.map(({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict);

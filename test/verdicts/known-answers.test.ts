@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check, odds } from "../../checker/api.ts";
-import type { Asked, ScenarioFile, Trace } from "../../checker/api.ts";
+import type { ModelConfig, ScenarioFile, Trace } from "../../checker/api.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import { machineOf } from "../../checker/check/machine.ts";
 import { replayed } from "../../checker/check/replay.ts";
@@ -16,14 +16,14 @@ import { chanceError, differenceOf, simulated } from "./simulation.ts";
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
 const scenario = (own: Partial<ScenarioFile>): ScenarioFile =>
-  ({ format: "quorate-scenario", version: 1, name: "own", extends: "rejoin", ...own }) as ScenarioFile;
+  ({ format: "quorate-scenario", version: 2, name: "own", extends: "rejoin", ...own }) as ScenarioFile;
 
 const log = [{ term: 4, last: 9 }];
 const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] =>
   ({ name, term: 4, log, commit: 9, ...own });
 const leader = member("sn-2", { role: "leader" });
 
-async function answers(asked: Asked, ...properties: readonly string[]): Promise<object> {
+async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
   const regime = { prompt: true, ...asked.regime };
   const { results, traces } = await check({ ...asked, regime }, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
@@ -41,7 +41,7 @@ test("a follower that restarts in a healthy cluster may depose the leader once",
 
 test("a rule that a reduction does not know switches it off", async () => {
   const variant = {
-    format: "quorate-variant", version: 1, name: "own", extends: "etcd-3.5",
+    format: "quorate-variant", version: 2, name: "own", extends: "etcd-3.5",
     rules: { refusedAppend: "changesNothing" },
   } as const;
   const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
@@ -67,7 +67,7 @@ test("a voter and a learner are not exchanged", async () => {
 test("members are not exchanged if a loose link ends at only one of them", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
   const budgets = { partitions: 1, heals: 1 };
-  const own = scenario({ cluster, electionTick: 3, targets: [], loose: ["mn-1--sn-2"], budgets });
+  const own = scenario({ cluster, electionTick: 3, targets: [], flappingLinks: ["mn-1--sn-2"], budgets });
   const asked = { variant: "etcd-3.4", scenario: own };
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
@@ -83,7 +83,7 @@ test("where terms so far apart count as one that no steps lead to a violation, i
 
 test("members that stand still in turn, for ever, leave no bound on the ticks", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
-  const own = scenario({ electionTick: 2, targets, pauseTicks: 1, endless: true });
+  const own = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
   const asked = { variant: "etcd-3.5", scenario: own, regime: { skew: 2 } };
   assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
 });
@@ -112,7 +112,7 @@ test("in a cluster of one's own that operators may change, the logs say who is a
 
 test("odds draw each member's timeout from its own range", () => {
   const slow = { electionTick: 6 };
-  const own = scenario({ electionTick: 2, ownRules: { "mn-0": slow, "sn-2": slow } });
+  const own = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
   const { distribution } = odds({ variant: "etcd-3.5", scenario: own });
   const ticks = simulated(setupOf("etcd-3.5", { scenario: own }), { runs: 60, seed: 1, patience: 2 });
   assert.ok(differenceOf(ticks, distribution) < chanceError(60, 1e6));

@@ -34,7 +34,7 @@ test("where things may fail, members crash and messages are lost, and not otherw
     const { choices } = choicesAfter({ trace, after: 2, mayFail, chosen: [] });
     return new Set(choices.map(({ action }) => action.kind));
   };
-  for (const kind of ["crash", "cut", "lose", "propose"]) {
+  for (const kind of ["crash", "isolate", "lose", "propose"]) {
     assert.ok(kinds(true).has(kind), kind);
     assert.ok(!kinds(false).has(kind), kind);
   }

@@ -37,7 +37,7 @@ export function explain(history: History, options: ExplainOptions): Explanation 
   const missing = missingOf(history, episodes, answer);
   return {
     format: "quorate-explanation",
-    version: 1,
+    version: 2,
     answer,
     gain: gainOf(answer, { situation, settings, tookMs: null, ask: askGain }),
     oldReads: oldReadsOf(history),

@@ -116,7 +116,7 @@ const odds = whole({
   /** The longest time of any execution; null: there is no bound. */
   mostMs: amountOrNull,
   expectedCampaigns: amountOrNull,
-  expectedDepositions: amountOrNull,
+  expectedStepDowns: amountOrNull,
   /** The probability to take as long as this episode took, or longer. */
   atLeastAsLong: amountOrNull,
 });

@@ -195,10 +195,10 @@ const weightOf = ({ depositions, campaigns, timeToStableMs }: ExplainedEpisode):
   depositions.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
 function oddsText(odds: ModelOdds): string {
-  const { variant, meanMs, p99Ms, expectedDepositions, atLeastAsLong, electionTick, tickMs } = odds;
+  const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } = odds;
   const mean = meanMs === null ? "not known" : seconds(meanMs);
   const most = p99Ms === null ? "" : `, 99 % within ${seconds(p99Ms)}`;
-  const fallen = expectedDepositions === null ? "" : `, ${expectedDepositions.toFixed(1)} depositions`;
+  const fallen = expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} depositions`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
   const unlucky = share === null ? "" : `; so long or longer: ${share}`;
   return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${most}${fallen}${unlucky}`;

@@ -6,7 +6,7 @@ import type { Static } from "typebox";
 import type { Budgets } from "../../model/cluster/regime.ts";
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 import {
-  action, budgetFields, electionTick, identity, operatorStep, ownRules, regime, ruleFields, rules, scenario,
+  action, budgetFields, electionTick, identity, operatorStep, memberOverrides, regime, ruleFields, rules, scenario,
   size, pauseTicks, startingFields, tickMs,
 } from "./model-schema.ts";
 import type { EnvironmentFields, MemberFields, SentMessage } from "./model-schema.ts";
@@ -73,7 +73,7 @@ export const trace = document("quorate-trace", "trace", "A run of the model, ste
   steps: Type.Array(traceStep),
   /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
   loop: optional(count),
-  laps: optional(Type.Literal(2)),
+  loopIterations: optional(Type.Literal(2)),
 });
 export type Trace = Document<typeof trace>;
 
@@ -121,7 +121,7 @@ const exploration = whole({
   /** Stopped before every state was visited, as every property was violated. */
   endedEarly: optional(Type.Boolean()),
   /** Why the search stopped early, or null. */
-  cut: textOrNull,
+  stopReason: textOrNull,
 });
 export type Exploration = Document<typeof exploration>;
 
@@ -134,7 +134,7 @@ export type Report = Document<typeof report>;
 
 export const variantFile = document("quorate-variant", "variant", "A variant of your own: a named one, with some of its rules changed.", {
   name,
-  says: optional(text),
+  description: optional(text),
   /** The variant that it extends. */
   extends: name,
   rules: Type.Partial(Type.Object(ruleFields), closed),
@@ -148,10 +148,10 @@ const comparisonRow = whole({
   safety: verdict,
   rounds: worst,
   elections: worst,
-  depositions: worst,
+  stepDowns: worst,
   ticks: worst,
-  afStable: verdict,
-  agEfStable: verdict,
+  eventuallyStableLeader: verdict,
+  stableLeaderReachable: verdict,
   meanSeconds: amountOrNull,
   p99Seconds: amountOrNull,
   /** The probability of 13 seconds or more. */
@@ -166,16 +166,16 @@ const comparisonRow = whole({
   /** The steps with which an operator replaces a member. */
   steps: optional(text),
   /** How often a member with a stale log deposes a leader that has its quorum. */
-  disturbances: worst,
+  disruptions: worst,
   /** For worst cases that are null: the most that was found. */
-  found: counts,
+  lowerBounds: counts,
   /** Bounds that were hit and could hide something, and how often. */
-  hiding: counts,
+  limitingBounds: counts,
   stableStates: count,
   transitions: count,
   depth: count,
   /** Why the search stopped early, or null. */
-  cut: textOrNull,
+  stopReason: textOrNull,
   /** By finding: the name of the file that shows it. */
   traces: Type.Record(Type.String(), name),
 });
@@ -204,11 +204,11 @@ const linksRow = Type.Object(
     worst: Type.Union([count, Type.Literal("unbounded"), Type.Null()], {
       description: 'a whole number from 0, "unbounded" or null',
     }),
-    mean: amountOrNull,
-    p99: amountOrNull,
+    meanTicks: amountOrNull,
+    p99Ticks: amountOrNull,
     states: count,
     /** "states": the search stopped before the worst case was known. */
-    cut: textOrNull,
+    stopReason: textOrNull,
     /** Not every state was visited: that it settles rests on an argument (analysis/odds/settling.ts). */
     isArgued: optional(Type.Boolean()),
   },
@@ -237,16 +237,16 @@ export const odds = document("quorate-odds", "odds", "The exact distribution of 
   /** [ticks, probability], by ascending ticks. */
   distribution: Type.Array(pairOf(count, probability, "a pair of ticks and their probability")),
   /** These four are in ticks; null if too much probability was cut off to know them. */
-  mean: amountOrNull,
-  median: amountOrNull,
-  p90: amountOrNull,
-  p99: amountOrNull,
+  meanTicks: amountOrNull,
+  medianTicks: amountOrNull,
+  p90Ticks: amountOrNull,
+  p99Ticks: amountOrNull,
   expectedCampaigns: amountOrNull,
-  expectedDepositions: amountOrNull,
+  expectedStepDowns: amountOrNull,
   /** The probability of executions that were not followed to their end. */
-  cutMass: probability,
+  truncatedProbability: probability,
   /** The probability that the cluster never becomes stable. */
-  neverMass: optional(probability),
+  neverStableProbability: optional(probability),
   /** The probability of so many seconds (so many ticks) or more, including what was cut off. */
   atLeast: optional(
     Type.Array(
@@ -272,9 +272,9 @@ export const validation = document("quorate-validation", "validation", "What quo
   electionTick: count,
   /**
    * `raft`: lines about terms, votes, leaders and members; `matched`: those explained; `missing`: how many
-   * more must have been printed; `setAside`: other lines of raft.
+   * more must have been printed; `ignored`: other lines of raft.
    */
-  lines: whole({ raft: count, matched: count, missing: count, setAside: count }),
+  lines: whole({ raft: count, matched: count, missing: count, ignored: count }),
   /** How many lines of each member are explained; `last`: the number of the last one in its file. */
   longestPrefix: Type.Array(
     whole({ member: name, lines: count, of: count, last: countOrNull }),
@@ -311,7 +311,7 @@ const linksInFile = Type.Array(name, {
 
 export const scenarioFile = document("quorate-scenario", "scenario-file", "A scenario of your own: a named one, changed.", {
   name,
-  says: optional(text),
+  description: optional(text),
   extends: name,
   members: optional(size),
   term: optional(count),
@@ -329,13 +329,13 @@ export const scenarioFile = document("quorate-scenario", "scenario-file", "A sce
   oneEntryPerAppend: optional(Type.Boolean()),
   /** Links that are broken from the start, and links that the environment breaks and heals. */
   broken: optional(linksInFile),
-  loose: optional(linksInFile),
+  flappingLinks: optional(linksInFile),
   /** A target is stalled for so many ticks instead of cut off. */
   pauseTicks: optional(pauseTicks),
   /** Cuts and stalls go on for ever, and spend no budget. */
-  endless: optional(Type.Literal(true)),
+  unlimitedFaults: optional(Type.Literal(true)),
   /** By name: rules and settings in which single members differ from the variant. */
-  ownRules: optional(Type.Record(Type.String(), ownRules)),
+  memberOverrides: optional(Type.Record(Type.String(), memberOverrides)),
   /** By name: the voters at the start of the logs; the other members are learners. */
   voters: optional(Type.Array(name, { minItems: 1, maxItems: 5 })),
   /** An operator's steps, which replace the member before the leader with the last member. */
@@ -378,7 +378,7 @@ export const simulation = document("quorate-simulation", "simulation", "What quo
   steps: count,
   results: Type.Array(simulationResult),
   /** Why it stopped before all walks were done, or null. */
-  cut: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
+  stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
   run: optional(run),
 });
 export type Simulation = Document<typeof simulation>;

@@ -49,8 +49,8 @@ export const regime = whole<Regime>({
   keeps: optional(oneOf<NonNullable<Regime["keeps"]>>({ progress: true, safety: true, reads: true, all: true })),
 });
 
-const valueOf = ({ says, values }: Rule): TSchema =>
-  typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: says, enum: [...values] });
+const valueOf = ({ description, values }: Rule): TSchema =>
+  typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });
 
 const eachRule = <Name extends string>(
   rules: Readonly<Record<Name, Rule>>,
@@ -71,7 +71,7 @@ export const rules = whole<VersionRules>({
   bug: Type.Unsafe<VersionRules["bug"]>({ enum: [null, ...bugs] }),
 });
 
-export const ownRules = Type.Unsafe<OwnRules>(
+export const memberOverrides = Type.Unsafe<OwnRules>(
   Type.Partial(Type.Object({ ...ruleFields, electionTick: integer("a whole number from 2 to 100000", 2, 100_000) }), closed),
 );
 
@@ -92,7 +92,7 @@ const entries = Type.Array(whole<EntryRun>({ term: count, last: count, change: o
 
 export const startingFields: Fields<StartingMember> = {
   name,
-  condition: oneOf<StartingMember["condition"]>({ up: true, down: true, cut: true, restarted: true }),
+  condition: oneOf<StartingMember["condition"]>({ up: true, down: true, isolated: true, restarted: true }),
   role: oneOf<StartingMember["role"]>({ follower: true, leader: true }),
   term: count,
   vote: count,
@@ -116,7 +116,7 @@ export const scenario = whole<Scenario>({
     rejoin: true, partition: true, "leader-crash": true, bootstrap: true, "figure-8": true,
     "rejoin-far-behind": true, "replace-member": true, "replace-dead-member": true, reads: true,
   }),
-  says: text,
+  description: text,
   members: integer("a whole number from 2 to 7", 2, membersMax),
   term: count,
   electionTick,
@@ -125,10 +125,10 @@ export const scenario = whole<Scenario>({
   targets: Type.Array(node, { maxItems: membersMax }),
   oneEntryPerAppend: boolean,
   broken: optional(links),
-  loose: optional(links),
+  flappingLinks: optional(links),
   pauseTicks: optional(pauseTicks),
-  endless: optional(Type.Literal(true)),
-  ownRules: optional(Type.Record(Type.String({ pattern: "^[1-5]$" }), ownRules)),
+  unlimitedFaults: optional(Type.Literal(true)),
+  memberOverrides: optional(Type.Record(Type.String({ pattern: "^[1-5]$" }), memberOverrides)),
   steps: optional(Type.Array(operatorStep)),
   own: optional(name),
   cluster: optional(Type.Array(whole<StartingMember>(startingFields), { minItems: 3, maxItems: membersMax })),

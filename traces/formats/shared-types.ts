@@ -24,7 +24,7 @@ export const document = <const Format extends string, Fields extends TProperties
   fields: Fields,
 ) =>
   Type.Object(
-    { format: Type.Literal(format), version: Type.Literal(1), ...fields },
+    { format: Type.Literal(format), version: Type.Literal(2), ...fields },
     {
       $schema: "https://json-schema.org/draft/2020-12/schema", $id: `${file}.json`,
       title: format, description, ...closed,

@@ -86,7 +86,7 @@ const limits = whole({
 
 export const sweepPlan = document("quorate-sweep-plan", "sweep-plan", "What quorate sweep is to ask: a matrix of questions.", {
   name,
-  says: Type.Optional(text),
+  description: Type.Optional(text),
   /** Every combination is a question, except those that `exclude` matches. */
   matrix: axes,
   exclude: Type.Optional(Type.Array(match)),
@@ -109,7 +109,7 @@ const answer = Type.Unsafe<SweepAnswer>({
 
 export const sweep = document("quorate-sweep", "sweep", "The answers of a sweep.", {
   name,
-  says: Type.Optional(text),
+  description: Type.Optional(text),
   /** The version of the sources that answered. */
   rules: text,
   cells: Type.Array(
@@ -144,7 +144,7 @@ const judgedLogs = Type.Object({
   /** The first line that is impossible, or null. */
   first: textOrNull,
   /** Lines about raft that could not be parsed. */
-  unread: count,
+  unparsed: count,
   episodes: count,
   withoutCause: count,
   /** Safety rules that the logs violate. */
@@ -160,7 +160,7 @@ const drillRun = Type.Object({
   campaigns: count,
   preCampaigns: count,
   elections: count,
-  depositions: count,
+  stepDowns: count,
   timeToStableMs: Type.Number({ description: "a number from 0", minimum: 0 }),
   /** While it was away: its campaigns, and whether the others accepted writes. */
   soloCampaigns: count,
@@ -183,14 +183,14 @@ const drillModel = Type.Object({
   /** 0: the leader may stay; 1: it is deposed in every execution. */
   electionsMin: amountOrNull,
   electionsMax: bound,
-  depositionsMax: bound,
+  maxStepDowns: bound,
   /** If messages arrive before the next tick of any member; the others: before their receiver's next tick. */
-  depositionsMaxPrompt: bound,
+  maxStepDownsSync: bound,
   ticksMax: bound,
 });
 export type DrillModel = Document<typeof drillModel>;
 
-const drillCheck = Type.Object({ says: text, holds: Type.Boolean() });
+const drillCheck = Type.Object({ description: text, holds: Type.Boolean() });
 export type DrillCheck = Document<typeof drillCheck>;
 
 /** Of linearizable or of serializable reads. */

@@ -14,6 +14,7 @@ import type {
 import { drill, sweep, sweepPlan } from "./sweep-document.ts";
 import type { Drill, Sweep, SweepPlan } from "./sweep-document.ts";
 import { keyPath, nearestNames, parseJson, refused, withoutDot } from "./parse-json.ts";
+import { currentFieldName, upgradeUserFile } from "./upgrade.ts";
 import type { Read } from "./parse-json.ts";
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 
@@ -42,14 +43,14 @@ export const schemas: Readonly<Record<Format, object>> = {
   "quorate-explanation": explanation,
 };
 
-/** Every document is at version 1. */
-const version = 1;
+/** Every document is at version 2. */
+const version = 2;
 
 /** Names of variants, scenarios and members in a user's own file are left to the caller. */
 export function readDocument<Name extends Format>(format: Name, text: string): Read<DocumentOf<Name>> {
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
-  const { value } = parsed;
+  const value = upgradeUserFile(parsed.value);
   const foreign = foreignFormat(format, value);
   if (foreign !== null) return refused(foreign);
   const fits = validatorOf(format);
@@ -74,6 +75,10 @@ function foreignFormat(format: Format, value: unknown): string | null {
     return typeof own === "string" && Object.hasOwn(schemas, own)
       ? `format: this is a ${own}, not a ${format}; give a ${format}.`
       : `format: is ${shown(own)}; a ${format} has "format": "${format}".`;
+  }
+  if (found === 1) {
+    const advice = format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
+    return `version: format version 1 is no longer supported, expected ${version}; ${advice}.`;
   }
   return found === version
     ? null
@@ -166,7 +171,7 @@ export function describeSchemaError(error: ErrorObject, value: unknown): string 
 
 function unknownField(where: string, field: unknown, { parentSchema }: ErrorObject): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const near = nearestNames(String(field), known);
+  const near = nearestNames(currentFieldName(String(field)) ?? String(field), known);
   const names = (near.length > 0 ? near : known).map(quoted).join(", ");
   const mend = near.length > 0 ? `did you mean ${names}?` : `the known ones are ${names}.`;
   return `${where}: no field ${quoted(field)} is known; ${mend}`;

@@ -17,8 +17,8 @@ export interface Passage {
 /** A passage never crosses the start of a cycle or of its second lap. */
 export function narrate(story: Story): readonly Passage[] {
   const { moments, loop } = story;
-  const laps = loop === null ? [] : [loop.from, loop.from + loop.lap];
-  const starts = [...new Set([0, ...laps])];
+  const loopIterations = loop === null ? [] : [loop.from, loop.from + loop.lap];
+  const starts = [...new Set([0, ...loopIterations])];
   return starts.flatMap((start, part) => {
     const end = starts[part + 1] ?? moments.length;
     const told: Passage[] = [];

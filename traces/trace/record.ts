@@ -63,7 +63,7 @@ export function recordTrace(
   const { wording } = variant.rules;
   return {
     format: "quorate-trace",
-    version: 1,
+    version: 2,
     kind,
     variant: variant.name,
     rules: variant.rules,
@@ -77,7 +77,7 @@ export function recordTrace(
     steps: path.map((step, at) =>
       recordStep(path[at - 1]?.after ?? machine.initial, step, machine, wording),
     ),
-    ...(loop === null ? {} : { loop, laps: 2 }),
+    ...(loop === null ? {} : { loop, loopIterations: 2 }),
   };
 }
 
@@ -269,17 +269,17 @@ function invalidCycle(
   machine: Machine,
   states: readonly MachineState[],
 ): Invalid | null {
-  const { kind, loop, laps, steps } = trace;
+  const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
-  if (loop === undefined || laps === undefined) {
+  if (loop === undefined || loopIterations === undefined) {
     return { step: -1, why: 'loop: a lasso has "loop" and "laps"; add them.' };
   }
-  const length = (steps.length - loop) / laps;
+  const length = (steps.length - loop) / loopIterations;
   if (length <= 0 || !Number.isInteger(length)) {
-    return { step: -1, why: `loop: the steps from it on are not ${laps} laps of one length.` };
+    return { step: -1, why: `loop: the steps from it on are not ${loopIterations} laps of one length.` };
   }
   const keyAt = (at: number): string => machine.canonicalKey(states[at] ?? machine.initial);
-  for (let lap = 1; lap <= laps; lap += 1) {
+  for (let lap = 1; lap <= loopIterations; lap += 1) {
     const [from, to] = [loop + (lap - 1) * length, loop + lap * length];
     if (keyAt(from) !== keyAt(to)) {
       const where = `after lap ${lap} (steps[${to - 1}])`;

@@ -130,10 +130,11 @@ function factsOfStep(
       return [{ kind: action.kind, member }];
     case "stall":
       return typeof was.stalled === "number" ? [] : [{ kind: "stall", member }];
+    case "isolate":
     case "cut":
     case "heal": {
       const to = action.link === undefined ? null : namesIn(members)(action.link.to);
-      return [{ kind: action.kind, member, to }];
+      return [{ kind: action.kind === "heal" ? "heal" : "cut", member, to }];
     }
     case "restart":
       return [{ kind: "restarted", member, advance: action.advance }];

@@ -21,7 +21,7 @@ export interface Watched {
   /** null: there is no log of this member, so it may have done anything. */
   readonly lines: readonly Awaited[] | null;
   /** How many lines of raft were left out; see `followed`. */
-  readonly setAside: number;
+  readonly ignored: number;
 }
 
 /**
@@ -62,7 +62,7 @@ export function watchedMembers(
       name: member.name ?? member.id,
       id: member.id,
       lines: lines?.map(awaited) ?? null,
-      setAside: (raft?.length ?? 0) - (lines?.length ?? 0),
+      ignored: (raft?.length ?? 0) - (lines?.length ?? 0),
     };
   });
 }

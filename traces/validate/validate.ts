@@ -56,7 +56,7 @@ export function validate(
     outcomes.reduce((total, one) => total + count(one), 0);
   return {
     format: "quorate-validation",
-    version: 1,
+    version: 2,
     variant: variant.name,
     verdict: first !== null ? "unexplained" : isCut ? "unknown" : "explained",
     electionTick,
@@ -64,7 +64,7 @@ export function validate(
       raft: sum(({ member }) => member.lines?.length ?? 0),
       matched: sum(reachOf),
       missing: sum(({ followed }) => followed.last?.standing.missing ?? 0),
-      setAside: sum(({ member }) => member.setAside),
+      ignored: sum(({ member }) => member.ignored),
     },
     longestPrefix: outcomes.map((one) => prefixOf(one)),
     firstUnexplained: first === null ? null : lineAt(first.member, first.stuck.at),

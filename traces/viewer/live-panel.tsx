@@ -158,6 +158,6 @@ export const livedTrace = (trace: Trace, { asked, taken }: NonNullable<Live["sta
   steps: [...trace.steps.slice(0, asked.after), ...taken],
 });
 
-export function withoutLoop({ loop, laps, ...trace }: Trace): Trace {
+export function withoutLoop({ loop, loopIterations, ...trace }: Trace): Trace {
   return { ...trace, kind: "walk" };
 }

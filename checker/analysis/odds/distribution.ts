@@ -5,8 +5,8 @@
 /** By ascending ticks, without those of probability 0; and the probabilities without ticks. */
 export interface Distribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
-  readonly neverMass: number;
-  readonly cutMass: number;
+  readonly neverStableProbability: number;
+  readonly truncatedProbability: number;
 }
 
 /** Rounding loses so much; if more is cut off, the answer says so. */
@@ -22,23 +22,23 @@ export function mixed(cases: readonly LastElection[]): LastElection {
       average(({ distribution }) => distribution[at] ?? 0),
     ),
     campaigns: average(({ campaigns }) => campaigns),
-    depositions: average(({ depositions }) => depositions),
-    neverMass: average(({ neverMass }) => neverMass),
-    cutMass: average(({ cutMass }) => cutMass),
+    stepDowns: average(({ stepDowns }) => stepDowns),
+    neverStableProbability: average(({ neverStableProbability }) => neverStableProbability),
+    truncatedProbability: average(({ truncatedProbability }) => truncatedProbability),
   };
 }
 
-export const distributionOf = ({ distribution, neverMass, cutMass }: LastElection): Distribution => ({
+export const distributionOf = ({ distribution, neverStableProbability, truncatedProbability }: LastElection): Distribution => ({
   pairs: distribution.flatMap((probability, ticks) =>
     probability > 0 ? [[ticks, probability]] : [],
   ),
-  neverMass,
-  cutMass,
+  neverStableProbability,
+  truncatedProbability,
 });
 
 /** Was every execution followed to its end, and does each have one? */
-export const isWhole = ({ neverMass, cutMass }: Omit<Distribution, "pairs">): boolean =>
-  neverMass <= exactness && cutMass <= exactness;
+export const isWhole = ({ neverStableProbability, truncatedProbability }: Omit<Distribution, "pairs">): boolean =>
+  neverStableProbability <= exactness && truncatedProbability <= exactness;
 
 /** null if some executions never end, as the mean is then infinite, or if some were cut off. */
 export const meanOf = (distribution: Distribution): number | null =>
@@ -50,23 +50,23 @@ export const meanOf = (distribution: Distribution): number | null =>
  * The least ticks within which `share` of all executions end; null if fewer ever end, or if what was cut
  * off could change the answer.
  */
-export function quantileOf({ pairs, cutMass }: Distribution, share: number): number | null {
+export function quantileOf({ pairs, truncatedProbability }: Distribution, share: number): number | null {
   let [ended, latest, earliest] = [0, null as number | null, null as number | null];
   for (const [ticks, probability] of pairs) {
     ended += probability;
-    if (ended + cutMass >= share - exactness) earliest ??= ticks;
+    if (ended + truncatedProbability >= share - exactness) earliest ??= ticks;
     if (ended >= share - exactness) latest ??= ticks;
   }
-  return cutMass <= exactness || latest === earliest ? latest : null;
+  return truncatedProbability <= exactness || latest === earliest ? latest : null;
 }
 
 /** The probability of so many ticks or more, with executions that never end or were cut off. */
-export const atLeast = ({ pairs, neverMass, cutMass }: Distribution, least: number): number =>
+export const atLeast = ({ pairs, neverStableProbability, truncatedProbability }: Distribution, least: number): number =>
   Math.min(
     1,
     pairs.reduce((sum, [ticks, probability]) => (ticks >= least ? sum + probability : sum), 0) +
-      neverMass +
-      cutMass,
+      neverStableProbability +
+      truncatedProbability,
   );
 
 /** The first tick that ends no earlier than this time. */
@@ -121,7 +121,7 @@ export interface Transition {
   /** The mean for this transition; whether it has an election is certain. */
   readonly elections: number;
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
 }
 
 export interface LastElection {
@@ -132,11 +132,11 @@ export interface LastElection {
   readonly distribution: readonly number[];
   /** Until a goal is reached; if some probability never reaches one, only for what was followed. */
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
   /** The probability of never reaching a goal. */
-  readonly neverMass: number;
+  readonly neverStableProbability: number;
   /** The probability of executions whose last election was not found within the allowed rounds or states. */
-  readonly cutMass: number;
+  readonly truncatedProbability: number;
 }
 
 /** Smaller probabilities are not followed further. */
@@ -163,7 +163,7 @@ export function lastElectionOf(chain: Chain): LastElection {
   let [mass, next] = [new Float64Array(states), new Float64Array(states)];
   mass[initial] = 1;
   let moving = isGoal[initial] === true ? 0 : 1;
-  let [neverMass, cutMass] = [0, 0];
+  let [neverStableProbability, truncatedProbability] = [0, 0];
   for (let round = 1; round <= mostRounds && moving >= negligible; round += 1) {
     next.fill(0);
     let lastNow = 0;
@@ -172,8 +172,8 @@ export function lastElectionOf(chain: Chain): LastElection {
       const here = mass[state] as number;
       if (here === 0 || isGoal[state] === true) continue;
       const [from, end] = [first[state] as number, first[state + 1] as number];
-      if (isHopeless[state] === true) neverMass += here;
-      else if (from === end) cutMass += here;
+      if (isHopeless[state] === true) neverStableProbability += here;
+      else if (from === end) truncatedProbability += here;
       else visits[state] = (visits[state] as number) + here;
       if (isHopeless[state] === true) continue;
       for (let at = from; at < end; at += 1) {
@@ -188,9 +188,9 @@ export function lastElectionOf(chain: Chain): LastElection {
     [mass, next] = [next, mass];
   }
   mass.forEach((here, state) => {
-    if (isGoal[state] !== true) cutMass += here * (1 - (calm[state] as number));
+    if (isGoal[state] !== true) truncatedProbability += here * (1 - (calm[state] as number));
   });
-  const until = (count: "campaigns" | "depositions"): number =>
+  const until = (count: "campaigns" | "stepDowns"): number =>
     transitions.reduce((sum, leaving, state) => {
       const each = leaving.reduce((all, one) => all + one.probability * one[count], 0);
       return sum + each * (visits[state] as number);
@@ -198,7 +198,7 @@ export function lastElectionOf(chain: Chain): LastElection {
   const last = distribution.findLastIndex((share) => share > 0);
   return checked({
     distribution: distribution.slice(0, last + 1),
-    campaigns: until("campaigns"), depositions: until("depositions"), neverMass, cutMass,
+    campaigns: until("campaigns"), stepDowns: until("stepDowns"), neverStableProbability, truncatedProbability,
   });
 }
 
@@ -250,7 +250,7 @@ function hopeless({ transitions, isGoal }: Chain): readonly boolean[] {
 
 function checked(found: LastElection): LastElection {
   const ended = found.distribution.reduce((sum, part) => sum + part, 0);
-  const total = ended + found.neverMass + found.cutMass;
+  const total = ended + found.neverStableProbability + found.truncatedProbability;
   if (Math.abs(total - 1) <= tolerance) return found;
   throw new Error(`the probabilities of the last election add up to ${total}, not to 1`);
 }

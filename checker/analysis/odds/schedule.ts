@@ -15,7 +15,7 @@ export interface TurnOutcome {
   readonly probability: number;
   readonly elections: number;
   readonly campaigns: number;
-  readonly depositions: number;
+  readonly stepDowns: number;
 }
 
 /** Messages in flight, the first sent first. */
@@ -56,7 +56,7 @@ export function connected(cluster: Cluster, members: readonly Member[]): readonl
 }
 
 const started = (members: readonly Member[]): Branch => ({
-  members, probability: 1, elections: 0, campaigns: 0, depositions: 0, queue: [],
+  members, probability: 1, elections: 0, campaigns: 0, stepDowns: 0, queue: [],
 });
 
 /** Both outcomes if an open timeout may expire now, but need not. */
@@ -158,7 +158,7 @@ function taken(
       probability: (branch.probability * chance) / outcomes.length,
       elections: branch.elections + (isElected ? 1 : 0),
       campaigns: branch.campaigns + campaigns,
-      depositions: branch.depositions + (isDeposed ? 1 : 0),
+      stepDowns: branch.stepDowns + (isDeposed ? 1 : 0),
       queue: [...branch.queue, ...sent.filter(({ from, to }) => carries(member, from, to))],
     };
   });

@@ -89,11 +89,11 @@ const unseenMost = 1e-3;
 
 function timesOf(rounds: Rounds): Pick<SettlingTimes, "mean" | "p99" | "never"> {
   const found = distributionOf(rounds);
-  const isSeen = found.cutMass <= unseenMost;
+  const isSeen = found.truncatedProbability <= unseenMost;
   return {
-    mean: meanOf(isSeen ? { ...found, cutMass: 0 } : found),
+    mean: meanOf(isSeen ? { ...found, truncatedProbability: 0 } : found),
     p99: quantileOf(found, 0.99),
-    never: found.neverMass,
+    never: found.neverStableProbability,
   };
 }
 
@@ -104,7 +104,7 @@ function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution
   const masses = Array.from({ length: span }, () => new Float64Array(states));
   const ended: number[] = [];
   (masses[0] as Float64Array)[0] = 1;
-  let [moving, neverMass, cutMass] = [1, 0, 0];
+  let [moving, neverStableProbability, truncatedProbability] = [1, 0, 0];
   for (let round = 0; round < roundsMax && moving > negligible; round += 1) {
     const mass = masses[round % span] as Float64Array;
     for (let state = 0; state < states; state += 1) {
@@ -120,13 +120,13 @@ function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution
         if (isOpen) next[to] = (next[to] as number) + part;
         else moving -= part;
         if (to === settled) ended[then] = (ended[then] ?? 0) + part;
-        else if (to >= states) cutMass += part;
-        else if (!isOpen) neverMass += part;
+        else if (to >= states) truncatedProbability += part;
+        else if (!isOpen) neverStableProbability += part;
       }
     }
   }
   const pairs = ended.flatMap((part, ticks): readonly (readonly [number, number])[] => [[ticks, part]]);
-  return { pairs, neverMass, cutMass: cutMass + Math.max(0, moving) };
+  return { pairs, neverStableProbability, truncatedProbability: truncatedProbability + Math.max(0, moving) };
 }
 
 /** 1 for each state from which a settled state, or an unfollowed one, can be reached. */

@@ -1,0 +1,53 @@
+/** Converts hand-written variant and scenario files from format version 1 to version 2. */
+
+type JsonObject = Record<string, unknown>;
+
+const renamedFields = new Map([
+  ["says", "description"],
+  ["loose", "flappingLinks"],
+  ["endless", "unlimitedFaults"],
+  ["ownRules", "memberOverrides"],
+  ["stallTicks", "pauseTicks"],
+  ["cuts", "partitions"],
+  ["repeats", "readRetries"],
+]);
+
+/** Returns the current spelling of a variant name: "-prevote" became "+no-prevote". */
+export function currentVariantName(name: string): string {
+  return name.replace(/(?<=\d)-(prevote|check-quorum)/, "+no-$1");
+}
+
+/** Returns the version 2 name of a version 1 field, or undefined if it was not renamed. */
+export function currentFieldName(name: string): string | undefined {
+  return renamedFields.get(name);
+}
+
+/** Upgrades a parsed version 1 variant or scenario file. Any other value is returned unchanged. */
+export function upgradeUserFile(value: unknown): unknown {
+  if (!isObject(value) || value["version"] !== 1) return value;
+  if (value["format"] !== "quorate-variant" && value["format"] !== "quorate-scenario") return value;
+  const file: JsonObject = { ...renameFields(value), version: 2 };
+  const { extends: base, budgets, cluster } = file;
+  if (typeof base === "string") file["extends"] = currentVariantName(base);
+  if (isObject(budgets)) file["budgets"] = renameFields(budgets);
+  if (Array.isArray(cluster)) {
+    file["cluster"] = cluster.map((member: unknown) =>
+      isObject(member) && member["condition"] === "cut" ? { ...member, condition: "isolated" } : member,
+    );
+  }
+  return file;
+}
+
+/** A field given under both names keeps the old one too, so that the schema rejects the file. */
+function renameFields(object: JsonObject): JsonObject {
+  return Object.fromEntries(
+    Object.entries(object).map(([name, value]) => {
+      const current = currentFieldName(name) ?? name;
+      return [current in object ? name : current, value];
+    }),
+  );
+}
+
+function isObject(value: unknown): value is JsonObject {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
