@@ -154,9 +154,9 @@ async function htmlOf(history: History, explanation: Explanation): Promise<strin
   return (await explanationPage(history, explanation)).trimEnd();
 }
 
-function exitCodeOf({ checks, isWhole }: Explanation): number {
+function exitCodeOf({ checks, complete }: Explanation): number {
   if (checks.some(({ holds }) => !holds)) return 1;
-  return isWhole ? 0 : 3;
+  return complete ? 0 : 3;
 }
 
 /** Memoized, as episodes ask the same questions. */
@@ -194,7 +194,7 @@ function oddsFor(
     variant, scenario, electionTick, tickMs,
     meanMs: ms(odds.meanTicks),
     p99Ms: ms(odds.p99Ticks),
-    mostMs: isBounded ? ms(odds.distribution.at(-1)?.[0] ?? null) : null,
+    maxMs: isBounded ? ms(odds.distribution.at(-1)?.[0] ?? null) : null,
     expectedCampaigns: odds.expectedCampaigns,
     expectedStepDowns: odds.expectedStepDowns,
     atLeastAsLong: odds.atLeast?.[0]?.probability ?? null,

@@ -86,7 +86,7 @@ function counted(run: SearchRun, step: number, count: number, title: string): Se
 /* Why it took so long: from the logs. */
 
 function why({ members }: History, { episodes }: Explanation): readonly string[] {
-  const depositions = episodes.flatMap((episode) => episode.depositions);
+  const depositions = episodes.flatMap((episode) => episode.stepDowns);
   const [first] = depositions;
   const back = members.find(({ name }) => name === first?.cause?.from);
   if (first === undefined || back === undefined) throw new Error(`${log}: shows nobody who deposes a leader`);

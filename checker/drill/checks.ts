@@ -155,7 +155,7 @@ export async function evaluatedLogs(logFiles: readonly string[], setting: Settin
     first: firstUnexplained?.text ?? null,
     unparsed: explanation.sources.reduce((sum, { unknown }) => sum + unknown, 0),
     episodes: explanation.episodes.length,
-    withoutCause: explanation.isWhole ? 0 : explanation.missing.length,
+    withoutCause: explanation.complete ? 0 : explanation.missing.length,
     brokenChecks: explanation.checks.filter(({ holds }) => !holds).map(({ name }) => name),
   };
 }

@@ -59,9 +59,9 @@ async function compare(
   const last = explanation.episodes.filter(({ kind }) => kind === "disturbance").at(-1);
   assert.ok(last, name);
   assert.deepEqual(foundIn(last), toldBy(outcome), name);
-  assert.equal(explanation.isWhole, true, `${name}: ${explanation.missing.join(" ")}`);
+  assert.equal(explanation.complete, true, `${name}: ${explanation.missing.join(" ")}`);
   assert.ok(
-    last.causes.every(({ because }) => because.length > 0),
+    last.causes.every(({ evidence }) => evidence.length > 0),
     name,
   );
   if (outcome.final_term !== null) {
@@ -74,7 +74,7 @@ async function compare(
 const foundIn = (episode: ExplainedEpisode) => ({
   campaigns: episode.campaigns.length,
   elections: episode.elections.map(({ member, term }) => `${member} ${term}`),
-  depositions: episode.depositions.map(
+  stepDowns: episode.stepDowns.map(
     ({ member, term, newTerm, cause }) =>
       `${member} ${term} ${newTerm} ${cause?.message} from ${cause?.from}`,
   ),
@@ -85,7 +85,7 @@ const foundIn = (episode: ExplainedEpisode) => ({
 const toldBy = (outcome: Meta["outcome"]) => ({
   campaigns: outcome.campaigns,
   elections: outcome.leaders_elected.map(({ node, term }) => `${node} ${term}`),
-  depositions: outcome.leaders_deposed.map(
+  stepDowns: outcome.leaders_deposed.map(
     ({ node, term, new_term, cause }) => `${node} ${term} ${new_term} ${cause}`,
   ),
   ignored: outcome.votes_ignored_by_lease,

@@ -436,8 +436,7 @@ for (const { title, logs, leader, cause, advises } of cases) {
     const kinds = answer.actions.map((action) => action.kind);
     assert.ok(kinds.includes(advises), `advises ${kinds.join()}`);
     assert.ok(!kinds.includes("shorterElectionTimeout"));
-    assert.ok(answer.says.length <= 5);
-  });
+    });
 }
 
 const configured = (seconds: number, own: string, ...voters: readonly string[]): Line => [
@@ -447,7 +446,7 @@ const configured = (seconds: number, own: string, ...voters: readonly string[]):
 
 test("a single server that adds a member which never comes up has no quorum", async () => {
   const quorumLost: Line = [9, `${a} stepped down to follower since quorum is not active`];
-  const { cause, actions, says } = await answered({
+  const { cause, actions, summary } = await answered({
     "a.log": zap(
       configured(0, a, a),
       ...starts(0.1, "cp1", a, "3.5.16"),
@@ -460,8 +459,8 @@ test("a single server that adds a member which never comes up has no quorum", as
     ),
   });
   assert.deepEqual([cause.kind, cause.members], ["peersUnreachable", [b]]);
-  assert.match(says.join(" "), new RegExp(`${b} was added as a member and has not come up`));
-  assert.match(actions[0]?.says ?? "", /--initial-cluster that etcdctl member add/);
+  assert.match(summary.cause, new RegExp(`${b} was added as a member and has not come up`));
+  assert.match(actions[0]?.message ?? "", /--initial-cluster that etcdctl member add/);
 });
 
 const answered = async (logs: Readonly<Record<string, string>>): Promise<Answer> => {
@@ -476,13 +475,13 @@ test("logs of two clusters in one folder are told apart", async () => {
     "b.log": zap(follows(0, b, b, 4), follows(9.1, b, a, 5)),
     "e.log": zap(follows(0, e, f, 70)),
   };
-  const { leader, says } = await answered(logs);
+  const { leader, summary } = await answered(logs);
   assert.deepEqual([leader.member, leader.term], [a, 5]);
-  assert.match(says.at(-1) ?? "", new RegExp(`${e} .* another`));
+  assert.match(summary.scope ?? "", new RegExp(`${e} .* another`));
 });
 
 test("a member that reaches none of its peers may itself be the one that is cut off", async () => {
   const lost = [b, c].map((peer) => peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: i/o timeout"));
-  const { says } = await answered({ "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])) });
-  assert.match(says.join(" "), new RegExp(`${a} reaches none of its peers`));
+  const { summary } = await answered({ "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])) });
+  assert.match(summary.cause, new RegExp(`${a} reaches none of its peers`));
 });

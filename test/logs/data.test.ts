@@ -62,9 +62,9 @@ test("advice that empties a data directory begins with a copy and asks who has t
       if (!read.ok) return;
       const { answer, episodes } = explain(read.value, { ask: null });
       const advised = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
-      for (const { says } of advised) if (emptying.test(says)) assert.match(says, guarded);
+      for (const { message } of advised) if (emptying.test(message)) assert.match(message, guarded);
       if (answer.actions.some(({ kind }) => kind === "recoverPeers")) assert.equal(answer.leader.state, "none");
-      const isComforted = /no sign of lost/i.test(answer.says.join(" "));
+      const isComforted = /no sign of lost/i.test(answer.summary.dataSafety ?? "");
       const telling = chosen.filter(({ text }) => shownEntry.test(text));
       if (isComforted) assert.ok(telling.length > 1, "one log cannot conflict with another");
       const hasTrouble = chosen.some(({ trouble }) => trouble !== null);

@@ -81,7 +81,7 @@ test("the incident's own lines give its nine campaigns, three elections and thre
     ],
   );
   assert.deepEqual(
-    rejoin?.depositions.map(({ member, term, newTerm, cause }) => [
+    rejoin?.stepDowns.map(({ member, term, newTerm, cause }) => [
       member,
       term,
       newTerm,
@@ -209,7 +209,7 @@ test("where the logs do not tell, it says so and names the log that is missing",
   assert.equal(code, 3);
   assert.deepEqual(
     episodes[0]?.causes.map(({ kind }) => kind),
-    ["notKnown"],
+    ["unknown"],
   );
   assert.match(missing.join(), new RegExp(a));
 });
@@ -244,15 +244,15 @@ test("look-alikes are a wrong usage, told with a reason", async () => {
 
 test("what PreVote gains is computed for the cluster's own timing, and can be left out", async () => {
   const slower = ["heartbeat = 500ms", "election = 2500ms"].map((set) => `sn-2 etcd[812]: ${set}`).join("\n");
-  const folder = mkdtempSync(join(tmpdir(), "quorate-gain-"));
+  const folder = mkdtempSync(join(tmpdir(), "quorate-expectedEffect-"));
   writeFileSync(join(folder, "slower.log"), `${slower}\n${readFileSync(incident, "utf8")}`);
   const gainIn = async (path: string, ...options: readonly string[]): Promise<string | undefined> =>
-    /^Gain .*$/m.exec((await quorate("explain", path, "--quiet", ...options)).out)?.[0];
-  const says = (mean: string, most: string): string =>
-    `Gain   Such a return then takes ${mean} s on average, at most ${most} s with prompt`;
+    /recovery takes .*?worst case/.exec((await quorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "))?.[0];
+  const message = (mean: string, most: string): string =>
+    `recovery takes ${mean} s (mean), ${most} s (worst case`;
   try {
-    assert.equal(await gainIn(incident), says("2.4", "3.0"));
-    assert.equal(await gainIn(join(folder, "slower.log")), says("4.0", "5.0"));
+    assert.equal(await gainIn(incident), message("2.4", "3.0"));
+    assert.equal(await gainIn(join(folder, "slower.log")), message("4.0", "5.0"));
     assert.equal(await gainIn(incident, "--no-model"), undefined);
   } finally {
     rmSync(folder, { recursive: true });
@@ -273,7 +273,7 @@ test("the short answer says that it leaves out the lines of another program", as
     '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
   ];
   writeFileSync(join(folder, "journal.log"), lines.join("\n"));
-  assert.match((await quorate("explain", folder, "--quiet")).out, /^Also .* the logs of Consul/m);
+  assert.match((await quorate("explain", folder, "--quiet")).out, /^Scope: .* the logs of Consul/m);
 });
 
 test("logs of Nomad get no odds, as those are etcd's, and validate refuses them", async () => {

@@ -29,12 +29,12 @@ async function answerTo(logs: readonly string[]): Promise<string> {
   );
   const read = await readLogs(given);
   if (!read.ok) return read.error;
-  const { leader, cause, actions, says } = answerOf(read.value);
+  const { leader, cause, actions, summary } = answerOf(read.value);
   return [
     ["leader:", leader.state, leader.member, leader.term],
     ["cause:", cause.kind, cause.members.join(), cause.reason],
     ["actions:", ...actions.map(({ kind }) => kind)],
-    ...says.map((sentence) => [sentence]),
+    ...Object.values(summary).flatMap((sentence) => (sentence === null ? [] : [[sentence]])),
   ]
     .map((words) => words.filter((word) => word !== null && word !== "").join(" "))
     .join("\n");

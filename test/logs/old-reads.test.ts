@@ -39,10 +39,10 @@ async function saidOf({ version = "3.5.9", first = old, then = next, later = 1, 
 test("a read that was asked for again before another member led may have returned old data", async () => {
   const found = await saidOf({});
   assert.equal(
-    found?.says,
+    found?.message,
     "A linearizable read may have returned old data at 04:00:10 (etcd 3.5.9; mended in 3.5.28).",
   );
-  assert.deepEqual(found.because.map(({ line }) => line), [4, 6]);
+  assert.deepEqual(found.evidence.map(({ line }) => line), [4, 6]);
 });
 
 const silent: Readonly<Record<string, Told>> = {

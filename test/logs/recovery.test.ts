@@ -21,7 +21,7 @@ test("peers.json lists all five servers of a grown cluster, or is withheld, for 
   for (let mask = 1; mask < 32; mask += 1) {
     const subset = servers.filter((_, i) => (mask >> i) & 1);
     const { actions } = await explainSample("grown-cluster", subset);
-    const json = /\[.*\]/.exec(actions.find(({ kind }) => kind === "recoverPeers")?.says ?? "")?.[0];
+    const json = /\[.*\]/.exec(actions.find(({ kind }) => kind === "recoverPeers")?.message ?? "")?.[0];
     if (json === undefined && subset.length < 5) continue;
     const peers = JSON.parse(json ?? "[]") as { id: string }[];
     assert.deepEqual(peers.map(({ id }) => id), subset.length >= 3 ? servers : [], subset.join());

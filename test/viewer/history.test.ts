@@ -62,7 +62,7 @@ test("the story has the facts that the explanation counts", async () => {
   const count = (of: (one: (typeof episodes)[number]) => readonly unknown[]): number =>
     episodes.reduce((sum, episode) => sum + of(episode).length, 0);
   assert.equal(signed("elected"), count(({ elections }) => elections));
-  assert.equal(signed("deposed"), count(({ depositions }) => depositions));
+  assert.equal(signed("deposed"), count(({ stepDowns }) => stepDowns));
   assert.equal(signed("falseLead"), count(({ falseLeads }) => falseLeads));
   assert.equal(signed("campaign"), count(({ campaigns }) => campaigns));
 });

@@ -41,7 +41,7 @@ const unreached: ForCause = (cause, situation) => {
   const all = parts.flatMap((part) => forPeers(part, situation, situation.namesOf(part.members)));
   const byKind = grouped(all, ({ kind }) => kind);
   const joined = [...byKind.values()].flatMap((same) =>
-    same.slice(0, 1).map((first) => ({ ...first, says: same.map(({ says }) => says).join(" ") })),
+    same.slice(0, 1).map((first) => ({ ...first, message: same.map(({ message }) => message).join(" ") })),
   );
   return [...joined, ...forOtherLogs(situation, cause)];
 };
@@ -53,7 +53,7 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
   peersUnreachable: unreached,
   linkLost: unreached,
   lostQuorum: (_, situation) => forUnknown(situation),
-  notKnown: (cause, situation, who) => {
+  unknown: (cause, situation, who) => {
     const { error, tookMs } = cause;
     const load = action("lessLoad", "Take load off this host, and look at its disk.");
     if (error === null) return [...(tookMs === null ? [] : [load]), ...forUnknown(situation)];
@@ -227,7 +227,7 @@ export const isDiskFull = ({ error }: FoundCause): boolean => /space left on dev
 
 function forCertificates(cause: FoundCause): readonly Action[] {
   const error = cause.error ?? "";
-  const renew = (says: string): readonly Action[] => [action("renewCertificates", says)];
+  const renew = (message: string): readonly Action[] => [action("renewCertificates", message)];
   if (isOwnCertificateRefused(error)) return renew("Check this member's certificate: its authority, names and dates.");
   if (/is before/.test(error)) {
     return [action("fixClock", "Set the clock: by its time the certificates are not valid yet.")];

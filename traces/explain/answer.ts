@@ -15,7 +15,6 @@ import type { Answer } from "./explanation.ts";
 import { causeOf, hasFailed, haveRequestsFailed, requestMs } from "./first-cause.ts";
 import { isHealthy, leaderOf } from "./leader.ts";
 import { electionMsOf, lengthOf, withoutQuorum } from "./outages.ts";
-import { aboutOneCluster } from "./text.ts";
 import { namesLeader } from "../history/moments.ts";
 import type { Moment } from "../history/moments.ts";
 import { duration, listed } from "../trace/narrate.ts";
@@ -41,31 +40,34 @@ export function answerFor(diagnosis: Diagnosis): Answer {
   const { leader } = situation;
   const worst = troubles[0] ?? null;
   const cause = causeOf(diagnosis, leader);
-  const breaches = breachesOf(history);
-  const actions = withCopyFirst(actionsFor(cause, situation), history.product === undefined ? breaches : []);
+  const violations = breachesOf(history);
+  const actions = withCopyFirst(actionsFor(cause, situation), history.product === undefined ? violations : []);
   const others = [...(worst?.causes.slice(1) ?? []), ...troubles.slice(1).flatMap(({ causes }) => causes)];
   const kinds = new Set(others.map(({ kind }) => kind));
   kinds.delete(cause.kind);
   // hashicorp/raft logs too little of entries to show a loss.
-  const canTell = history.product === undefined || breaches.length > 0;
-  const data = canTell ? dataSays(breaches, [cause.kind, ...kinds], situation) : null;
+  const canTell = history.product === undefined || violations.length > 0;
+  const data = canTell ? dataSays(violations, [cause.kind, ...kinds], situation) : null;
   const strangers = history.ofOtherClusters ?? [];
   return {
     leader: { ...leader, member: leader.member === null ? null : nameOf(leader.member) },
     cause: { kind: cause.kind, members: cause.members.map(nameOf), reason: cause.reason },
     otherCauses: [...kinds],
     actions,
-    says: [
-      leaderSays(worst, situation),
-      causeSays(cause, situation).replace(/\.$/, `${spanOf(worst)}.`),
-      actions.slice(0, 2).map(({ says }) => says).join(" "),
-      ...(data === null ? [] : [data]),
-      ...(strangers.length === 0
-        ? []
-        : [`${aboutOneCluster}; the logs of ${listed(strangers)} belong to another: explain them separately.`]),
-    ].map((says) => oneLine(says).replace(ownBeginning, (letter) => letter.toUpperCase())),
+    summary: {
+      status: sentence(leaderSays(worst, situation)),
+      cause: sentence(causeSays(cause, situation).replace(/\.$/, `${spanOf(worst)}.`)),
+      action: sentence(actions.slice(0, 2).map(({ message }) => message).join(" ")),
+      dataSafety: data === null ? null : sentence(data),
+      scope:
+        strangers.length === 0
+          ? null
+          : sentence(`This is about one cluster; the logs of ${listed(strangers)} belong to another: explain them separately.`),
+    },
   };
 }
+
+const sentence = (text: string): string => oneLine(text).replace(ownBeginning, (letter) => letter.toUpperCase());
 
 /** Of words for members without a name; names keep their letters. */
 const ownBeginning = /^(?:t(?=his member|here)|a(?= peer))/;
@@ -167,7 +169,7 @@ export interface Leaderless {
   readonly from: Moment;
   /** null: it lasts until the logs end. */
   readonly to: Moment | null;
-  readonly lastedMs: number;
+  readonly durationMs: number;
   /** How long, and from when to when. */
   readonly span: string;
   readonly lacks: "leader" | "stable leader";
@@ -197,7 +199,7 @@ export function leaderlessIn({ outage, causes: [cause] }: Trouble, situation: Si
   const alone = isAlone || ofAll === null || isOnlyLog ? aloneMs(longest, views, electionMs) : 0;
   const ms = Math.max(0, end.ms - from.ms);
   if (alone > 2 * ms) {
-    return { member: longest.member, lacks: "leader", from, to, lastedMs: alone, span: `at least ${duration(alone)}` };
+    return { member: longest.member, lacks: "leader", from, to, durationMs: alone, span: `at least ${duration(alone)}` };
   }
   // How long it lasted is known only if both ends are.
   const isShort = ms < electionMs && (to === null || situation.leader.state === "unknown");
@@ -209,12 +211,12 @@ export function leaderlessIn({ outage, causes: [cause] }: Trouble, situation: Si
   const leaders = new Set(gaps.flatMap(({ next }) => (next === null ? [] : [next]))).size;
   const [begin, stop] = [clock(from), clock(from, ms)];
   const when = begin === null || stop === null || begin === stop ? "" : ` (${begin} to ${stop})`;
-  const lastedMs = hasWaited && ms < electionMs ? ms + electionMs : ms;
+  const durationMs = hasWaited && ms < electionMs ? ms + electionMs : ms;
   return {
     member: ofAll === null ? longest.member : null,
-    from, to, lastedMs,
+    from, to, durationMs,
     lacks: leaders > 1 ? "stable leader" : "leader",
-    span: lastedMs > ms ? `${duration(lastedMs)} or so` : `${duration(ms)}${when}`,
+    span: durationMs > ms ? `${duration(durationMs)} or so` : `${duration(ms)}${when}`,
   };
 }
 
@@ -237,7 +239,7 @@ function aloneMs({ campaigns, member, from, to }: Gap, views: Situation["views"]
 
 /** A member that does not run: that it follows nobody does not matter then. */
 const isOwnEnd = ({ kind, error }: FoundCause): boolean =>
-  ownEnds.has(kind) || (kind === "notKnown" && error !== null);
+  ownEnds.has(kind) || (kind === "unknown" && error !== null);
 const ownEnds: ReadonlySet<Kind> = new Set([
   "dataCorrupt", "logLost", "memberRemoved", "wrongInitialCluster", "crashLoop",
 ]);
@@ -248,7 +250,7 @@ const lastOf = (views: Situation["views"]): Moment | null =>
 export function causeSays(cause: FoundCause, situation: Situation): string {
   const { namesOf, history, views, troubles, leader } = situation;
   const absent = history.absent.map(({ id }) => id);
-  const isUnknown = cause.kind === "notKnown" && cause.error === null;
+  const isUnknown = cause.kind === "unknown" && cause.error === null;
   const areOthersNamed = absent.length > 0 && absent.length <= namedMax;
   if (isUnknown) {
     const others = areOthersNamed ? `; those of ${namesOf(absent)} may` : "";
@@ -271,13 +273,13 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
   if (cause.kind === "restart" && isDown) return `${stopSays(who, cause)}.`;
   const isKnown = history.members.some(({ settings }) => settings.electionMs !== null);
   const timeout = `the ${isKnown ? "" : "usual "}election timeout is ${duration(electionMsOf(history))}`;
-  if (cause.kind === "notKnown") return meaningOf(cause.error, who, history)?.says ?? `${who} says: ${brief(cause.error)}.`;
+  if (cause.kind === "unknown") return meaningOf(cause.error, who, history)?.message ?? `${who} says: ${brief(cause.error)}.`;
   const late = slowFound("", views.flatMap(({ delays }) => delays), true)?.tookMs ?? null;
   if (cause.kind === "none" && late !== null && who === "" && cause.error === null && cause.tookMs === null)
     return `The leader was up to ${duration(late)} late, which does no harm: ${timeout}.`;
-  const says = causes[cause.kind];
+  const message = causes[cause.kind];
   return byReason(cause)
-    .map((part) => says(namesOf(part.members), part, timeout))
+    .map((part) => message(namesOf(part.members), part, timeout))
     .join(" ");
 }
 
@@ -306,7 +308,7 @@ const slow =
     return `${what}; ${timeout}.`;
   };
 
-const causes: Readonly<Record<Exclude<Kind, "notKnown">, Says>> = {
+const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
   addressesChanged: (who, { members }) =>
     members.length > 1
       ? `${who} started at new addresses, and the servers look for each other at the old ones.`
@@ -351,7 +353,7 @@ const causes: Readonly<Record<Exclude<Kind, "notKnown">, Says>> = {
       ? `${who} have different cluster ids, and refuse each other.`
       : `${who} has another cluster id than its peers, and they refuse each other.`,
   wrongInitialCluster: (who, { error }) =>
-    meaningOf(error, who)?.says ?? `${who} does not start: its list of members is not that of the cluster.`,
+    meaningOf(error, who)?.message ?? `${who} does not start: its list of members is not that of the cluster.`,
   memberRemoved: (who, { error }) => {
     if ((error ?? "").startsWith("failed to find"))
       return `${who} calls, and is not among the members that this one knows: removed, or started with other data.`;

@@ -12,7 +12,7 @@ export const kinds = [
   "lostQuorum", "splitVote", "rejoinerWithHigherTerm", "staleCandidate",
   "falseLeadLivelock", "plannedTransfer", "restart", "bootstrap",
   "clusterIdMismatch", "wrongInitialCluster", "memberRemoved", "logLost",
-  "dataCorrupt", "outOfSpace", "crashLoop", "notKnown",
+  "dataCorrupt", "outOfSpace", "crashLoop", "unknown",
   "addressesChanged", "neverBootstrapped", "sealed",
   "none",
 ] as const;

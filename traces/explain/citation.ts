@@ -20,13 +20,13 @@ export interface Citation {
 export function citationFor(explanation: Explanation): Citation {
   const { members, absent, episodes, checks } = explanation;
   const evidence = [
-    ...checks.flatMap(({ breaches }) => breaches),
+    ...checks.flatMap(({ violations }) => violations),
     ...episodes.flatMap(({ causes }) => causes),
   ];
   const cited: readonly Cited[] = [
     ...members.flatMap(({ name, processes }) => processes.map((place) => ({ ...place, member: name }))),
     ...episodes.flatMap(({ began, timeline }) => [began, ...timeline]),
-    ...evidence.flatMap(({ because }) => because),
+    ...evidence.flatMap(({ evidence }) => evidence),
   ];
   const files = new Map<string, Set<string>>(members.map(({ name }) => [name, new Set()]));
   for (const { member, file } of cited) files.get(member)?.add(file);

@@ -19,22 +19,22 @@ declare const isCopiedFirst: unique symbol;
 
 /** Only this file makes the second kind, and each of its texts begins with a copy. */
 export type Action =
-  | { readonly kind: HarmlessKind; readonly says: string }
-  | { readonly kind: Emptying; readonly says: string; readonly [isCopiedFirst]: true };
+  | { readonly kind: HarmlessKind; readonly message: string }
+  | { readonly kind: Emptying; readonly message: string; readonly [isCopiedFirst]: true };
 
-export const action = (kind: HarmlessKind, says: string): Action => ({ kind, says });
+export const action = (kind: HarmlessKind, message: string): Action => ({ kind, message });
 
 /** What an error means, and what helps without harm. */
 export interface Meaning {
-  readonly says: string;
+  readonly message: string;
   readonly helps: readonly [HarmlessKind, string];
 }
 
 /** By the words of the error. `who` is the member; `found` the error, with the groups of its pattern. */
 export type Meanings = readonly (readonly [RegExp, (who: string, found: RegExpExecArray) => Meaning])[];
 
-const emptying = (says: string, kind: Emptying = "removeAndAddMember"): Action =>
-  ({ kind, says: `Copy ${says}` }) as Action;
+const emptying = (message: string, kind: Emptying = "removeAndAddMember"): Action =>
+  ({ kind, message: `Copy ${message}` }) as Action;
 
 /** What the sentences need of a situation. */
 interface Told {
@@ -106,8 +106,8 @@ export const recoveryOf = (program: string, folder: string, peers: string): Acti
   );
 
 /** Where a rule of Raft is violated, members may differ, whatever else is wrong. */
-export function withCopyFirst(actions: readonly Action[], breaches: readonly Breach[]): readonly Action[] {
-  if (breaches.length === 0 || actions.some(({ says }) => says.startsWith("Copy "))) return actions;
+export function withCopyFirst(actions: readonly Action[], violations: readonly Breach[]): readonly Action[] {
+  if (violations.length === 0 || actions.some(({ message }) => message.startsWith("Copy "))) return actions;
   const copy = "Unless a backup was restored on purpose, copy each data directory, and compare the members (etcdctl endpoint hashkv --cluster).";
   return [action("seeOtherLogs", copy), ...actions.filter(({ kind }) => kind !== "none")];
 }
@@ -169,8 +169,8 @@ export function clustersIn({ members }: Pick<History, "members">): ReadonlyMap<s
 const ofData: ReadonlySet<Kind> = new Set(["dataCorrupt", "logLost", "memberRemoved", "clusterIdMismatch"]);
 
 /** `kinds`: of the causes, the first one first. null: the logs can say nothing about the data. */
-export function dataSays(breaches: readonly Breach[], kinds: readonly Kind[], told: Told): string | null {
-  if (breaches[0] !== undefined) return `These logs violate a rule of Raft: ${breaches[0].says}.`;
+export function dataSays(violations: readonly Breach[], kinds: readonly Kind[], told: Told): string | null {
+  if (violations[0] !== undefined) return `These logs violate a rule of Raft: ${violations[0].message}.`;
   if (kinds.some((kind) => ofData.has(kind))) return holdersSay(told);
   const isAsked = kinds[0] !== "none" && kinds[0] !== "bootstrap";
   return isAsked && couldShowLoss(told.history) ? "No sign of lost or conflicting entries." : null;

@@ -94,10 +94,10 @@ const kindOfFailure: Readonly<Record<Failure, Kind>> = {
   removed: "memberRemoved",
   replaced: "memberRemoved",
   stranger: "memberRemoved",
-  changeRefused: "notKnown",
+  changeRefused: "unknown",
   initialCluster: "wrongInitialCluster",
   noSpace: "outOfSpace",
-  stopped: "notKnown",
+  stopped: "unknown",
   crash: "crashLoop",
 };
 
@@ -201,7 +201,7 @@ const explains: readonly Kind[] = [
   "dataCorrupt", "logLost", "memberRemoved", "wrongInitialCluster",
   "clusterIdMismatch", "crashLoop", "plannedTransfer", "rejoinerWithHigherTerm",
   "restart", "slowLeader", "slowFollower", "peersUnreachable", "linkLost",
-  "staleCandidate", "splitVote", "lostQuorum", "notKnown", "bootstrap",
+  "staleCandidate", "splitVote", "lostQuorum", "unknown", "bootstrap",
 ];
 const rankOf = (kind: Kind): number => {
   const rank = explains.indexOf(kind);
@@ -243,7 +243,7 @@ const worse = (one: Outage | null, other: Outage | null): Outage | null => {
 };
 
 const ofStarts: ReadonlySet<Kind> = new Set([
-  "restart", "peersUnreachable", "linkLost", "lostQuorum", "notKnown",
+  "restart", "peersUnreachable", "linkLost", "lostQuorum", "unknown",
 ]);
 
 /** What begins so long after another trouble has ended has its own reason. */
@@ -263,7 +263,7 @@ function accountsFor(one: Trouble, other: Trouble): boolean {
   );
   if (isKnown) return true;
   if (second.members.length > 0) return second.members.every((id) => first.members.includes(id));
-  const isOpen = second.kind === "lostQuorum" || second.kind === "notKnown";
+  const isOpen = second.kind === "lostQuorum" || second.kind === "unknown";
   if (!isOpen) return false;
   const { outage } = other;
   const isMeanwhile = outage?.to == null || one.from.position <= outage.to.position;
@@ -294,6 +294,6 @@ function weightOf({ causes: [{ kind }], outage, to }: Trouble): readonly number[
   const isWrong = isFirstStart(kind) ? 0 : isHarmless(kind, outage) ? 1 : 2;
   const { isAlone = true, leaderlessMs = 0 } = outage ?? {};
   // A moment without a leader and without a reason says less than any reason does.
-  const isOutage = !isAlone && (kind !== "notKnown" || leaderlessMs >= momentMs);
+  const isOutage = !isAlone && (kind !== "unknown" || leaderlessMs >= momentMs);
   return [isWrong, to === null ? 1 : 0, isOutage ? 1 : 0, isOutage ? leaderlessMs : 0];
 }

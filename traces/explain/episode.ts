@@ -6,10 +6,10 @@ import type { Moment } from "../history/moments.ts";
 import { stampText } from "../history/timestamps.ts";
 import { ofKind } from "../history/views.ts";
 import type { LogFact, LogStory } from "../history/views.ts";
-import { headline, times } from "../trace/narrate.ts";
+import { duration, headline, times } from "../trace/narrate.ts";
 import { loggedRun } from "../trace/logged-run.ts";
 import type { Situation } from "./actions.ts";
-import { causeSays } from "./answer.ts";
+import { causeSays, leaderlessIn } from "./answer.ts";
 import { beganWith } from "./cause.ts";
 import type { FoundCause } from "./cause.ts";
 import type { Trouble } from "./diagnosis.ts";
@@ -48,15 +48,17 @@ export function episodesOf(
     const name = situation.namesOf([member]);
     const stable = stableIn(episode, situation);
     const times = timesOf(episode, stable !== null, situation.story);
-    const asked = { situation, settings, tookMs: times.timeToStableMs, ask };
+    const outageMs = trouble.outage.isAlone ? null : (leaderlessIn(trouble, situation)?.durationMs ?? null);
+    const asked = { situation, settings, tookMs: outageMs, ask };
     return {
-      number: at + 1, kind, says: summaryOf(episode, stable, times.timeToStableMs, situation),
+      number: at + 1, kind, message: summaryOf(episode, stable, outageMs, situation),
       began: {
-        what, member: name, says: beginnings[what](name), ...moment.line.place,
-        stamp: stampText(moment.line.stamp),
+        what, member: name, message: beginnings[what](name), ...moment.line.place,
+        timestamp: stampText(moment.line.stamp),
       },
       ...factsOf(episode, situation),
       stable: stable === null ? null : { leader: situation.namesOf([stable.member]), term: stable.term },
+      outageMs,
       ...times,
       timeline: timelineOf(episode, situation.story),
       causes: causes.map((cause) => causeOf(cause, situation)),
@@ -140,7 +142,7 @@ const round = (ms: number): number => Math.round(ms * 1000) / 1000;
 
 type Facts = Pick<
   ExplainedEpisode,
-  | "campaigns" | "preCampaigns" | "elections" | "depositions" | "stepDowns"
+  | "campaigns" | "preCampaigns" | "elections" | "stepDowns" | "quorumLosses"
   | "votesIgnoredByLease" | "falseLeads"
 >;
 
@@ -157,11 +159,11 @@ function factsOf({ facts, began }: Episode, { namesOf }: Situation): Facts {
     campaigns: campaigns("campaign"),
     preCampaigns: campaigns("preCampaign"),
     elections: ofKind("elected", facts).map(at),
-    depositions: ofKind("deposed", facts).map((fact) => ({
+    stepDowns: ofKind("deposed", facts).map((fact) => ({
       ...at(fact), newTerm: fact.newTerm,
       cause: fact.by && { message: fact.by.type, from: nameOf(fact.by.from) },
     })),
-    stepDowns: ofKind("lostQuorum", facts).map(at),
+    quorumLosses: ofKind("lostQuorum", facts).map(at),
     votesIgnoredByLease: ofKind("heldLease", facts).length,
     falseLeads: ofKind("falseLead", facts).map((fact) => ({ ...at(fact), lead: nameOf(fact.lead) })),
   };
@@ -178,16 +180,16 @@ function summaryOf(
     return `${namesOf([began.member])} was alone and campaigned; ${leader} did not notice.`;
   const campaigns = ofKind("campaign", facts).length;
   const elections = ofKind("elected", facts).length;
-  const depositions = ofKind("deposed", facts).length;
-  const work = `${times(campaigns, "campaign")}, ${times(elections, "election")}, ${times(depositions, "deposition")}`;
+  const stepDowns = ofKind("deposed", facts).length;
+  const work = `${times(campaigns, "campaign")}, ${times(elections, "election")}, ${times(stepDowns, "step-down")}`;
   if (stable === null) return `${work}; no leader stays to the end of these logs.`;
   const who = `${leader} (term ${stable.term})`;
   if (elections === 0) {
-    return campaigns + depositions === 0
+    return campaigns + stepDowns === 0
       ? `${who} stayed leader.`
       : `${work}; ${who} leads.`;
   }
-  const time = tookMs === null ? "" : ` after ${(tookMs / 1000).toFixed(tookMs < 1000 ? 3 : 1)} s`;
+  const time = tookMs === null ? "" : ` after ${duration(tookMs)}`;
   const isFirst = causes[0]?.kind === "bootstrap";
   return `${work}; ${isFirst ? "the first stable leader is" : "stable with"} ${who}${time}.`;
 }
@@ -229,9 +231,9 @@ function timelineOf({ began, moments }: Episode, story: LogStory): readonly Time
     return [
       {
         atMs: atMs === null || startMs === null ? null : round(atMs - startMs),
-        stamp, member, file, line,
+        timestamp: stamp, member, file, line,
         // The member's name stands before this.
-        says: headline(facts).slice(member.length + 1, -1),
+        message: headline(facts).slice(member.length + 1, -1),
       },
     ];
   });
@@ -239,8 +241,8 @@ function timelineOf({ began, moments }: Episode, story: LogStory): readonly Time
 
 const causeOf = (cause: FoundCause, situation: Situation): Cause => ({
   kind: cause.kind,
-  says: causeSays(cause, situation),
-  because: cause.lines.slice(0, linesMax).map((moment) => evidenceOf(moment, situation)),
+  message: causeSays(cause, situation),
+  evidence: cause.lines.slice(0, linesMax).map((moment) => evidenceOf(moment, situation)),
 });
 
 const linesMax = 12;
@@ -248,9 +250,9 @@ const linesMax = 12;
 function evidenceOf(moment: Moment, { story, namesOf }: Situation): Evidence {
   const { member, line } = moment;
   const lead = story.facts.find((fact) => fact.kind === "falseLead" && fact.moment === moment);
-  const says =
+  const message =
     lead?.kind === "falseLead"
       ? `${member.name} follows ${namesOf([lead.lead])} at term ${lead.term}, though nobody elected it`
       : line.text.slice(0, 300);
-  return { says, member: member.name, file: line.place.file, line: line.place.line };
+  return { message, member: member.name, file: line.place.file, line: line.place.line };
 }

@@ -39,10 +39,10 @@ export function explain(history: History, options: ExplainOptions): Explanation 
     format: "quorate-explanation",
     version: 2,
     answer,
-    gain: gainOf(answer, { situation, settings, tookMs: null, ask: askGain }),
-    oldReads: oldReadsOf(history),
-    trouble: troubleOf(situation),
-    reigns: reignsOf(situation),
+    expectedEffect: gainOf(answer, { situation, settings, tookMs: null, ask: askGain }),
+    staleReads: oldReadsOf(history),
+    finding: troubleOf(situation),
+    leadershipPeriods: reignsOf(situation),
     members: history.members.map(memberOf),
     absent: history.absent.map(({ id, name }) => ({ id, name: name ?? id })),
     clusterSize: history.clusterSize,
@@ -55,14 +55,14 @@ export function explain(history: History, options: ExplainOptions): Explanation 
       noise: source.noise, unknown: source.unknownCount,
       formats: source.formats, warnings: source.warnings,
     })),
-    unread: history.sources.flatMap(({ unknown }) => unknown.map((line) => ({ ...line }))),
-    isWhole: missing.length === 0,
+    unparsed: history.sources.flatMap(({ unknown }) => unknown.map((line) => ({ ...line }))),
+    complete: missing.length === 0,
     missing,
   };
 }
 
 /** Where the reader should look first. */
-function troubleOf(situation: Situation): Explanation["trouble"] {
+function troubleOf(situation: Situation): Explanation["finding"] {
   const [worst] = situation.troubles;
   if (worst === undefined) return null;
   const { file, line } = (leaderlessIn(worst, situation)?.from ?? worst.from).line.place;
@@ -100,12 +100,12 @@ function settingsOf({ members }: History, story: LogStory): ExplainedSettings {
 }
 
 function checksOf(history: History): readonly ExplainedCheck[] {
-  const breaches = breachesOf(history);
-  return (Object.entries(checks) as [CheckName, string][]).map(([name, says]) => {
-    const own = breaches.filter(({ check }) => check === name);
+  const violations = breachesOf(history);
+  return (Object.entries(checks) as [CheckName, string][]).map(([name, message]) => {
+    const own = violations.filter(({ check }) => check === name);
     return {
-      name, says, holds: own.length === 0,
-      breaches: own.map(({ says: why, because }) => ({ says: why, because })),
+      name, description: message, holds: own.length === 0,
+      violations: own.map(({ message: why, evidence }) => ({ message: why, evidence })),
     };
   });
 }
@@ -114,8 +114,8 @@ const clockDifferences = ({ story, namesOf }: Situation): readonly ExplainedCloc
   story.moments.clocks.differences.map((difference) => {
     const [member, reference] = [namesOf([difference.member]), namesOf([difference.reference])];
     const { aheadMs, uncertaintyMs, shown } = difference;
-    const says = clockSays(difference, member, reference);
-    return { member, reference, aheadMs, uncertaintyMs, shown, says };
+    const message = clockSays(difference, member, reference);
+    return { member, reference, aheadMs, uncertaintyMs, shown, message };
   });
 
 function clockSays(
@@ -145,8 +145,8 @@ function missingOf(
 ): readonly string[] {
   const unknown = episodes.flatMap(({ number, causes }) =>
     causes
-      .filter(({ kind }) => kind === "notKnown")
-      .map(({ says }) => `episode ${number}: ${says}`),
+      .filter(({ kind }) => kind === "unknown")
+      .map(({ message }) => `episode ${number}: ${message}`),
   );
   const nothing = episodes.length === 0 && leader.state === "unknown" ? [nothingIn(history)] : [];
   const lost = history.sources.flatMap(({ file, warnings }) =>
@@ -154,10 +154,10 @@ function missingOf(
       .filter((warning) => /stopped before the end|beyond the most/.test(warning))
       .map((warning) => `${file}: ${warning}`),
   );
-  const unread = history.sources.flatMap(({ file, unknownCount }) =>
+  const unparsed = history.sources.flatMap(({ file, unknownCount }) =>
     unknownCount > 0 ? [`${file}: ${unknownCount} lines of raft that no template knows`] : [],
   );
-  return [...unknown, ...gapsOf(episodes), ...lost, ...unread, ...nothing];
+  return [...unknown, ...gapsOf(episodes), ...lost, ...unparsed, ...nothing];
 }
 
 /** Terms that passed in an episode without a campaign in these logs. */
@@ -165,8 +165,8 @@ function gapsOf(episodes: readonly ExplainedEpisode[]): readonly string[] {
   const known = new Set(
     episodes.flatMap((one) => [...one.campaigns, ...one.elections].map(({ term }) => term)),
   );
-  return episodes.flatMap(({ number, elections, stepDowns, depositions, campaigns }) => {
-    const terms = [...elections, ...stepDowns, ...depositions, ...campaigns].map(({ term }) => term);
+  return episodes.flatMap(({ number, elections, quorumLosses, stepDowns, campaigns }) => {
+    const terms = [...elections, ...quorumLosses, ...stepDowns, ...campaigns].map(({ term }) => term);
     const [first, last] = [Math.min(...terms), Math.max(...terms)];
     if (terms.length === 0 || last - first > termsMax) return [];
     const all = Array.from({ length: last - first }, (_, at) => first + at);

@@ -49,8 +49,9 @@ const answer = whole({
   }),
   otherCauses: list(kind),
   /** Most useful first. */
-  actions: list(whole({ kind: action, says: text })),
-  says: Type.Array(text, { minItems: 1, maxItems: 5 }),
+  actions: list(whole({ kind: action, message: text })),
+  /** The answer in words. `scope` names logs that were left out because they belong to another cluster. */
+  summary: whole({ status: text, cause: text, action: text, dataSafety: textOrNull, scope: textOrNull }),
 });
 export type Answer = Document<typeof answer>;
 
@@ -92,17 +93,17 @@ const member = whole({
 export type ExplainedMember = Document<typeof member>;
 
 /** A line, and what it shows. */
-const evidence = whole({ says: text, member: text, ...place });
+const evidence = whole({ message: text, member: text, ...place });
 export type Evidence = Document<typeof evidence>;
 
-/** `atMs`: since the episode began, on one clock for all; null: no stamp tells. */
+/** `atMs`: since the episode began, on one clock for all; null: no timestamp tells. */
 const at = { member: text, term: number, ...place, atMs: amountOrNull };
 const campaign = whole({ ...at, why: oneOf("timeout", "transfer") });
 
-const timelineEntry = whole({ atMs: amountOrNull, stamp: textOrNull, member: text, says: text, ...place });
+const timelineEntry = whole({ atMs: amountOrNull, timestamp: textOrNull, member: text, message: text, ...place });
 export type TimelineEntry = Document<typeof timelineEntry>;
 
-const cause = whole({ kind, says: text, because: list(evidence) });
+const cause = whole({ kind, message: text, evidence: list(evidence) });
 export type Cause = Document<typeof cause>;
 
 /** Of the exact distribution of the time to a stable leader, messages prompt (quorate odds). */
@@ -114,7 +115,7 @@ const odds = whole({
   meanMs: amountOrNull,
   p99Ms: amountOrNull,
   /** The longest time of any execution; null: there is no bound. */
-  mostMs: amountOrNull,
+  maxMs: amountOrNull,
   expectedCampaigns: amountOrNull,
   expectedStepDowns: amountOrNull,
   /** The probability to take as long as this episode took, or longer. */
@@ -123,18 +124,18 @@ const odds = whole({
 export type ModelOdds = Document<typeof odds>;
 
 /** From this line on; the next one ends it. `leader`: null: nobody led, for `lastedMs`. */
-const reign = whole({ leader: textOrNull, term: numberOrNull, lastedMs: amountOrNull, ...place });
+const reign = whole({ leader: textOrNull, term: numberOrNull, durationMs: amountOrNull, ...place });
 export type Reign = Document<typeof reign>;
 
-const gain = whole({ says: text, model: odds });
-export type Gain = Document<typeof gain>;
+const expectedEffect = whole({ message: text, model: odds });
+export type Gain = Document<typeof expectedEffect>;
 
-const oldReads = whole({ says: text, because: list(evidence) });
-export type OldReads = Document<typeof oldReads>;
+const staleReads = whole({ message: text, evidence: list(evidence) });
+export type OldReads = Document<typeof staleReads>;
 
 const remedy = whole({
   action,
-  says: text,
+  message: text,
   /** The causes that it removes or softens. */
   against: list(kind),
   /** What the model says of the same start, before and after; null: the model has no such thing. */
@@ -147,27 +148,29 @@ const episode = whole({
   /** "isolation": one member alone; the others did not notice. */
   kind: oneOf("disturbance", "isolation"),
   /** In one sentence. */
-  says: text,
-  /** `stamp`: as the line has it. */
+  message: text,
+  /** `timestamp`: as the line has it. */
   began: whole({
     what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "election", "unknown"),
-    member: text, says: text, ...place, stamp: textOrNull,
+    member: text, message: text, ...place, timestamp: textOrNull,
   }),
   campaigns: list(campaign),
   /** Pre-votes asked for: they raise no term. */
   preCampaigns: list(campaign),
   elections: list(whole(at)),
-  depositions: list(
+  stepDowns: list(
     whole({
       ...at,
       newTerm: number,
       cause: Type.Union([whole({ message: text, from: text }), Type.Null()]),
     }),
   ),
-  stepDowns: list(whole(at)),
+  quorumLosses: list(whole(at)),
   votesIgnoredByLease: number,
   falseLeads: list(whole({ ...at, lead: text })),
   stable: Type.Union([whole({ leader: text, term: number }), Type.Null()]),
+  /** How long the cluster had no stable leader; this is the duration that reports print. */
+  outageMs: amountOrNull,
   /** From the beginning to the election of the stable leader; 0 if the leader stayed. */
   timeToStableMs: amountOrNull,
   /** By so much it may be more or less, as stamps and clock differences leave it open. */
@@ -184,29 +187,29 @@ const clockDifference = whole({
   aheadMs: amountOrNull,
   uncertaintyMs: amountOrNull,
   shown: oneOf("apart", "none shown", "unknown"),
-  says: text,
+  message: text,
 });
 export type ExplainedClock = Document<typeof clockDifference>;
 
 /** A check of the history, whether it holds, and where not. */
 const check = whole({
   name: Type.Unsafe<CheckName>(text),
-  says: text,
+  description: text,
   holds: flag,
-  breaches: list(whole({ says: text, because: list(evidence) })),
+  violations: list(whole({ message: text, evidence: list(evidence) })),
 });
 export type ExplainedCheck = Document<typeof check>;
 
 export const explanation = document("quorate-explanation", "explanation", "What quorate explain found.", {
   answer,
   /** What the advice would change, by the model; null: the model does not answer that. */
-  gain: Type.Union([gain, Type.Null()]),
+  expectedEffect: Type.Union([expectedEffect, Type.Null()]),
   /** A read that may have returned old data; null: no line suggests it. */
-  oldReads: Type.Union([oldReads, Type.Null()]),
+  staleReads: Type.Union([staleReads, Type.Null()]),
   /** Where the trouble that the answer names begins; null: there is none. */
-  trouble: Type.Union([whole({ ...place, episode: numberOrNull }), Type.Null()]),
+  finding: Type.Union([whole({ ...place, episode: numberOrNull }), Type.Null()]),
   /** Who led, in order. */
-  reigns: list(reign),
+  leadershipPeriods: list(reign),
   members: list(member),
   /** Named in lines, without a log. */
   absent: list(whole({ name: text, id: text })),
@@ -224,9 +227,9 @@ export const explanation = document("quorate-explanation", "explanation", "What 
     }),
   ),
   /** Lines that speak of raft and could not be read: the first of each source. */
-  unread: list(whole({ ...place, text, why: text })),
+  unparsed: list(whole({ ...place, text, why: text })),
   /** Whether every episode has a cause; what is missing, if not. */
-  isWhole: flag,
+  complete: flag,
   missing: list(text),
 });
 export type Explanation = Document<typeof explanation>;

@@ -13,7 +13,7 @@ import type { Leader } from "./leader.ts";
 export function causeOf(diagnosis: Diagnosis, leader: Leader): FoundCause {
   const { history, story: { moments }, troubles: [worst = null] } = diagnosis;
   const failed = worst === null || leader.state !== "leads" ? [] : failedAfter(worst, moments.all);
-  if (failed.length > 0) return found("notKnown", [], failed);
+  if (failed.length > 0) return found("unknown", [], failed);
   const complaint = complaintsAmong(moments.all).at(-1);
   // systemd knows only that the process has ended.
   if (complaint !== undefined && /^(?:code=|the unit failed)/.test(worst?.causes[0].error ?? "")) return complaint;
@@ -34,15 +34,15 @@ export function causeOf(diagnosis: Diagnosis, leader: Leader): FoundCause {
 
 /** Requests that fail or are slow, late messages, errors, clocks, or nothing. */
 function withoutTrouble({ history, story: { moments } }: Diagnosis, leader: Leader): FoundCause {
-  if (isCutOff(history)) return found("notKnown", [], [], { error: "cut off" });
+  if (isCutOff(history)) return found("unknown", [], [], { error: "cut off" });
   const events = history.members.flatMap(({ server }) => server.map(({ event }) => event));
   const slow = events.flatMap((event) => (event.kind === "applySlow" ? [event] : []));
   const tookMs = slow.reduce((most, event) => Math.max(most, event.tookMs ?? 0), 0) || null;
   const isBusy = slow.some((event) => event.isOwn && (event.tookMs ?? 0) >= momentMs / 2);
   const hasFailures = haveRequestsFailed(history) || events.some(({ kind }) => kind === "transferFailed");
-  if (hasFailures) return found("notKnown", [], [], { tookMs: isBusy ? tookMs : null });
+  if (hasFailures) return found("unknown", [], [], { tookMs: isBusy ? tookMs : null });
   const clues = [...moments.all.filter((moment) => candidateIn(moment) !== null), ...lateAmong(moments.all)];
-  if (clues.length > 0) return found("notKnown", [], clues);
+  if (clues.length > 0) return found("unknown", [], clues);
   const stopped = history.members.filter(({ processes }) => processes.at(-2)?.end === "signal");
   if (stopped.length > 0) return found("restart", stopped.map(({ id }) => id), [], { error: "signal" });
   const complaint = leader.state === "leads" ? undefined : complaintsAmong(moments.all).at(-1);
@@ -52,7 +52,7 @@ function withoutTrouble({ history, story: { moments } }: Diagnosis, leader: Lead
 
 /** These say that there is no leader, rather than why. */
 const vague: ReadonlySet<Kind> = new Set([
-  "notKnown", "lostQuorum", "linkLost", "restart", "bootstrap", "neverBootstrapped", "sealed",
+  "unknown", "lostQuorum", "linkLost", "restart", "bootstrap", "neverBootstrapped", "sealed",
 ]);
 
 const isVague = ({ causes: [{ kind, error }], outage, to }: Trouble): boolean =>
@@ -74,7 +74,7 @@ const complaintsAmong = (all: readonly Moment[]): readonly FoundCause[] =>
   all.flatMap((moment) => {
     const { member, line } = moment;
     if (!("event" in line) || line.event.kind !== "complaint") return [];
-    return [found("notKnown", [member.id], [moment], { error: line.event.says })];
+    return [found("unknown", [member.id], [moment], { error: line.event.says })];
   });
 
 /** Its lines end at the terminal's width, before the words that matter. */
@@ -84,7 +84,7 @@ const isCutOff = ({ members, sources }: History): boolean =>
 
 /** A start, a stop, or a moment without a leader and without a reason: what lasts matters more. */
 const isUnexplained = ({ causes: [{ kind, error }], to }: Trouble): boolean =>
-  (kind === "notKnown" && error === null && to !== null) || kind === "bootstrap" ||
+  (kind === "unknown" && error === null && to !== null) || kind === "bootstrap" ||
   (kind === "restart" && (error === "signal" || error === null));
 
 /** Requests that began and failed under the new leader, after a trouble that needs no reason. */

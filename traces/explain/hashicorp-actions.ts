@@ -100,7 +100,7 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
   peersUnreachable: forPeers,
   linkLost: forPeers,
   lostQuorum: seeOthers,
-  notKnown: seeOthers,
+  unknown: seeOthers,
   splitVote: (_, _situation, { multiplier }) => [
     action("longerElectionTimeout", `If that happens often, raise ${multiplier} on all servers.`),
   ],

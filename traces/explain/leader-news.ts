@@ -55,9 +55,9 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
   return {
     take: (line, before) => {
       learnFrom(before);
-      const says = take(line);
+      const message = take(line);
       const time = timeOfDay(line.stamp);
-      return says === null || time === null ? says : `${time}  ${says}`;
+      return message === null || time === null ? message : `${time}  ${message}`;
     },
     now: () => {
       // A killed leader logs nothing, so a member that lost it since then casts doubt on it.

@@ -37,13 +37,13 @@ export function oldReadsOf({ members }: History): OldReads | null {
   const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
   if (first === undefined) return null;
   const { member, mended, repeated, changed } = first;
-  const evidence = (says: string, { place }: Line): Evidence => ({ says, member: member.name, ...place });
+  const evidence = (message: string, { place }: Line): Evidence => ({ message, member: member.name, ...place });
   const time = timeOfDay(changed.stamp);
   const at = time === null ? "" : ` at ${time}`;
   const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
   return {
-    says: `A linearizable read may have returned old data${at} (${versions}).`,
-    because: [
+    message: `A linearizable read may have returned old data${at} (${versions}).`,
+    evidence: [
       evidence(`${member.name} asked its leader again for a read`, repeated),
       evidence("then another member led", changed),
     ],

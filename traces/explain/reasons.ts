@@ -408,4 +408,4 @@ function cutOff({ gaps }: Context): FoundCause | null {
 
 /** Only who stood for election first is known. */
 const unknown = ({ from, raft }: Context): FoundCause =>
-  found("notKnown", [], [raft.find((moment) => candidateIn(moment) !== null) ?? from]);
+  found("unknown", [], [raft.find((moment) => candidateIn(moment) !== null) ?? from]);

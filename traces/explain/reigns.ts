@@ -15,11 +15,11 @@ interface Change {
   readonly leader: string | null;
   readonly term: number | null;
   /** How long nobody led. */
-  readonly lastedMs: number | null;
+  readonly durationMs: number | null;
 }
 
 interface Without extends Span {
-  readonly lastedMs: number | null;
+  readonly durationMs: number | null;
 }
 
 /** In order; each lasts until the next one. A leader that was soon lost again does not count. */
@@ -34,13 +34,13 @@ export function reignsOf(situation: Situation): readonly Reign[] {
   const changes = [
     ...elections
       .filter(({ moment }) => isLed(moment))
-      .map(({ member, term, moment }): Change => ({ at: moment, leader: member, term, lastedMs: null })),
-    ...without.flatMap(({ from, to, lastedMs }): readonly Change[] => {
-      const none = { at: from, leader: null, term: null, lastedMs };
+      .map(({ member, term, moment }): Change => ({ at: moment, leader: member, term, durationMs: null })),
+    ...without.flatMap(({ from, to, durationMs }): readonly Change[] => {
+      const none = { at: from, leader: null, term: null, durationMs };
       if (to === null) return [none];
       const { member = null, term = null } =
         elections.findLast(({ moment }) => moment.position <= to.position) ?? {};
-      return [none, { at: to, leader: member, term, lastedMs: null }];
+      return [none, { at: to, leader: member, term, durationMs: null }];
     }),
   ].toSorted((one, other) => one.at.position - other.at.position);
   const [first] = changes;
@@ -49,10 +49,10 @@ export function reignsOf(situation: Situation): readonly Reign[] {
       ? { leader: last.member, term: last.term }
       : lostAt(first, situation, changes[1]?.at ?? null);
   const isKnown = before.leader !== null && first?.at !== begin;
-  return [...(isKnown ? [{ ...before, at: begin, lastedMs: null }] : []), ...changes].map(
-    ({ at: { line: { place } }, leader, term, lastedMs }) => ({
+  return [...(isKnown ? [{ ...before, at: begin, durationMs: null }] : []), ...changes].map(
+    ({ at: { line: { place } }, leader, term, durationMs }) => ({
       leader: leader === null ? null : namesOf([leader]),
-      term, lastedMs, file: place.file, line: place.line,
+      term, durationMs, file: place.file, line: place.line,
     }),
   );
 }
@@ -76,7 +76,7 @@ function timesWithout(situation: Situation, begin: Moment): readonly Without[] {
   );
   const lengthOf = ({ from, to }: Span): number | null =>
     to?.ms == null || from.ms === null ? null : to.ms - from.ms;
-  const measured = others.map((span) => ({ ...span, lastedMs: lengthOf(span) }));
+  const measured = others.map((span) => ({ ...span, durationMs: lengthOf(span) }));
   return told === undefined ? measured : [told, ...measured];
 }
 

@@ -49,11 +49,11 @@ export function remediesOf(causes: readonly FoundCause[], asked: EpisodeFacts): 
   const known = causes.find(({ kind }) => ofReturns.includes(kind));
   return actionsFor(known ?? first, asked.situation)
     .filter(({ kind }) => kind !== "none")
-    .map(({ kind: action, says }) => {
-      if (known === undefined) return { action, says, against: [first.kind], model: null };
+    .map(({ kind: action, message }) => {
+      if (known === undefined) return { action, message, against: [first.kind], model: null };
       const why = asked.situation.history.product === undefined ? whyItHelps[action] : undefined;
-      const whole = why === undefined ? says : `${says} ${why}`;
-      return { action, says: whole, against: ofReturns, model: modelOf(action, asked) };
+      const whole = why === undefined ? message : `${message} ${why}`;
+      return { action, message: whole, against: ofReturns, model: modelOf(action, asked) };
     });
 }
 
@@ -100,13 +100,14 @@ export function gainOf({ cause, actions }: Answer, asked: EpisodeFacts): Gain | 
   const isOfModel = returnsOnce.includes(cause.kind) && situation.history.clusterSize !== null;
   const question = isAdvised && isOfModel ? questionOf("enablePreVote", asked) : null;
   const model = question === null ? null : (asked.ask?.(question) ?? null);
-  if (model?.meanMs == null || model.mostMs === null) return null;
+  if (model?.meanMs == null || model.maxMs === null) return null;
   const isTimed = electionMs !== null || estimated?.electionMs != null;
   const timing = isTimed ? "" : " and etcd's default timeouts";
-  const says =
-    `Such a return then takes ${duration(model.meanMs)} on average, at most ${duration(model.mostMs)} ` +
-    `with prompt messages${timing}.`;
-  return { says, model };
+  const message =
+    "With PreVote, a partitioned member does not raise its term, so this rejoin causes no election. " +
+    `If its term was raised before PreVote was enabled, recovery takes ${duration(model.meanMs)} (mean), ` +
+    `${duration(model.maxMs)} (worst case) with a synchronous network${timing}.`;
+  return { message, model };
 }
 
 /** A member that is behind for good does not return. */

@@ -6,12 +6,6 @@ import type {
   Evidence, ExplainedEpisode, ExplainedSettings, Explanation, ModelOdds, TimelineEntry,
 } from "./explanation.ts";
 
-/** The label of each sentence of the answer. That about data may be missing. */
-const labels = ["", "Cause", "Do", "Data"] as const;
-
-/** How the last sentence begins, where some logs are left out. */
-export const aboutOneCluster = "This is about one cluster";
-
 export interface Sentence {
   /** "": none. */
   readonly label: string;
@@ -22,15 +16,18 @@ export interface Sentence {
  * The short answer: who leads, why, what to do and what that gains, whether data were lost, and whether a
  * read may have returned old data.
  */
-export function sentencesOf({ answer, gain, oldReads }: Explanation): readonly Sentence[] {
-  const said = answer.says.map((text, at) => ({
-    label: text.startsWith(aboutOneCluster) ? "Also" : (labels[at] ?? ""), text,
-  }));
-  const own = (label: string, found: { readonly says: string } | null): readonly Sentence[] =>
-    found === null ? [] : [{ label, text: found.says }];
-  return [
-    ...said.slice(0, 3), ...own("Gain", gain), ...said.slice(3, 4), ...own("Reads", oldReads), ...said.slice(4),
-  ];
+export function sentencesOf({ answer, expectedEffect, staleReads }: Explanation): readonly Sentence[] {
+  const { status, cause, action, dataSafety, scope } = answer.summary;
+  const texts = {
+    "": status,
+    Cause: cause,
+    Action: action,
+    "Expected effect": expectedEffect?.message ?? null,
+    "Data safety": dataSafety,
+    "Stale reads": staleReads?.message ?? null,
+    Scope: scope,
+  };
+  return Object.entries(texts).flatMap(([label, text]) => (text === null ? [] : [{ label, text }]));
 }
 
 const more = "More: --full (timeline, evidence)  --format html > page.html  --format md";
@@ -49,7 +46,7 @@ const labelled = (
 ): readonly string[] =>
   sentencesOf(explanation).flatMap(({ label, text }) => {
     if (label === "") return wrapped(text, "", "", columns).map(strong);
-    const [first = "", ...rest] = wrapped(text, " ".repeat(7), " ".repeat(7), columns);
+    const [first = "", ...rest] = wrapped(text, `${label}: `, "  ", columns);
     return [strong(label) + first.slice(label.length), ...rest];
   });
 
@@ -61,16 +58,13 @@ export const explanationLines = (explanation: Explanation): readonly string[] =>
 
 /** The same as Markdown. */
 export function markdownOf(explanation: Explanation): string {
-  const { answer: { says, actions }, gain, oldReads } = explanation;
-  const [leader = "", cause = "", , ...rest] = says;
+  const items = explanation.answer.actions.map(({ message }) => [message] as const);
   const answer: readonly Part[] = [
     { heading: "What happened" },
-    { says: leader },
-    { says: `Cause: ${cause}` },
-    { title: "To do", items: actions.map((action) => [action.says]) },
-    ...(gain === null ? [] : [{ says: gain.says }]),
-    ...rest.map((text) => ({ says: text })),
-    ...(oldReads === null ? [] : [{ says: oldReads.says }]),
+    ...sentencesOf(explanation).map(({ label, text }) => {
+      if (label === "Action") return { title: label, items };
+      return { message: label === "" ? text : `${label}: ${text}` };
+    }),
   ];
   return [...answer, ...reportOf(explanation)].flatMap((part) => [...inMarkdown(part), ""]).join("\n").trimEnd();
 }
@@ -78,18 +72,18 @@ export function markdownOf(explanation: Explanation): string {
 /** A part of the report, in either format. */
 type Part =
   | { readonly heading: string }
-  | { readonly says: string }
+  | { readonly message: string }
   /** Each item is followed by its evidence. */
   | { readonly title: string; readonly items: readonly (readonly [string, ...string[]])[] }
   | { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
 function reportOf(explanation: Explanation): readonly Part[] {
   const { members, absent, settings, episodes, checks, clockDifferences, missing } = explanation;
-  const { sources, unread, oldReads } = explanation;
+  const { sources, unparsed, staleReads } = explanation;
   const citation = citationFor(explanation);
-  const broken = checks.flatMap(({ name, says, breaches }) =>
-    breaches.slice(0, breachesShown).map((breach) =>
-      [`${name}: ${breach.says}. ${says}`, ...breach.because.map(cited(citation))] as const,
+  const broken = checks.flatMap(({ name, description, violations }) =>
+    violations.slice(0, breachesShown).map((breach) =>
+      [`${name}: ${breach.message}. ${description}`, ...breach.evidence.map(cited(citation))] as const,
     ),
   );
   const whose = (file: string): string => {
@@ -106,15 +100,15 @@ function reportOf(explanation: Explanation): readonly Part[] {
         ...absent.map(({ name, id }) => [name, id, "no log of it here"]),
       ],
     },
-    { says: settingsText(settings) },
+    { message: settingsText(settings) },
     ...episodes.flatMap((episode) => episodeParts(episode, citation)),
-    ...(oldReads === null
+    ...(staleReads === null
       ? []
-      : [{ title: "Reads", items: [[oldReads.says, ...oldReads.because.map(cited(citation))] as const] }]),
+      : [{ title: "Reads", items: [[staleReads.message, ...staleReads.evidence.map(cited(citation))] as const] }]),
     broken.length === 0
-      ? { says: "Safety: every check of the history holds." }
+      ? { message: "Safety: every check of the history holds." }
       : { title: "SAFETY VIOLATED", items: broken },
-    ...list("Clocks", clockDifferences.filter(({ shown }) => shown !== "none shown").map(({ says }) => says)),
+    ...list("Clocks", clockDifferences.filter(({ shown }) => shown !== "none shown").map(({ message }) => message)),
     ...list("Read", [
       ...sources.map(
         ({ file, lines, raft, server, noise, unknown }) =>
@@ -122,7 +116,7 @@ function reportOf(explanation: Explanation): readonly Part[] {
           (unknown > 0 ? `, ${unknown} of raft in an unknown wording` : ""),
       ),
       ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}`)),
-      ...unread.slice(0, 10).map(({ file, line, text }) => `${file}:${line}: not read: ${text}`),
+      ...unparsed.slice(0, 10).map(({ file, line, text }) => `${file}:${line}: not read: ${text}`),
     ]),
     ...list("Not explained", missing),
   ];
@@ -133,7 +127,7 @@ const breachesShown = 10;
 
 const cited =
   ({ named, place }: Citation) =>
-  (evidence: Evidence): string => `${named(evidence.says)} (${place(evidence)})`;
+  (evidence: Evidence): string => `${named(evidence.message)} (${place(evidence)})`;
 
 function settingsText(settings: ExplainedSettings): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
@@ -149,23 +143,20 @@ function settingsText(settings: ExplainedSettings): string {
 }
 
 function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly Part[] {
-  const { number, says, began, timeToStableMs, timeToStableUncertaintyMs, causes, remedies } = episode;
-  const doubt =
-    (timeToStableUncertaintyMs ?? 0) < 1 ? "" : ` (give or take ${seconds(timeToStableUncertaintyMs ?? 0)})`;
-  const time = timeToStableMs ? ` Time to a stable leader: ${seconds(timeToStableMs)}${doubt}.` : "";
-  const at = began.stamp === null ? "" : ` at ${began.stamp}`;
+  const { number, message, began, causes, remedies } = episode;
+  const at = began.timestamp === null ? "" : ` at ${began.timestamp}`;
   const now = remedies.find(({ model }) => model !== null)?.model?.now;
   const helps = remedies.map(
-    ({ says: what, model }) =>
+    ({ message: what, model }) =>
       [model === null ? what : `${what} If a higher term still comes back: ${oddsText(model.then)}.`] as const,
   );
   return [
-    { heading: `${number}. ${says}` },
-    { says: `Began${at}: ${cited(citation)(began)}.${time}` },
-    { head: ["after", "line", "what"], rows: timelineRows(episode.timeline, citation) },
-    { title: "Why", items: causes.map((cause) => [cause.says, ...cause.because.map(cited(citation))] as const) },
+    { heading: `${number}. ${message}` },
+    { message: `Began${at}: ${cited(citation)(began)}.` },
+    { head: ["time", "line", "event"], rows: timelineRows(episode.timeline, citation) },
+    { title: "Why", items: causes.map((cause) => [cause.message, ...cause.evidence.map(cited(citation))] as const) },
     ...(helps.length === 0 ? [] : [{ title: "What helps", items: helps }]),
-    ...(now === undefined ? [] : [{ says: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
+    ...(now === undefined ? [] : [{ message: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
   ];
 }
 
@@ -176,9 +167,9 @@ type Rows = readonly (readonly string[])[];
 
 function timelineRows(timeline: readonly TimelineEntry[], { place }: Citation): Rows {
   const rows = timeline.map((entry) => [
-    entry.atMs === null ? "" : `${(entry.atMs / 1000).toFixed(3)} s`,
+    entry.timestamp?.replace(/^.*[T ](?=\d\d:)/, "") ?? "",
     place(entry),
-    `${entry.member} ${entry.says}`,
+    `${entry.member} ${entry.message}`,
   ]);
   const left = rows.length - shownMax;
   const half = shownMax / 2;
@@ -191,14 +182,14 @@ function timelineRows(timeline: readonly TimelineEntry[], { place }: Citation): 
 export const worstFirst = (one: ExplainedEpisode, other: ExplainedEpisode): number =>
   weightOf(other) - weightOf(one);
 
-const weightOf = ({ depositions, campaigns, timeToStableMs }: ExplainedEpisode): number =>
-  depositions.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
+const weightOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
+  stepDowns.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
 function oddsText(odds: ModelOdds): string {
   const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } = odds;
   const mean = meanMs === null ? "not known" : seconds(meanMs);
   const most = p99Ms === null ? "" : `, 99 % within ${seconds(p99Ms)}`;
-  const fallen = expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} depositions`;
+  const fallen = expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} step-downs`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
   const unlucky = share === null ? "" : `; so long or longer: ${share}`;
   return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${most}${fallen}${unlucky}`;
@@ -214,11 +205,11 @@ const cellMax = 30;
 
 function inText(part: Part): readonly string[] {
   if ("heading" in part) return wrapped(part.heading, "", "   ");
-  if ("says" in part) return wrapped(part.says, "", "  ");
+  if ("message" in part) return wrapped(part.message, "", "  ");
   if ("items" in part) {
-    const items = part.items.flatMap(([item, ...because]) => [
+    const items = part.items.flatMap(([item, ...evidence]) => [
       ...wrapped(item, "  - ", "    "),
-      ...because.flatMap((why) => wrapped(why, "    because ", "      ")),
+      ...evidence.flatMap((why) => wrapped(why, "    because ", "      ")),
     ]);
     return [`${part.title}:`, ...items];
   }
@@ -246,11 +237,11 @@ export function wrapped(text: string, first: string, rest: string, columns = wid
 
 function inMarkdown(part: Part): readonly string[] {
   if ("heading" in part) return [`## ${escaped(part.heading)}`];
-  if ("says" in part) return [escaped(part.says)];
+  if ("message" in part) return [escaped(part.message)];
   if ("items" in part) {
-    const items = part.items.flatMap(([item, ...because]) => [
+    const items = part.items.flatMap(([item, ...evidence]) => [
       `- ${escaped(item)}`,
-      ...because.map((why) => `  - ${escaped(why)}`),
+      ...evidence.map((why) => `  - ${escaped(why)}`),
     ]);
     return [`**${part.title}:**`, "", ...items];
   }

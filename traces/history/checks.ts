@@ -5,7 +5,7 @@ import type { History, Member, RaftLine } from "./history.ts";
 
 /** A line, and what it shows. */
 export interface Evidence {
-  readonly says: string;
+  readonly message: string;
   /** The member's name. */
   readonly member: string;
   readonly file: string;
@@ -14,8 +14,8 @@ export interface Evidence {
 
 export interface Breach {
   readonly check: CheckName;
-  readonly says: string;
-  readonly because: readonly Evidence[];
+  readonly message: string;
+  readonly evidence: readonly Evidence[];
 }
 
 export type CheckName =
@@ -45,13 +45,13 @@ interface Told<Value> {
 
 const breach = (
   check: CheckName,
-  says: string,
+  message: string,
   ...lines: readonly Pick<Told<unknown>, "member" | "line">[]
 ): Breach => ({
   check,
-  says,
-  because: lines.map(({ member, line: { place, text } }) => ({
-    says: text, member: member.name, file: place.file, line: place.line,
+  message,
+  evidence: lines.map(({ member, line: { place, text } }) => ({
+    message: text, member: member.name, file: place.file, line: place.line,
   })),
 });
 
@@ -71,12 +71,12 @@ export function breachesOf(history: History): readonly Breach[] {
       return [
         ...twoVotes(member, saved, nameOf),
         ...goesBack(toldIn(member, saved, ownTermOf)).map(([one, other]) => {
-          const says = `${member.name} went from term ${one.value} back to ${other.value}`;
-          return breach("TermMonotonic", says, one, other);
+          const message = `${member.name} went from term ${one.value} back to ${other.value}`;
+          return breach("TermMonotonic", message, one, other);
         }),
         ...goesBack(toldIn(member, member.raft, commitIn)).map(([one, other]) => {
-          const says = `${member.name} had committed ${one.value} entries and started again with ${other.value}`;
-          return breach("CommitMonotonic", says, one, other);
+          const message = `${member.name} had committed ${one.value} entries and started again with ${other.value}`;
+          return breach("CommitMonotonic", message, one, other);
         }),
         ...member.raft.flatMap((line) => ofOneLine(member, line, nameOf)),
       ];
@@ -158,13 +158,13 @@ function ofOneLine(member: Member, line: RaftLine, nameOf: NameOf): readonly Bre
   const { said } = line;
   const { name } = member;
   if (said.kind === "commitOutOfRange") {
-    const says = `${name} was told of committed entries that its log has lost`;
-    return [breach("LogLost", says, { member, line })];
+    const message = `${name} was told of committed entries that its log has lost`;
+    return [breach("LogLost", message, { member, line })];
   }
   if (said.kind !== "castVote") return [];
   const { from, term } = said.fields;
-  const says = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
-  return isBehind(said.fields) ? [breach("VoteForStaleLog", says, { member, line })] : [];
+  const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
+  return isBehind(said.fields) ? [breach("VoteForStaleLog", message, { member, line })] : [];
 }
 
 /**

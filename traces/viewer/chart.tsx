@@ -114,15 +114,15 @@ interface StripProps {
 /** Shows which member led, and in red how long none did. */
 function LeaderStrip({ timeline, scale, leadershipPeriods }: StripProps & Pick<ChartProps, "leadershipPeriods">) {
   const starts = leadershipPeriods.map(({ file, line }) => scale.positions[stepAt(timeline, file, line)] ?? 0);
-  const longestMs = Math.max(...leadershipPeriods.map(({ lastedMs }) => lastedMs ?? 0));
+  const longestMs = Math.max(...leadershipPeriods.map(({ durationMs }) => durationMs ?? 0));
   return (
     <div class="strip leaders">
-      {leadershipPeriods.map(({ leader, term, lastedMs }, i) => {
+      {leadershipPeriods.map(({ leader, term, durationMs }, i) => {
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
         if (leader !== null) return <Bar key={i} kind={`leader ${termClass(term)}`} label={leader} {...extent} />;
-        if (lastedMs === null) return null;
-        const kind = lastedMs === longestMs ? "outage longest" : "outage";
-        return <Bar key={i} kind={kind} label={duration(lastedMs)} {...extent} obstacles={[]} />;
+        if (durationMs === null) return null;
+        const kind = durationMs === longestMs ? "outage longest" : "outage";
+        return <Bar key={i} kind={kind} label={duration(durationMs)} {...extent} obstacles={[]} />;
       })}
     </div>
   );

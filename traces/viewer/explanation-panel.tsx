@@ -21,8 +21,8 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
       lines.map(({ place }) => [`${place?.file}:${place?.line}`, at]),
     ),
   );
-  const { answer, checks, episodes, trouble } = explanation;
-  const isNamed = ({ number }: ExplainedEpisode): boolean => number === trouble?.episode;
+  const { answer, checks, episodes, finding } = explanation;
+  const isNamed = ({ number }: ExplainedEpisode): boolean => number === finding?.episode;
   const others = episodes.filter((episode) => !isNamed(episode)).toSorted(worstFirst);
   const byWeight = [...episodes.filter(isNamed), ...others];
   const [shown, rest] = [byWeight.slice(0, episodesShown), byWeight.slice(episodesShown)];
@@ -33,8 +33,8 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
         <>
           <h2>What to do</h2>
           <ol>
-            {answer.actions.map(({ kind, says }) => (
-              <li key={kind}>{visible(says)}</li>
+            {answer.actions.map(({ kind, message }) => (
+              <li key={kind}>{visible(message)}</li>
             ))}
           </ol>
         </>
@@ -45,15 +45,15 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
       {rest.length === 0 ? null : (
         <details>
           <summary>{times(rest.length, "lesser episode")}</summary>
-          {rest.map(({ number, began, says }) => (
-            <Evidence key={number} says={says} place={began} steps={steps} />
+          {rest.map(({ number, began, message }) => (
+            <Evidence key={number} message={message} place={began} steps={steps} />
           ))}
         </details>
       )}
       <h2>Safety</h2>
       {broken.length === 0 ? <p>Every check of the history holds.</p> : null}
-      {broken.map(({ name, says }) => (
-        <p key={name} class="warning">{`${name} does not hold: ${says}`}</p>
+      {broken.map(({ name, description }) => (
+        <p key={name} class="warning">{`${name} does not hold: ${description}`}</p>
       ))}
       <h2>Settings</h2>
       <Facts facts={settingsOf(explanation)} />
@@ -87,16 +87,16 @@ interface EpisodeProps {
 }
 
 function Episode({ episode, steps }: EpisodeProps) {
-  const { says, began, causes, remedies } = episode;
+  const { message, began, causes, remedies } = episode;
   return (
     <section class="episode">
-      <h2>{visible(says)}</h2>
-      <Evidence says={`It began: ${began.says}`} place={began} steps={steps} />
+      <h2>{visible(message)}</h2>
+      <Evidence message={`It began: ${began.message}`} place={began} steps={steps} />
       {causes.length === 0 ? null : <h3>Why</h3>}
       {causes.map((cause, at) => (
         <CauseText key={at} cause={cause} steps={steps} />
       ))}
-      {remedies.map(({ says: remedy, model }) =>
+      {remedies.map(({ message: remedy, model }) =>
         model === null ? null : (
           <p key={remedy}>
             {visible(
@@ -119,7 +119,7 @@ function oddsText({ meanMs, p99Ms }: ModelOdds): string {
 const evidenceShown = 3;
 
 function CauseText({
-  cause: { says, because },
+  cause: { message, evidence },
   steps,
 }: {
   readonly cause: Cause;
@@ -127,11 +127,11 @@ function CauseText({
 }) {
   return (
     <div class="cause">
-      <p>{visible(says)}</p>
-      <details open={because.length <= evidenceShown}>
-        <summary>{`Evidence: ${times(because.length, "line")}`}</summary>
-        {because.map((evidence, at) => (
-          <Evidence key={at} says={evidence.says} place={evidence} steps={steps} />
+      <p>{visible(message)}</p>
+      <details open={evidence.length <= evidenceShown}>
+        <summary>{`Evidence: ${times(evidence.length, "line")}`}</summary>
+        {evidence.map((evidence, at) => (
+          <Evidence key={at} message={evidence.message} place={evidence} steps={steps} />
         ))}
       </details>
     </div>
@@ -139,18 +139,18 @@ function CauseText({
 }
 
 interface EvidenceProps {
-  readonly says: string;
+  readonly message: string;
   readonly place: { readonly file: string; readonly line: number };
   readonly steps: Steps;
 }
 
 /** With its place in the log, as a link to its step if there is one. */
-function Evidence({ says, place: { file, line }, steps }: EvidenceProps) {
+function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
   const at = steps.get(`${file}:${line}`);
   const link = at === undefined ? {} : { href: stepAddress(at) };
   return (
     <p>
-      {visible(says)}{" "}
+      {visible(message)}{" "}
       <a class="place" title={visible(file)} {...link}>
         {visible(`${file.split("/").at(-1)}:${line}`)}
       </a>

@@ -149,8 +149,8 @@ interface Track {
 /** The log is aligned at the start of the outage, and each trace at its initial state. */
 function buildTracks({ history, explanation, matching, preVote }: IncidentReport): readonly Track[] {
   const log = storyOfLog(explainedRun(history, explanation).run);
-  const { trouble } = explanation;
-  const firstStep = trouble === null ? 0 : stepAt(log, trouble.file, trouble.line);
+  const { finding } = explanation;
+  const firstStep = finding === null ? 0 : stepAt(log, finding.file, finding.line);
   const startTime = timeText(log, firstStep);
   const tracks: Track[] = [
     {

@@ -10,8 +10,8 @@ import { Tool } from "./shell.tsx";
 
 /** The answer and the trouble that it names: an issue has no room for everything. */
 function issueText(explanation: Explanation): string {
-  const { episodes, trouble } = explanation;
-  const own = episodes.filter(({ number }) => number === trouble?.episode);
+  const { episodes, finding } = explanation;
+  const own = episodes.filter(({ number }) => number === finding?.episode);
   return markdownOf({ ...explanation, episodes: own });
 }
 

@@ -31,7 +31,7 @@ export function RunView({ data, tools }: ViewProps) {
   }, [data, taken]);
   const isNarrow = useIsNarrow();
   const explanation = data.kind === "logs" ? data.explanation : null;
-  const place = usePlace(story, explanation?.trouble ?? null);
+  const place = usePlace(story, explanation?.finding ?? null);
   const { rows, row, selected, found, tab, select, look } = place;
   useEffect(() => {
     if (taken !== undefined) select(story.moments.length - 1);
@@ -46,7 +46,7 @@ export function RunView({ data, tools }: ViewProps) {
   return (
     <Shell {...headOf(data)} tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]} isFitted>
       <main class="stage">
-        <Chart timeline={story} {...{ isNarrow, selected }} leadershipPeriods={explanation?.reigns ?? []} onSelect={look} />
+        <Chart timeline={story} {...{ isNarrow, selected }} leadershipPeriods={explanation?.leadershipPeriods ?? []} onSelect={look} />
         <div class="split">
           <section class="steps">
             <Toolbar place={place} />
@@ -68,9 +68,9 @@ type Tab = "Why" | "Step" | "Live";
 type Place = ReturnType<typeof usePlace>;
 
 /** The reader's position in a story, which begins where the trouble does, and links to other steps. */
-function usePlace(story: Story, trouble: Explanation["trouble"]) {
+function usePlace(story: Story, finding: Explanation["finding"]) {
   const last = story.moments.length - 1;
-  const first = useMemo(() => (trouble === null ? 0 : stepAt(story, trouble.file, trouble.line)), [story]);
+  const first = useMemo(() => (finding === null ? 0 : stepAt(story, finding.file, finding.line)), [story]);
   const [selected, select] = useStepAddress(last + 1, first);
   const [tab, setTab] = useState<Tab>("Why");
   const [isWhole, setWhole] = useState(false);
