@@ -100,8 +100,8 @@ export interface CheckResult {
 
 /** Explores and evaluates, as `quorate check` does. */
 export async function check({ variant, ...start }: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
-  const { delay, prompt, lockStep } = start.regime ?? {};
-  const isNetworkOpen = delay === undefined && prompt === undefined && lockStep === undefined;
+  const { delay } = start.regime ?? {};
+  const isNetworkOpen = delay === undefined;
   const given = options.properties ?? ["safety"];
   const names = given.map((one) => (typeof one === "string" ? one : one.name));
   const setup = { ...setupOf(variant, withReadsFor(names, start)), isNetworkOpen };

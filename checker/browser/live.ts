@@ -1,6 +1,6 @@
 /** Leaves a trace at any of its steps: what can happen there, and what follows. */
 
-import { eachBudget } from "../../model/cluster/regime.ts";
+import { eachBudget, overrideConfig } from "../../model/cluster/regime.ts";
 import type { Trace, TraceStep } from "../../traces/formats/document.ts";
 import { recordStep, replay } from "../../traces/trace/record.ts";
 import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
@@ -43,10 +43,10 @@ const withFaults = (trace: Trace): TraceSetup => ({
     budgets: faults,
     targets: trace.members.map((_, slot) => slot + 1),
   },
-  regime: { ...trace.regime, loss: losses },
+  ...overrideConfig(trace, { loss: losses }),
 });
 
-function mended(state: MachineState, { regime }: Pick<Trace, "regime">): MachineState {
-  const left = { ...state.shared.left, ...faults, losses, dups: regime.dup };
+function mended(state: MachineState, { network }: Pick<Trace, "network">): MachineState {
+  const left = { ...state.shared.left, ...faults, losses, dups: network.dup };
   return { ...state, shared: { ...state.shared, left } };
 }

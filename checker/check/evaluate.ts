@@ -2,6 +2,7 @@
 
 import { basename } from "node:path";
 
+import { maxDelayTicks, overrideConfig } from "../../model/cluster/regime.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
@@ -95,12 +96,13 @@ export async function analysesOf(
     return { ...found, progress: confirmed(progressOf(found.explored, findings), found) };
   };
   const { regime } = setup;
-  const hasMore = (regime.delay ?? 0) > 0 || regime.order === "any" || regime.loss > 0 || regime.dup > 0;
-  const isLoose = hasMore && regime.lockStep !== true;
+  const hasMore = (maxDelayTicks(regime.network) ?? 0) > 0 || regime.network.order === "any" || regime.network.loss > 0 || regime.network.dup > 0;
+  const isLoose = hasMore && regime.network.delay !== "lockstep";
   const own = await analysed(regime, isLoose ? 3 : 2);
   const isOpen = [...worstNames, "EventuallyStableLeader" as const].some((name) => isUndecided(name, own.progress));
   if (!isOpen || !isLoose || run.isInterrupted()) return [own];
-  return [own, await analysed({ ...regime, delay: 0, order: "fifo", loss: 0, dup: 0 }, 2)];
+  const delay = regime.network.delay === "sync" ? "sync" : 0;
+  return [own, await analysed(overrideConfig(regime, { delay, order: "fifo", loss: 0, dup: 0 }), 2)];
 }
 
 /** The analysis that decides a finding: the first, unless only the second one has a lasso for it. */
@@ -139,15 +141,15 @@ export async function evaluate(
     isInterrupted: () => isUnconfirmed || run.isInterrupted(),
     onProgress: (progress) => run.progress.show(label, progress),
     onViolation: (at, depth) => {
-      if (cluster.keeps === "safety") isUnconfirmed = true;
+      if (cluster.abstraction === "safety") isUnconfirmed = true;
       else run.onViolation?.(properties[at]?.name ?? "", depth);
     },
   });
   run.progress.done();
   const searched = { setup, cluster, explored };
-  if (cluster.keeps === "safety" && explored.violations.some((violation) => violation !== null)) {
+  if (cluster.abstraction === "safety" && explored.violations.some((violation) => violation !== null)) {
     // The violation is searched for again among whole states, which its trace needs.
-    const regime = { ...setup.regime, keeps: "all" } as const;
+    const regime = overrideConfig(setup.regime, { abstraction: "none" });
     return await evaluate({ ...setup, regime }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
@@ -200,13 +202,13 @@ async function shortestViolations(
   run: SearchRun,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = searched;
-  const isInterleaved = setup.regime.deliveries === "interleaved";
+  const isInterleaved = !setup.regime.reductions.por;
   const first = explored.violations.map((violation): Counterexample | null =>
     violation === null ? null : { ...searched, violation, isShortest: isInterleaved || violation.depth <= 1 },
   );
   const unsure = properties.filter((_, at) => first[at]?.isShortest === false);
   if (unsure.length === 0) return first;
-  const plain: Setup = { ...setup, regime: { ...setup.regime, deliveries: "interleaved" } };
+  const plain: Setup = { ...setup, regime: overrideConfig(setup.regime, { por: false }) };
   const cluster = clusterFor(plain, properties);
   const again = await explore(cluster, {
     properties: unsure, keepsGraph: false, exploresAll: false, onProgress: () => undefined,
@@ -263,7 +265,7 @@ function resultOf(
     ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];
   return {
-    variant: variant.name, scenario: titleOf(scenario), regime, property: property.name, verdict,
+    variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name, verdict,
     ...(trace === null ? {} : { reason: trace.reason, depth: trace.steps.length }),
     ...(notes.length > 0 ? { notes } : {}),
   };
@@ -277,7 +279,7 @@ const hidingBounds = (explored: ClusterExplored, property: string): readonly Sea
     return (explored.boundHits[bound] ?? 0) > 0 && !isItsOwn;
   });
 
-function hidingNote(bound: SearchBound, hits: number, { campaigns, capacity }: Regime): string {
+function hidingNote(bound: SearchBound, hits: number, { bounds: { maxCampaigns: campaigns, capacity } }: Regime): string {
   const times = `${hits.toLocaleString("en")} times`;
   switch (bound) {
     case "campaigns":

@@ -3,6 +3,7 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
+import type { Regime } from "../../model/cluster/regime.ts";
 import { cluster } from "../../model/reductions/reduced.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { MemberMove } from "../../model/cluster/effect.ts";
@@ -186,7 +187,7 @@ function sortedSignatures({ canonical }: Cluster, { parts }: MachineState): stri
 }
 
 /** What a trace says about its machine. */
-export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | "regime">;
+export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
 
-export const clusterIn = ({ variant, rules, scenarioSettings, regime }: TraceSetup): Cluster =>
-  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, regime);
+export const clusterIn = ({ variant, rules, scenarioSettings, network, bounds, reductions }: TraceSetup): Cluster =>
+  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, { network, bounds, reductions });

@@ -11,22 +11,22 @@ import { progressPropertyNamed } from "../properties/properties.ts";
  * The network of every question about elections and time, unless one is given: `check`, `compare`, `odds` and
  * `links` then have the same answer.
  */
-export const instant = { prompt: true, delay: 0 } as const;
+export const instant = { delay: "sync" } as const;
 
 /** What messages may do, in words that differ for each value of `--delay`. */
-export function networkText({ delay, prompt, order, loss, dup, skew }: Regime): string {
+export function networkText({ network: { delay, order, loss, dup, skew } }: Regime): string {
   return [
-    prompt
+    delay === "sync"
       ? "instant messages"
-      : delay === null
+      : delay === "async"
         ? "messages take any time"
         : delay === 0
           ? "messages race with ticks"
-          : `messages up to ${delay} tick${delay === 1 ? "" : "s"} late`,
+          : delay === "lockstep" ? "lockstep network" : `messages up to ${delay} tick${delay === 1 ? "" : "s"} late`,
     ...(order === "any" ? ["in any order"] : []),
     ...(loss > 0 ? [`${loss} may be lost`] : []),
     ...(dup > 0 ? [`${dup} may arrive twice`] : []),
-    ...(skew === 1 ? [] : [skew === null ? "clocks run freely" : `clocks up to ${skew} ticks apart`]),
+    ...(skew === 1 ? [] : [skew === "async" ? "clocks run freely" : `clocks up to ${skew} ticks apart`]),
   ].join(", ");
 }
 
@@ -57,7 +57,8 @@ export function answerElsewhere(results: readonly Result[], scenario: Scenario):
   const [first] = results;
   const known = scenarios.find(({ name }) => name === first?.scenario);
   if (first === undefined || !same(scenario, known)) return null;
-  const { order, loss, dup, skew, delay, prompt } = first.regime;
+  const { order, loss, dup, skew, delay } = first.network;
+  const prompt = delay === "sync";
   if (order === "any" || loss + dup > 0 || skew !== 1 || (delay !== 0 && !prompt)) return null;
   if (scenario.name === "partition") return ifLate(results);
   return scenario.name === "rejoin" ? ifOther(results, prompt) : null;

@@ -1,7 +1,7 @@
 /** The exact distribution of the time to a stable leader, with a prompt network. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
-import { lanRegime, noFaults } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
 import type { Odds } from "../../traces/formats/document.ts";
 import {
@@ -142,5 +142,5 @@ const promptCluster = ({ variant, scenario }: Setup): Cluster =>
   clusterOf({
     variant,
     scenario: { ...scenario, budgets: noFaults, oneEntryPerAppend: false },
-    regime: { ...lanRegime, skew: null, deliveries: "interleaved" },
+    regime: overrideConfig(lanRegime, { skew: "async", por: false }),
   });

@@ -1,5 +1,6 @@
 /** The result of each progress property, from the analysis of a graph, and the traces that show it. */
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
@@ -46,7 +47,7 @@ export function evaluateProgress(
   const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
   return {
     result: {
-      variant: variant.name, scenario: titleOf(scenario), regime, property: property.name, verdict,
+      variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name, verdict,
       ...(reason === null ? {} : { reason }),
       ...(worst === null ? {} : { worst }),
       ...(trace === null ? {} : { depth: trace.steps.length }),
@@ -127,7 +128,7 @@ function traceOf(
       marks: explored.graph?.marks[edge] ?? 0,
     }));
   // Whoever replays the trace sees whole states.
-  const whole: Setup = { ...setup, regime: { ...setup.regime, keeps: "all" } };
+  const whole: Setup = { ...setup, regime: overrideConfig(setup.regime, { abstraction: "none" }) };
   const header = { ...whole, kind: shown.kind, property, reason };
   const machine = machineOf(clusterOf(whole));
   if (shown.kind === "witness") {

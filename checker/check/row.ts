@@ -57,7 +57,7 @@ export async function progressRowOf(
     meanSeconds: seconds(odds.meanTicks), p99Seconds: seconds(odds.p99Ticks),
     atLeast13s: odds.atLeast?.[0]?.probability ?? null,
     states: 0, transitions: 0, depth: 0,
-    scenario: titleOf(scenario), regime,
+    scenario: titleOf(scenario), ...regime,
     electionTick: scenario.electionTick, tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),
     lowerBounds: Object.fromEntries(

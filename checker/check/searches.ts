@@ -3,12 +3,14 @@
  * differences that none of a search's properties can see.
  */
 
-import type { Regime } from "../../model/cluster/regime.ts";
+import { overrideConfig } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides, Regime } from "../../model/cluster/regime.ts";
 import { freshReads } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { countsFor, safetyProperties } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import { isUserProperty } from "../properties/user-property.ts";
+import { flagOf } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
 import { instant } from "./network.ts";
 
@@ -25,47 +27,30 @@ export interface PlannedSearch extends AskedProperties {
 
 /** Safety compares members only with each other, or with their own earlier state. */
 export const forSafety = (regime: Regime): Regime =>
-  reduced(regime, { symmetry: "members", keeps: "safety" });
+  reduced(regime, { symmetry: true, abstraction: "safety" });
 /** A count names no member. No other reduction is known to be sound for it. */
-const forCounts = (regime: Regime): Regime => reduced(regime, { symmetry: "members" });
+const forCounts = (regime: Regime): Regime => reduced(regime, { symmetry: true });
 /**
  * Clients are told of positions in the log, and of no member. With free timers no delivery is ample: a
  * message that does nothing leaves at once.
  */
-const forReads = (regime: Regime): Regime => ({
-  ...reduced(regime, { symmetry: "members", keeps: "reads" }),
-  ...(regime.timers === "free" ? { deliveries: "interleaved" } : {}),
-});
+const forReads = (regime: Regime): Regime =>
+  reduced(regime, { symmetry: true, abstraction: "reads", por: regime.reductions.por && regime.network.timers !== "free" });
 /** A cycle of representatives may return with its members exchanged, so members keep their names. */
 export const forProgress = (regime: Regime): Regime =>
-  reduced(regime, { symmetry: "none", keeps: "progress" });
+  reduced(regime, { symmetry: false, abstraction: "progress" });
 
 /** A reduction that the user has switched off stays off. */
-const reduced = (regime: Regime, reductions: Partial<Regime>): Regime => ({
-  ...regime,
-  ...reductions,
-  ...(regime.symmetry === "none" ? { symmetry: "none" } : {}),
-  ...(regime.keeps === "all" ? { keeps: "all" } : {}),
-});
+const reduced = (regime: Regime, reductions: ConfigOverrides): Regime =>
+  overrideConfig(regime, {
+    ...reductions,
+    ...(regime.reductions.symmetry === false && { symmetry: false }),
+    ...(regime.reductions.abstraction === "none" && { abstraction: "none" }),
+  });
 
-/**
- * A user's property sees the whole state, so reductions that could hide something from it are off; null: the
- * field stays as it is. It lists every field, so that a new one does not compile until this is decided. Open
- * timeouts stay: a user's property cannot see them (user-property.ts).
- */
-const forUserProperties: { readonly [Field in keyof Required<Regime>]: Regime[Field] | null } = {
-  labels: "absolute", deliveries: "interleaved", symmetry: "none", keeps: "all", timeouts: null,
-  delay: null, prompt: null, order: null, loss: null, dup: null, skew: null, timers: null,
-  lockStep: null,
-  capacity: null, campaigns: null, depositionsCounted: null,
-};
-
-/** Without canonical labels an endless election has infinitely many states, so its campaigns are bounded. */
-export const withRealNumbers = (regime: Regime): Regime => ({
-  ...regime,
-  labels: "absolute",
-  campaigns: regime.campaigns ?? 4,
-});
+/** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
+export const withRealNumbers = (regime: Regime): Regime =>
+  overrideConfig(regime, { termNormalization: false, maxCampaigns: regime.bounds.maxCampaigns ?? 4 });
 
 /**
  * Counting multiplies the states, so each property that counts gets its own search. Safety must hold whatever
@@ -76,7 +61,7 @@ export function searchesFor(
   regime: Regime,
   isNetworkOpen = false,
 ): readonly PlannedSearch[] {
-  const timed = isNetworkOpen ? { ...regime, ...instant } : regime;
+  const timed = isNetworkOpen ? overrideConfig(regime, instant) : regime;
   const isSafety = (property: ClusterProperty): boolean => safetyProperties.includes(property);
   const ofReads = properties.filter((property) => property === freshReads);
   const safety = properties.filter(isSafety);
@@ -93,29 +78,27 @@ export function searchesFor(
     ...(safety.length > 0 ? [search({ properties: safety }, forSafety(regime))] : []),
     ...(ofReads.length > 0 ? [search({ properties: ofReads }, forReads(regime))] : []),
     ...(ofLeaders.length > 0 ? [search({ progress: ofLeaders }, forProgress(timed))] : []),
-    // `keeps: "progress"` would merge settled clusters with different logs.
-    ...(ofLogs.length > 0 ? [search({ progress: ofLogs }, { ...forProgress(timed), keeps: "all" })] : []),
+    // `abstraction: "progress"` would merge settled clusters with different logs.
+    ...(ofLogs.length > 0 ? [search({ progress: ofLogs }, overrideConfig(forProgress(timed), { abstraction: "none" }))] : []),
     ...counted.map((property) =>
-      search({ properties: [property] }, { ...forCounts(timed), ...countsFor(property.name) }),
+      search({ properties: [property] }, overrideConfig(forCounts(timed), countsFor(property.name))),
     ),
     ...(users.length > 0 ? [search({ properties: users }, unreduced(regime))] : []),
   ];
 }
 
 /** The regime without any reduction that could hide something from a user's property. */
-export const unreduced = (regime: Regime): Regime => ({
-  ...withRealNumbers(regime),
-  ...Object.fromEntries(Object.entries(forUserProperties).filter(([, off]) => off !== null)),
-});
+export const unreduced = (regime: Regime): Regime =>
+  overrideConfig(withRealNumbers(regime), { por: false, symmetry: false, abstraction: "none" });
 
 /** Throws if the user asks for a reduction that could hide what a search looks for. */
-export function refuseReductions(asked: AskedProperties, regime: Regime, given: Partial<Regime>): void {
+export function refuseReductions(asked: AskedProperties, regime: Regime, given: ConfigOverrides): void {
   for (const { properties, progress, regime: own } of searchesFor(asked, regime)) {
-    for (const name of ["labels", "deliveries", "symmetry"] as const) {
-      if (given[name] === undefined || given[name] === own[name]) continue;
+    for (const name of ["termNormalization", "por", "symmetry"] as const) {
+      if (given[name] === undefined || given[name] === own.reductions[name]) continue;
       const [property] = [...properties, ...progress];
       throw new UsageError(
-        `--${name} ${given[name]}: this reduction could hide what ${property?.name ?? "progress"} asks; leave it out.`,
+        `--${flagOf(name)}: this reduction could hide what ${property?.name ?? "progress"} asks; leave it out.`,
       );
     }
   }

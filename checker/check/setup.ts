@@ -5,8 +5,8 @@ import type { Cluster } from "../../model/cluster/system.ts";
 import {
   leaseReads, mutants, otherPrograms, releaseNamed, variants, withLeaseReads,
 } from "../../model/cluster/variants.ts";
-import { clusterBudgets, lanRegime, readBudgets, regimeSays } from "../../model/cluster/regime.ts";
-import type { Budgets, OperatorStep, Regime } from "../../model/cluster/regime.ts";
+import { clusterBudgets, lanRegime, overrideConfig, readBudgets, regimeSays } from "../../model/cluster/regime.ts";
+import type { Budgets, ConfigOverrides, OperatorStep, Regime } from "../../model/cluster/regime.ts";
 import { identities, scenarioNames, scenarios, settingsOf, titleOf } from "../../model/cluster/scenarios.ts";
 import type { Breakages, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
@@ -49,8 +49,8 @@ export interface SetupOptions {
   readonly pauseTicks?: number | undefined;
   /** The steps that replace a member, in order, in scenarios about that. */
   readonly changes?: readonly OperatorStep[] | undefined;
-  /** The network and the clocks; `{ prompt: true }` is a network without delay. */
-  readonly regime?: Partial<Regime>;
+  /** The network and the clocks; `{ delay: "sync" }` is a network without delay. */
+  readonly regime?: ConfigOverrides;
 }
 
 export const variantsAndMutants: readonly Variant[] = [...variants, ...otherPrograms, ...mutants];
@@ -66,7 +66,7 @@ export function setupOf(given: string | VariantFile | Variant, options: SetupOpt
   refuseNumbers(scenario, options, { members, term, electionTick });
   const asked = { ...scenario.budgets, ...options.budgets };
   const regime = regimeOf(options.regime ?? {}, asked);
-  const budgets = regime.timers === "free" ? { expiries: 1, ...asked } : asked;
+  const budgets = regime.network.timers === "free" ? { expiries: 1, ...asked } : asked;
   // As hashicorp/raft has it, whose reads have other rules.
   if (variant.rules.followersTimer === "runsOn" && (budgets.reads ?? 0) > 0)
     throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);
@@ -191,19 +191,19 @@ function refuseNumbers(
 /** With absolute labels terms grow without end, so campaigns are bounded by default. */
 const campaignsOfAbsoluteLabels = 4;
 
-function regimeOf(given: Partial<Regime>, { reads = 0 }: Budgets): Regime {
-  const campaigns = given.labels === "absolute" ? campaignsOfAbsoluteLabels : lanRegime.campaigns;
-  const regime = { ...lanRegime, campaigns, ...given };
-  const isTimeless = regime.delay === null && regime.skew === null && !regime.prompt;
-  return reads > 0 && isTimeless ? { timers: "free", ...regime } : regime;
+function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): Regime {
+  const maxCampaigns = given.termNormalization === false ? campaignsOfAbsoluteLabels : null;
+  const regime = overrideConfig(lanRegime, { maxCampaigns, ...given });
+  const isTimeless = regime.network.delay === "async" && regime.network.skew === "async";
+  return reads > 0 && isTimeless ? overrideConfig(regime, { timers: "free" }) : regime;
 }
 
 /** By default reads are asked about where clients read, and messages and clocks may take any time. */
 export function withReadsFor(properties: readonly string[], options: SetupOptions): SetupOptions {
   if (!properties.includes("LinearizableReads") || options.scenario !== undefined) return options;
   const { regime = {} } = options;
-  const hasNetwork = ["delay", "prompt", "skew"].some((name) => name in regime);
-  const anyTime = hasNetwork ? {} : { delay: null, skew: null };
+  const hasNetwork = ["delay", "skew"].some((name) => name in regime);
+  const anyTime: ConfigOverrides = hasNetwork ? {} : { delay: "async", skew: "async" };
   return { ...options, scenario: "reads", regime: { ...regime, ...anyTime } };
 }
 
@@ -211,13 +211,9 @@ export function withReadsFor(properties: readonly string[], options: SetupOption
 export interface FlatOptions
   extends Omit<SetupOptions, "scenario" | "budgets" | "regime">,
     Partial<Budgets>,
-    Partial<Omit<Regime, "delay" | "prompt" | "skew" | "depositionsCounted" | "campaigns" | "labels" | "deliveries" | "keeps">> {
+    Omit<ConfigOverrides, "abstraction" | "countedStepDowns"> {
   readonly scenario?: string;
   readonly network?: "sync" | "async" | undefined;
-  readonly delay?: number | "async" | "sync";
-  readonly maxCampaigns?: number;
-  readonly por?: boolean;
-  readonly termNormalization?: boolean;
   readonly abstraction?: boolean;
   readonly skew?: number | "async";
 }
@@ -237,37 +233,33 @@ export const picked = (options: object, names: readonly string[]): object =>
 
 /** The options of a setup, out of all options of a command. */
 export const flatIn = (options: FlatOptions): FlatOptions =>
-  picked(options, [...startOptions, "network", "maxCampaigns", "por", "termNormalization", "abstraction", ...regimeOptions, ...budgetOptions]);
+  picked(options, [...startOptions, "network", ...regimeOptions, ...budgetOptions]);
 
 export function setupOptions(flat: FlatOptions): SetupOptions {
-  const { network, delay = network, skew, maxCampaigns, por, termNormalization, abstraction, ...options } = flat;
+  const { network, delay = network, skew, abstraction, ...options } = flat;
   if (network !== undefined && delay !== network) {
     throw new UsageError(`--network ${network} conflicts with --delay ${delay}: expected one of the two`);
   }
   const isAsync = skew === "async" || (skew === undefined && delay === "async");
-  const ticks = typeof delay === "number" ? delay : delay === "async" ? null : 0;
   return {
     ...picked(options, startOptions),
     budgets: picked(options, budgetOptions),
     regime: {
       ...picked(options, regimeOptions),
-      ...(delay === undefined ? {} : { delay: ticks, prompt: delay === "sync" }),
-      ...(maxCampaigns !== undefined && { campaigns: maxCampaigns }),
-      ...(por !== undefined && { deliveries: por ? "urgentFirst" : "interleaved" }),
-      ...(termNormalization !== undefined && { labels: termNormalization ? "canonical" : "absolute" }),
-      ...(abstraction === false && { keeps: "all" }),
-      ...(isAsync ? { skew: null } : skew === undefined ? {} : { skew }),
+      ...(delay !== undefined && { delay }),
+      ...(abstraction === false && { abstraction: "none" }),
+      ...(isAsync ? { skew: "async" } : skew === undefined ? {} : { skew }),
     },
   };
 }
 
 /** The regime in a few words: what messages may do, and what differs from the defaults. */
-export function regimeText({ delay, prompt, order, loss, dup, skew }: Regime): string {
+export function regimeText({ network: { delay, order, loss, dup, skew } }: Regime): string {
   return [
-    prompt ? "sync" : `delay ${delay ?? "async"}`,
+    typeof delay === "number" ? `delay ${delay}` : delay,
     order,
     ...(loss > 0 ? [`loss ${loss}`] : []),
     ...(dup > 0 ? [`dup ${dup}`] : []),
-    ...(skew === 1 ? [] : [`skew ${skew ?? "async"}`]),
+    ...(skew === 1 ? [] : [`skew ${skew}`]),
   ].join(", ");
 }

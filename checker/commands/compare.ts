@@ -1,5 +1,6 @@
 /** `quorate compare`: variants side by side. */
 
+import { maxDelayTicks, overrideConfig } from "../../model/cluster/regime.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import type { Comparison, ComparisonRow } from "../../traces/formats/document.ts";
@@ -172,11 +173,12 @@ const isLimit = (cut: string | null): boolean => cut === "states" || cut === "ti
 
 /** Do they differ only in the network, and is the first one's at least as strict? */
 function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
-  const [a, b] = [strict.regime, loose.regime];
-  const hasNoMore = (["delay", "loss", "dup"] as const).every((name) => (a[name] ?? Infinity) <= (b[name] ?? Infinity));
-  const { delay, order, loss, dup, prompt } = b;
-  const onLoose = { ...strict, regime: { ...a, delay, order, loss, dup, prompt } };
-  return hasNoMore && (a.order === "fifo" || order === "any") && (a.prompt || !prompt) && same(onLoose, loose);
+  const [a, b] = [strict.regime.network, loose.regime.network];
+  const { delay, order, loss, dup } = b;
+  const hasLessDelay = delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
+  const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
+  const onLoose = { ...strict, regime: overrideConfig(strict.regime, { delay, order, loss, dup }) };
+  return hasNoMore && (a.order === "fifo" || order === "any") && same(onLoose, loose);
 }
 
 /** The answer without a search, from one that was cut on a stricter network. */
@@ -184,7 +186,7 @@ function cutToo(answer: SweepAnswer, { setup: { regime } }: Job): SweepAnswer {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
-    return { ...row, regime, stableLeaderReachable: "unknown", stopReason: `${row.stopReason} on a stricter network` };
+    return { ...row, ...regime, stableLeaderReachable: "unknown", stopReason: `${row.stopReason} on a stricter network` };
   });
   return { ...answer, rows };
 }

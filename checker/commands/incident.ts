@@ -171,7 +171,7 @@ interface Row {
 
 /** With messages that arrive before any clock ticks, as odds assume. */
 async function rowOf({ variant, title }: (typeof compared)[number], run: SearchRun): Promise<Row> {
-  const setup = setupOf(variant, { regime: { prompt: true } });
+  const setup = setupOf(variant, { regime: { delay: "sync" } });
   const traces: Trace[] = [];
   const keep = (trace: Trace): null => {
     traces.push(trace);

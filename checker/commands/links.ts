@@ -3,7 +3,7 @@
  * of broken links that differs by more than members' names.
  */
 
-import { lanRegime, noFaults } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
 import { identities } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import { ruleUnknownTo } from "../../model/reductions/known.ts";
@@ -140,7 +140,7 @@ function rowOf(
 ): LinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): Setup => ({
     ...setupOf(variant, { ...healthy, members, electionTick: ticks, broken }),
-    regime: { ...lanRegime, skew: null, capacity: 1000, deliveries: "interleaved", symmetry },
+    regime: overrideConfig(lanRegime, { skew: "async", capacity: 1000, por: false, symmetry: symmetry === "members" }),
   });
   const setup = sized(electionTick, "none");
   const { parts } = clusterOf(setup).initial[0];
@@ -190,7 +190,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     rows: shown.map((own) => [brokenIn(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
   };
   return [
-    `${members} members, ${leading} leads, ${networkText({ ...lanRegime, ...instant })}, ${timingText({ electionTick, tickMs })}:`,
+    `${members} members, ${leading} leads, ${networkText(overrideConfig(lanRegime, instant))}, ${timingText({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
       : [`In ${patterns.length - shown.length} of ${patterns.length} patterns the leader stays undisturbed. The others:`]),

@@ -12,7 +12,7 @@ import { exporters } from "./exporters.ts";
 
 /** These reductions are on wherever they are sound. */
 const defaults: Readonly<Record<string, unknown>> = {
-  ...lanRegime, symmetry: "members for safety", keeps: "by property",
+  ...lanRegime.network, ...lanRegime.bounds, ...lanRegime.reductions, symmetry: "members for safety", abstraction: "by property",
 };
 
 const topics = {

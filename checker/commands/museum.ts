@@ -89,7 +89,7 @@ function setupFor({ name, description, start, regime }: Exhibit, variant: Varian
   return setupOf(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
-    regime: { prompt: true, ...regime },
+    regime: { delay: "sync", ...regime },
   });
 }
 

@@ -1,6 +1,6 @@
 /** `quorate odds`: how long until there is a stable leader, the answer first. */
 
-import { lanRegime } from "../../model/cluster/regime.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
 import type { Odds } from "../../traces/formats/document.ts";
 import { exactness } from "../analysis/odds/distribution.ts";
 import { instant, networkText, timingText } from "../check/network.ts";
@@ -33,7 +33,7 @@ function oddsLines(odds: Odds): readonly string[] {
   const { variant, scenario = "", neverStableProbability = 0, truncatedProbability, states = 0, assumptions = [] } = odds;
   const isBound = truncatedProbability > exactness;
   const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
-  const start = [variant, scenario, networkText({ ...lanRegime, ...instant }), timingText(odds)];
+  const start = [variant, scenario, networkText(overrideConfig(lanRegime, instant)), timingText(odds)];
   const cut = isBound ? percent(truncatedProbability) : truncatedProbability > 0 ? truncatedProbability.toExponential(1) : "0";
   return [
     start.join(", "),

@@ -166,7 +166,8 @@ const withReductionOptions = (command: Command): Command =>
     .option("--no-term-normalization", "keep concrete terms and log indexes")
     .option("--por", "require partial-order reduction")
     .option("--no-por", "explore every interleaving of deliveries")
-    .addOption(new Option("--symmetry <what>", "exchange of members").choices(["members", "none"]))
+    .addOption(new Option("--symmetry").hideHelp())
+    .option("--no-symmetry", "do not merge states that differ by a permutation of members")
     .addOption(new Option("--abstraction").hideHelp())
     .option("--no-abstraction", "keep state that the checked properties cannot observe");
 

@@ -86,7 +86,7 @@ export function linesOf(
   return [
     ...groupsOf(results).flatMap((group) => [...groupLines(group, folder, { verbose, traces, scenarios }), ""]),
     ...(verbose ? explorations.flatMap(explorationLines) : stopped.map(stoppedLine)),
-    ...(stopped.length > 0 && results.some(({ verdict, regime }) => verdict === "unknown" && !regime.prompt)
+    ...(stopped.length > 0 && results.some(({ verdict, network }) => verdict === "unknown" && network.delay !== "sync")
       ? ["With instant messages (--network sync) there are far fewer states."]
       : []),
     `${countsOf(results)}; ${grouped(states)} states${seconds}`,
@@ -105,7 +105,7 @@ function groupLines(
 ): readonly string[] {
   const [first] = group;
   if (first === undefined) return [];
-  const { variant, scenario, regime } = first;
+  const { variant, scenario, network } = first;
   const timing = scenarios.get(variant);
   const told = new Set<string>();
   const stories = new Map<string, string>();
@@ -115,10 +115,10 @@ function groupLines(
     stories.set(lines.join(), before ?? trace.property);
     return before === undefined ? lines : [`The same happens as for ${before}.`];
   };
-  const isTimed = timing !== undefined && regime.timers !== "free";
+  const isTimed = timing !== undefined && network.timers !== "free";
   const elsewhere = timing === undefined ? null : answerElsewhere(group, timing);
   return [
-    colours.bold([variant, scenario, networkText(regime), ...(isTimed ? [timingText(timing)] : [])].join(", ")),
+    colours.bold([variant, scenario, networkText(first), ...(isTimed ? [timingText(timing)] : [])].join(", ")),
     ...group.flatMap((result) => {
       const isViolated = result.verdict === "violated";
       const trace = traces.find((one) => one.variant === variant && one.property === result.property);
@@ -144,8 +144,8 @@ function groupsOf(results: readonly Result[]): readonly (readonly Result[])[] {
   for (const result of results) {
     const group = groups.at(-1);
     const isSame = group?.every(
-      ({ property, variant, regime }) =>
-        property !== result.property && variant === result.variant && same(regime, result.regime),
+      ({ property, variant, network }) =>
+        property !== result.property && variant === result.variant && same(network, result.network),
     );
     if (isSame === true) group?.push(result);
     else groups.push([result]);
@@ -219,7 +219,7 @@ function storyLines(trace: Trace): readonly string[] {
   const { from, lap } = story.loop ?? { from: story.moments.length, lap: 0 };
   const events = narrate(story).filter(({ kind, at }) => kind === "event" && at < from + lap);
   // Where timers are free, ticks tell no time, and each event counts.
-  const isTimeless = trace.regime.timers === "free";
+  const isTimeless = trace.network.timers === "free";
   const told = events.map(({ at, says }, position) => {
     const [first = ""] = says.split("; ");
     const seconds = ((story.moments[at]?.atMs ?? 0) / 1000).toFixed(1);

@@ -1,7 +1,7 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
-import { eachBudget } from "../../model/cluster/regime.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import { eachBudget, overrideConfig } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
 import type { Simulation, SimulationResult } from "../../traces/formats/document.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -63,7 +63,7 @@ export async function simulateCommand(
     version: 2,
     variant: variant.name,
     scenario: titleOf(scenario),
-    regime,
+    ...overrideConfig(regime),
     seed, walksAsked: walks, stepsOfWalk: steps,
     walks: simulated.walks, steps: simulated.steps, stopReason: simulated.stopReason,
     results: withExpectations(results, expectations),
@@ -80,8 +80,8 @@ const plenty = 1_000_000;
 const allMayFail = eachBudget(plenty);
 
 /** Safety must hold whatever network and clocks do. */
-const anythingGoes: Partial<Regime> = {
-  delay: null, skew: null, order: "any", loss: plenty, dup: plenty, capacity: 64,
+const anythingGoes: ConfigOverrides = {
+  delay: "async", skew: "async", order: "any", loss: plenty, dup: plenty, capacity: 64,
 };
 
 /** What the user does not set may fail without limit; any member may crash and be cut off. */
@@ -116,7 +116,7 @@ function resultOf(
   write: WriteTrace | null,
 ): SimulationResult {
   const { variant, scenario, regime } = setup;
-  const asked = { variant: variant.name, scenario: titleOf(scenario), regime, property: property.name };
+  const asked = { variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name };
   if (found === null) return { ...asked, verdict: "unknown", seed: null, walkSteps: null };
   const cluster = clusterOf(setup);
   const machine = machineOf(cluster);

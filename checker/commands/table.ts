@@ -152,8 +152,8 @@ export interface RegimeRows {
 
 export function groupedByRegime(rows: readonly ComparisonRow[]): readonly RegimeRows[] {
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
-  const titleOf = ({ scenario, regime, ...timing }: ComparisonRow): string =>
-    [`From ${scenario}`, networkText(regime), ...(isSwept ? [] : [timingText(timing)])].join(", ");
+  const titleOf = ({ scenario, ...timing }: ComparisonRow): string =>
+    [`From ${scenario}`, networkText(timing), ...(isSwept ? [] : [timingText(timing)])].join(", ");
   return [...new Set(rows.map(titleOf))].map((title) => ({
     title,
     rows: rows.filter((row) => titleOf(row) === title),
@@ -162,7 +162,7 @@ export function groupedByRegime(rows: readonly ComparisonRow[]): readonly Regime
 
 /** A table of rows with the same regime. The election timeout gets a column if it varies. */
 export function tableOf(rows: readonly ComparisonRow[]): Table {
-  const hasOdds = rows.some(({ regime, meanSeconds }) => regime.prompt && meanSeconds !== null);
+  const hasOdds = rows.some(({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null);
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const isReplaced = rows.some(({ steps }) => steps !== undefined);
   const [variant, ...others] = columns;

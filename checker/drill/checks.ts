@@ -46,12 +46,12 @@ export async function predicted(fault: Fault, setting: Setting, run: SearchRun):
   const explored = async (setup: Setup): Promise<ClusterExplored> =>
     (await evaluate({ ...setup, regime: forProgress(setup.regime) }, [], true, { ...run, limits })).explored;
   const within = worstIn(await explored(setupUnder({ delay: 0 })));
-  const prompt = await explored(setupUnder({ prompt: true }));
+  const prompt = await explored(setupUnder({ delay: "sync" }));
   const mayStay = mayKeepLeader(prompt, ({ parts, shared }) =>
     shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined));
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
-    odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ prompt: true })),
+    odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ delay: "sync" })),
     campaignsMax: within("ElectionRounds"), maxStepDowns: within("StepDowns"), ticksMax: within("TimeToStableLeader"),
     electionsMin: mayStay === null ? null : Number(!mayStay), electionsMax: within("Elections"),
     maxStepDownsSync: worstIn(prompt)("StepDowns"),

@@ -3,7 +3,7 @@
  * the cure, a start from which the bug shows, and the property that it violates.
  */
 
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import type { NodeId } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import type { MemberInFile, ScenarioFile } from "../../traces/formats/document.ts";
@@ -24,7 +24,7 @@ export interface Exhibit {
   readonly cure: Partial<VersionRules> | null;
   readonly cureSays: string;
   readonly start: Start;
-  readonly regime?: Partial<Regime>;
+  readonly regime?: ConfigOverrides;
   /** Violated with the bug; holds with the cure. */
   readonly property: string;
 }
@@ -198,7 +198,7 @@ export const exhibits: readonly Exhibit[] = [
     cure: {},
     cureSays: "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
     start: leaderHasDied,
-    regime: { prompt: false, delay: 1, lockStep: true },
+    regime: { delay: "lockstep" },
     property: "StableLeaderReachable",
   },
   {
@@ -392,7 +392,7 @@ export const exhibits: readonly Exhibit[] = [
         { name: c, role: "leader", term: 5, log: [{ term: 2, last: 3 }, { term: 5, last: 10 }], commit: 10 },
       ],
     },
-    regime: { prompt: false, delay: 1, lockStep: true },
+    regime: { delay: "lockstep" },
     property: "StepDowns:0",
   },
   {

@@ -1,10 +1,10 @@
 /** Bugs in which a client reads old data. */
 
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import type { Exhibit } from "./exhibits.ts";
 
 /** Messages and clocks may take any time, and one member's election timeout expires. */
-const anyTime: Partial<Regime> = { prompt: false, delay: null, skew: null };
+const anyTime: ConfigOverrides = { delay: "async", skew: "async" };
 
 const oneRead = { extends: "reads", budgets: { reads: 1, readRetries: 0 } };
 

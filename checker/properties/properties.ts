@@ -68,10 +68,10 @@ export function propertyNamed(name: string): ClusterProperty | null {
 }
 
 /** How far the environment must count: one more than the property allows. */
-export function countsFor(name: string): { campaigns?: number; depositionsCounted?: number } {
+export function countsFor(name: string): { maxCampaigns?: number; countedStepDowns?: number } {
   const { family, max = 0 } = numbered(name) ?? {};
-  if (family === "ElectionRounds") return { campaigns: max + 1 };
-  return family === "StepDowns" ? { depositionsCounted: max + 1 } : {};
+  if (family === "ElectionRounds") return { maxCampaigns: max + 1 };
+  return family === "StepDowns" ? { countedStepDowns: max + 1 } : {};
 }
 
 /* Progress properties are computed from the whole graph of an exploration. */

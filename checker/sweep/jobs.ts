@@ -2,7 +2,7 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import { lanRegime, noFaults } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
 import type {
   CellFields, CellMatch, FieldName, FieldValue, SweepAnswer, SweepPlan,
 } from "../../traces/formats/sweep-document.ts";
@@ -47,7 +47,7 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   const asked = isOpen && !isRow && !isOdds ? { ...given, isNetworkOpen: true } : given;
   // Odds are always for a prompt network without faults.
   const scenario = { ...asked.scenario, budgets: noFaults };
-  const setup = isOdds ? { ...asked, scenario, regime: { ...lanRegime, prompt: true } } : asked;
+  const setup = isOdds ? { ...asked, scenario, regime: overrideConfig(lanRegime, { delay: "sync" }) } : asked;
   const start = ["scenario", "members", "term", "electionTick", "tickMs", "electionTimeout", "preVote"];
   const words = [
     ...(isOdds || ask === "compare" ? [ask, variant] : ["check", variant, "--property", ask]),

@@ -35,7 +35,7 @@ export function wholeCluster(
   const initial = initialState(rules, scenario, regime);
   const names = newNames();
   const bySlot = rulesBySlot(rules, scenario);
-  const steps = stepsOf(bySlot, regime.timeouts, names);
+  const steps = stepsOf(bySlot, regime.reductions.timeouts, names);
   const context: Context = {
     bySlot, regime, steps, ampleOf,
     isTarget: (slot) => scenario.targets.includes(slot + 1),
@@ -61,13 +61,13 @@ export function wholeCluster(
     actionKinds: kindsIn(scenario),
     bounds: hasClients ? boundsWithReads : bounds,
     steps, carries, hasHeard, rules, bySlot,
-    keeps: "all",
+    abstraction: "none",
     atRest: (_slot, member) => member,
   };
 }
 
 function movesIn(context: Context, hasClients: boolean): (member: Member) => MemberMoves {
-  const isAlwaysTold = context.regime.keeps === "reads";
+  const isAlwaysTold = context.regime.reductions.abstraction === "reads";
   return memoizedByObject((member) => {
     const found = movesOf(member.node.id - 1, member, context);
     return hasClients ? withAnswers(found, member, isAlwaysTold) : found;
@@ -98,7 +98,7 @@ function receive(member: Member, message: Message, regime: Regime): Received {
     return { outcomes: [{ part: withMessage(member, message, regime), demand: null }], refusedBy: null };
   }
   if (!hasRoomFrom(member, message.from, regime)) return { outcomes: [], refusedBy: "capacity" };
-  const demand = regime.prompt ? { ...noDemand(member.node.id - 1), inFlight: 1 } : null;
+  const demand = regime.network.delay === "sync" ? { ...noDemand(member.node.id - 1), inFlight: 1 } : null;
   return {
     outcomes: [{ part: withMessage(member, message, regime), demand }],
     refusedBy: null,

@@ -106,7 +106,7 @@ export function initialEnvironment(
   const hasClients = (budgets.reads ?? 0) > 0;
   return {
     clocks: up.map((isUp) => (isUp ? 0 : -1)),
-    left: { ...budgets, losses: regime.loss, dups: regime.dup },
+    left: { ...budgets, losses: regime.network.loss, dups: regime.network.dup },
     campaigns: 0,
     stepDowns: 0,
     inFlight: 0,
@@ -122,20 +122,20 @@ export function guard(
 ): { shared: Environment; marks: number; refusedBy: null } | { shared: null; refusedBy: string } {
   const { spends } = demand;
   const { clients } = environment;
-  if (clients !== undefined && regime.keeps === "reads" && isOver(clients, environment.left)) {
+  if (clients !== undefined && regime.reductions.abstraction === "reads" && isOver(clients, environment.left)) {
     return { shared: null, refusedBy: "reads" };
   }
   const mayStillSpend = spends === null ? 1 : (environment.left[spends] ?? 0);
   if (spends !== null && mayStillSpend === 0) return { shared: null, refusedBy: spends };
   const campaigns = environment.campaigns + demand.campaigns;
-  const isCounted = regime.campaigns !== null;
-  if (regime.campaigns !== null && campaigns > regime.campaigns) {
+  const isCounted = regime.bounds.maxCampaigns !== null;
+  if (regime.bounds.maxCampaigns !== null && campaigns > regime.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
   // A restarted member may come up at any time; a new one waits for a prompt network to be empty.
   const isNew = demand.clock === "starts" && spends === null;
   const waits = demand.clock === "ticks" || demand.clock === "waits" || isNew;
-  if (regime.prompt && waits && environment.inFlight > 0) {
+  if (regime.network.delay === "sync" && waits && environment.inFlight > 0) {
     return { shared: null, refusedBy: "delay" };
   }
   const mayTick = isInTurn(environment, demand, regime);
@@ -144,14 +144,14 @@ export function guard(
   const left =
     spends === null ? environment.left : { ...environment.left, [spends]: mayStillSpend - 1 };
   const counted = environment.stepDowns + demand.stepDowns;
-  const stepDowns = Math.min(counted, regime.depositionsCounted ?? 0);
+  const stepDowns = Math.min(counted, regime.bounds.countedStepDowns ?? 0);
   return {
     shared: {
       clocks: clocks.relative,
       left,
       campaigns: isCounted ? campaigns : 0,
       stepDowns,
-      inFlight: regime.prompt ? environment.inFlight + demand.inFlight : 0,
+      inFlight: regime.network.delay === "sync" ? environment.inFlight + demand.inFlight : 0,
       ...(clients && { clients: clientsAfter(clients, demand) }),
     },
     marks:
@@ -177,8 +177,8 @@ function clientsAfter(clients: Clients, { slot, read }: Demand): Clients {
 }
 
 /** In lock step a member ticks only after those before it. */
-const isInTurn = ({ clocks }: Environment, { slot, clock }: Demand, { lockStep }: Regime): boolean =>
-  lockStep !== true || clock !== "ticks" || clocks.slice(0, slot).every((at) => at !== 0);
+const isInTurn = ({ clocks }: Environment, { slot, clock }: Demand, { network }: Regime): boolean =>
+  network.delay !== "lockstep" || clock !== "ticks" || clocks.slice(0, slot).every((at) => at !== 0);
 
 interface Clocks {
   readonly relative: readonly number[];
@@ -190,11 +190,11 @@ interface Clocks {
 function clocksAfter(
   clocks: readonly number[],
   { slot, clock }: Demand,
-  { skew }: Regime,
+  { network: { skew } }: Regime,
 ): Clocks | null {
   if (clock === null) return { relative: clocks, timePasses: false };
   const after = clocks.with(slot, clockAfter(clocks[slot] ?? 0, clock));
-  if (skew === null) return { relative: after.map((at) => Math.min(at, 0)), timePasses: false };
+  if (skew === "async") return { relative: after.map((at) => Math.min(at, 0)), timePasses: false };
   const running = after.filter((at) => at >= 0);
   const slowest = running.length === 0 ? 0 : Math.min(...running);
   const relative = after.map((at) => (at < 0 ? -1 : at - slowest));

@@ -1,5 +1,5 @@
 /**
- * Timers that nobody counts (regime `timers`), for searches of safety in which messages may take any time
+ * Timers that nobody counts (`network.timers`), for searches of safety in which messages may take any time
  * and clocks may drift without limit.
  *
  * A member can then tick any number of times before anything else happens. So its timer says nothing about

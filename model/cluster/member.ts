@@ -1,5 +1,6 @@
 /** One member of a cluster: its raft state, its server, and its inbound channels. */
 
+import { maxDelayTicks } from "./regime.ts";
 import type { Message } from "../raft/message.ts";
 import type {
   Ballot, Base, Index, Log, Membership, NodeId, NodeState, Progress, Reads, Role, EntryRun, Term,
@@ -213,7 +214,7 @@ export function withLink(member: Member, link: BrokenLink, isBroken: boolean): M
 }
 
 export const hasRoomFrom = (member: Member, from: NodeId, regime: Regime): boolean =>
-  member.inbox.filter(({ message }) => message.from === from).length < regime.capacity;
+  member.inbox.filter(({ message }) => message.from === from).length < regime.bounds.capacity;
 
 /** The member with one more message in its inbox. */
 export function withMessage(member: Member, message: Message, regime: Regime): Member {
@@ -227,14 +228,15 @@ export const withoutMessage = (member: Member, position: number): Member => ({
 
 /** One tick older; ages count only where the regime bounds the delay. */
 export function aged(member: Member, regime: Regime): Member {
-  if (regime.delay === null) return member;
+  if (regime.network.delay === "async") return member;
   const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
   const inbox = member.inbox.map(({ message, age }) => ({ message, age: age + 1 }));
   return { ...member, waitedTicks, inbox: ordered(inbox, regime) };
 }
 
 /** May it tick now, or must a message arrive or its peers connect first? */
-export function mayTick(member: Member, { delay }: Regime): boolean {
+export function mayTick(member: Member, { network }: Regime): boolean {
+  const delay = maxDelayTicks(network);
   if (delay === null) return true;
   const isOverdue = member.owedTicks > 0 && !member.cut && member.waitedTicks >= delay;
   return !isOverdue && member.inbox.every(({ age }) => age < delay);
@@ -244,20 +246,20 @@ export function mayTick(member: Member, { delay }: Regime): boolean {
  * Positions in the inbox whose message may be delivered next: the first of each channel, or each distinct
  * one.
  */
-export function deliverable({ inbox }: Member, { order, lockStep }: Regime): readonly number[] {
+export function deliverable({ inbox }: Member, { network: { order, delay } }: Regime): readonly number[] {
   const byGroup = order === "fifo" ? bySender : bySenderAndText;
   const positions: number[] = [];
   // The inbox is in this order, so equal messages are neighbours.
   inbox.forEach((envelope, position) => {
     const before = inbox[position - 1];
-    if (lockStep === true && envelope.age === 0) return;
+    if (delay === "lockstep" && envelope.age === 0) return;
     if (before === undefined || byGroup(before, envelope) !== 0) positions.push(position);
   });
   return positions;
 }
 
 /** As a channel keeps them; without order, equal contents give equal lists. */
-export const ordered = (inbox: readonly Envelope[], { order }: Regime): readonly Envelope[] =>
+export const ordered = (inbox: readonly Envelope[], { network: { order } }: Regime): readonly Envelope[] =>
   inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
 
 const bySender = (a: Envelope, b: Envelope): number => a.message.from - b.message.from;

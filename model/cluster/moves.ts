@@ -83,7 +83,7 @@ function movesOfStep(
 }
 
 function ticks(slot: number, member: Member, context: Context): readonly MemberMove[] {
-  if (context.regime.timers === "free") return ticksAtAnyTime(slot, member, context);
+  if (context.regime.network.timers === "free") return ticksAtAnyTime(slot, member, context);
   const older = aged(member, context.regime);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
   const ticked = expiries(member, context).flatMap((fires) =>
@@ -158,7 +158,7 @@ function delivery(
     clock: null,
     spends: isKept ? ("dups" as const) : null,
     sender: message.from,
-    taken: isKept || !context.regime.prompt ? 0 : 1,
+    taken: isKept || context.regime.network.delay !== "sync" ? 0 : 1,
   };
   const action = { kind, member: member.node.id, message } as const;
   return movesOfStep(slot, rest, { kind: "deliver", message }, effects, context, action);

@@ -1,47 +1,99 @@
 /** What the network, the clocks and the environment may do: every bound and fault is a named field. */
 
-/** Assumptions about messages and clocks, the bounds of a search, and its reductions. */
-export interface Regime {
-  readonly delay: number | null;
-  readonly prompt: boolean;
+/** Assumptions about messages and clocks. A verdict applies to the executions that they allow. */
+export interface NetworkModel {
+  /**
+   * When messages arrive:
+   * - "sync": before the next tick of any member;
+   * - "lockstep": after exactly one tick, with members ticking in turn;
+   * - a number: after at most that many ticks of the receiver;
+   * - "async": at any time.
+   */
+  readonly delay: "sync" | "lockstep" | "async" | number;
+  /** Delivery order within the channel from one member to another. */
   readonly order: "fifo" | "any";
+  /** The number of messages that may be lost. */
   readonly loss: number;
+  /** The number of messages that may be delivered twice. */
   readonly dup: number;
-  readonly skew: number | null;
+  /** The maximum difference between the clocks of running members, in ticks. */
+  readonly skew: number | "async";
+  /** Ticks are not counted, and timers expire at any time within their budgets (free-timers.ts). */
   readonly timers?: "free";
-  readonly lockStep?: true;
-  readonly capacity: number;
-  readonly campaigns: number | null;
-  readonly depositionsCounted: number | null;
-  readonly timeouts: "lazy" | "eager";
-  readonly labels: "canonical" | "absolute";
-  readonly deliveries: "urgentFirst" | "interleaved";
-  readonly symmetry?: "members" | "none";
-  readonly keeps?: "progress" | "safety" | "reads" | "all";
 }
 
-/** What each option decides, as said in `--help` and `quorate list options`. null: without limit. */
-export const regimeSays: Readonly<Record<keyof Regime, string>> = {
-  delay:
-    "prompt: no clock ticks while a message is on its way; N: its receiver may tick N times meanwhile, " +
-    "others too; async: any time",
-  prompt: "no member ticks while a message is in flight: a round trip takes no time",
-  order: "order of messages in a channel, per ordered pair of members",
-  loss: "how many messages may be lost",
-  dup: "how many messages may be delivered twice",
-  skew: "by how many ticks clocks of members that are up may drift apart; or async (any)",
-  // That is all that `delay` and `skew` without limit allow: free-timers.ts.
-  timers: "free: nobody counts ticks, any timer may expire at any time; where reads are asked about, with async",
-  lockStep: "members tick in turn, and a message takes one tick (set delay to 1): votes may then split for ever",
-  capacity: "how many messages a channel holds",
-  campaigns: "how many campaigns an execution may have",
-  depositionsCounted: "up to how many depositions are counted; set by StepDowns:k. It refuses no step",
-  timeouts: "when a random timeout is drawn: lazy, once it matters; eager, at every reset",
-  // The argument of each of these stands in model/reductions.
-  labels: "canonical: states that differ only in how terms and positions are numbered are one",
-  deliveries: "urgentFirst: deliveries that commute with all other steps come first",
-  symmetry: "members: states that differ only by which member is which are one; not for graphs",
-  keeps: "progress, safety or reads: states that differ in nothing that such a search reads are one",
+/** Limits that keep a search finite. If one refuses a step, the verdict cannot be "holds". */
+export interface SearchBounds {
+  /** The number of messages that one channel holds. */
+  readonly capacity: number;
+  /** Campaigns per execution; null means unlimited. */
+  readonly maxCampaigns: number | null;
+  /** Where the step-down counter saturates; null disables it. The counter never refuses a step. */
+  readonly countedStepDowns: number | null;
+}
+
+/** Optimizations that preserve verdicts. Their soundness arguments are in model/reductions. */
+export interface Reductions {
+  /** Whether a random timeout is drawn once it matters ("lazy") or at every reset ("eager"). */
+  readonly timeouts: "lazy" | "eager";
+  /** Merges states that differ only in the numbering of terms and log indexes. */
+  readonly termNormalization: boolean;
+  /** Partial-order reduction: deliveries that commute with all other steps are taken first. */
+  readonly por: boolean;
+  /** Merges states that differ only by a permutation of members. Absent: left to the search plan. */
+  readonly symmetry?: boolean;
+  /** Merges states that this class of properties cannot tell apart. Absent: left to the search plan. */
+  readonly abstraction?: "progress" | "safety" | "reads" | "none";
+}
+
+/** Everything that defines a search, apart from the protocol rules and the scenario. */
+export interface Regime {
+  readonly network: NetworkModel;
+  readonly bounds: SearchBounds;
+  readonly reductions: Reductions;
+}
+
+/** Individual fields of a search configuration, without their grouping. */
+export type ConfigOverrides = Partial<NetworkModel & SearchBounds & Reductions>;
+
+const groupOfField = {
+  delay: "network", order: "network", loss: "network", dup: "network", skew: "network", timers: "network",
+  capacity: "bounds", maxCampaigns: "bounds", countedStepDowns: "bounds",
+  timeouts: "reductions", termNormalization: "reductions", por: "reductions", symmetry: "reductions",
+  abstraction: "reductions",
+} as const satisfies Record<keyof ConfigOverrides, keyof Regime>;
+
+/** Copies the three groups of `base`, which may be a trace or a result, and replaces the given fields. */
+export function overrideConfig(base: Regime, overrides: ConfigOverrides = {}): Regime {
+  const config = { network: { ...base.network }, bounds: { ...base.bounds }, reductions: { ...base.reductions } };
+  for (const [field, value] of Object.entries(overrides)) {
+    if (!Object.hasOwn(groupOfField, field)) throw new Error(`unknown configuration field "${field}"`);
+    if (value !== undefined) Object.assign(config[groupOfField[field as keyof ConfigOverrides]], { [field]: value });
+  }
+  return config;
+}
+
+/** Returns how often a receiver may tick while a message waits for it, or null if that is unbounded. */
+export function maxDelayTicks({ delay }: NetworkModel): number | null {
+  if (delay === "sync") return 0;
+  if (delay === "lockstep") return 1;
+  return delay === "async" ? null : delay;
+}
+
+/** One line of help for each option that users can set. */
+export const regimeSays = {
+  delay: "bounded delay: the receiver may tick this many times before a message arrives",
+  order: "delivery order on each link",
+  loss: "number of messages that may be lost",
+  dup: "number of messages that may be delivered twice",
+  skew: "maximum clock difference between running members, in ticks, or async",
+  capacity: "number of messages that one channel holds",
+  maxCampaigns: "maximum number of campaigns per execution",
+  timeouts: "when a random timeout is drawn: lazy (once it matters) or eager (at every reset)",
+  termNormalization: "merge states that differ only in the numbering of terms and log indexes",
+  por: "partial-order reduction: take independent deliveries in one order only",
+  symmetry: "merge states that differ only by a permutation of members",
+  abstraction: "merge states that the checked properties cannot tell apart",
 };
 
 /** How often the environment may take each kind of step, as said in `--help`. */
@@ -73,19 +125,9 @@ export const noFaults = eachBudget(0);
 
 /** A LAN whose round trip is shorter than a tick, with clocks that keep step. */
 export const lanRegime: Regime = {
-  delay: 0,
-  prompt: false,
-  order: "fifo",
-  loss: 0,
-  dup: 0,
-  skew: 1,
-  capacity: 8,
-  campaigns: null,
-  depositionsCounted: null,
-  timeouts: "lazy",
-  // The argument of each of these stands in model/reductions.
-  labels: "canonical",
-  deliveries: "urgentFirst",
+  network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
+  bounds: { capacity: 8, maxCampaigns: null, countedStepDowns: null },
+  reductions: { timeouts: "lazy", termNormalization: true, por: true },
 };
 
 /**

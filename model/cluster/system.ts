@@ -35,8 +35,8 @@ export interface Cluster {
   readonly rules: Rules;
   /** Those of each member, which may have some of its own. */
   readonly bySlot: readonly Rules[];
-  /** As in the regime, or "all" where that reduction is not sound. */
-  readonly keeps: NonNullable<Regime["keeps"]>;
+  /** As in the regime, or "none" where that reduction is not sound. */
+  readonly abstraction: NonNullable<Regime["reductions"]["abstraction"]>;
   /** This cluster without `atRest`, for traces; absent: `atRest` changes nothing. */
   readonly unreduced?: Cluster;
   /** Applied to each member that a step changes (at-rest.ts). */

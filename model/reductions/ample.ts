@@ -25,6 +25,7 @@
 
 import { produce } from "immer";
 
+import { maxDelayTicks } from "../cluster/regime.ts";
 import type { Step } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
 import type { MemberMove } from "../cluster/effect.ts";
@@ -59,13 +60,13 @@ export function ampleOf(
     const isQuiet = moves.every(({ sent, demand }) => sent.length === 0 && demand === null);
     return moves.length === 1 && isQuiet ? 0 : null;
   }
-  const mayChangeMembers = changes.length > 0 && !regime.prompt;
+  const mayChangeMembers = changes.length > 0 && regime.network.delay !== "sync";
   // An answer to a heartbeat may confirm a read that comes later (etcd#20418).
   const mayBeAsked =
     isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
-  const ticksWait = regime.delay === 0 && member.owedTicks === 0;
+  const ticksWait = maxDelayTicks(regime.network) === 0 && member.owedTicks === 0;
   const mayLose = isPossible("losses") || (isTarget(slot) && isPossible("partitions"));
-  const hasQuietAnswers = regime.order === "fifo" && ticksWait && !mayBeAsked;
+  const hasQuietAnswers = regime.network.order === "fifo" && ticksWait && !mayBeAsked;
   const found = moves.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;
     const [outcome, ...others] = steps.outcomes(member.node, { kind: "deliver", message: action.message });

@@ -1,6 +1,6 @@
 /**
  * Members at rest: differences between states that a search of safety can ignore in a member that waits
- * (regime `keeps`). A counterexample is searched for again without this reduction.
+ * (`reductions.abstraction`). A counterexample is searched for again without this reduction.
  *
  *  1. An ample delivery (ample.ts) is made at once, as part of the step that makes it possible. A state in
  *     which one waits has only that step, and no property sees a difference. A search of progress does so
@@ -25,6 +25,7 @@
  * All this needs what settled.ts needs: no budget left, no planted bug, no link that may break.
  */
 
+import { maxDelayTicks } from "../cluster/regime.ts";
 import { atLeast } from "../raft/election.ts";
 import { messageTo } from "../raft/message.ts";
 import type { Message } from "../raft/message.ts";
@@ -68,8 +69,8 @@ export function withAmpleDeliveries(
 }
 
 /** Does every message arrive before its receiver ticks? */
-export const isPunctual = ({ delay, prompt, loss }: Regime): boolean =>
-  (prompt || delay === 0) && loss === 0;
+export const isPunctual = ({ network }: Regime): boolean =>
+  maxDelayTicks(network) === 0 && network.loss === 0;
 
 /** Forgets which timeout was drawn, and resets a timer that a message will reset. */
 export function withIdleTimer(member: Member, rules: Rules, regime: Regime): Member {
@@ -119,7 +120,7 @@ export function withoutDeadTimer(member: Member, rules: Rules): Member {
 }
 
 /** May the messages of a settled cluster be delivered in one order? */
-export const isOrderly = ({ loss, order }: Regime): boolean => loss === 0 && order === "fifo";
+export const isOrderly = ({ network: { loss, order } }: Regime): boolean => loss === 0 && order === "fifo";
 
 /** In a settled cluster the first delivery comes before all other moves. */
 export function deliveringFirst(found: MemberMoves, member: Member, rules: Rules): MemberMoves {

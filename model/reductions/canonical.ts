@@ -64,14 +64,14 @@ export interface Reductions {
 export function canonicalForm(members: number, reductions: Reductions): MemberCanonical | null {
   const { numbers, classes, regime, settling, areTermsFar, isDownForGood, hasClients } = reductions;
   const forgetsTerms = numbers && settling !== null;
-  if (forgetsTerms && regime.keeps === "progress") return progressForm(settling, reductions);
+  if (forgetsTerms && regime.reductions.abstraction === "progress") return progressForm(settling, reductions);
   const signatureOf = signing(forgetsTerms ? "terms" : "nothing", true, areTermsFar);
   const numbered = (_slot: number, member: Member): string => signatureOf(member);
   if (classes.length > 0) return symmetricForm(members, numbers ? numbered : () => "", reductions);
   if (!numbers) return null;
   // Nobody reads the state of a member that stays down, and its old term would keep all later terms live.
   // A member that has never run may still start.
-  const ignoresDown = isDownForGood && regime.keeps === "progress";
+  const ignoresDown = isDownForGood && regime.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean => ignoresDown && !up && node.applied !== noIndex;
   return {
     signature: (_slot, member) => (isIgnored(member) ? noSignature : signatureOf(member)),
@@ -90,7 +90,7 @@ export function canonicalForm(members: number, reductions: Reductions): MemberCa
 function progressForm(settling: Settling, { regime, rules }: Reductions): MemberCanonical {
   // A leader of 3.6 reads its followers' commit indexes to decide what to send.
   const commitsAreRead = rules.commitNews === "ifItMoves";
-  const forgetsCommits = !commitsAreRead && regime.order === "fifo" && regime.loss === 0;
+  const forgetsCommits = !commitsAreRead && regime.network.order === "fifo" && regime.network.loss === 0;
   const signatureOf = signing(forgetsCommits ? "termsAndCommits" : "terms");
   const read = memoizedByText((signature) => JSON.parse(signature) as readonly [string, string]);
   const known = new Map<string, MemberRelabelling | null>();
@@ -283,7 +283,7 @@ function renumbering(numbering: Numbering, regime: Regime): (member: Member) => 
     return {
       ...member,
       node: nodeOf(member.node),
-      inbox: regime.order === "any" ? ordered(inbox, regime) : inbox,
+      inbox: regime.network.order === "any" ? ordered(inbox, regime) : inbox,
     };
   };
 }

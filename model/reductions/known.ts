@@ -140,11 +140,9 @@ const budgetsKnownBy: KnownBy<keyof Budgets> = {
 };
 
 /** Every reduction knows these, or looks at them itself. */
-type NetworkFields =
-  | "delay" | "prompt" | "order" | "loss" | "dup" | "skew" | "capacity" | "campaigns" | "depositionsCounted"
-  | "timeouts" | "labels" | "deliveries" | "symmetry" | "keeps";
+type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
-const regimeKnownBy: KnownBy<Exclude<keyof Regime, NetworkFields>> = {
+const regimeKnownBy: KnownBy<Exclude<keyof Regime["network"], NetworkFields> | "lockStep"> = {
   // Members then tick in the order of their names.
   lockStep: ["numbers"],
   timers: ["numbers", "names"],
@@ -163,7 +161,7 @@ export function covers(
   const { budgets } = scenario;
   return (
     knowsRules &&
-    knows(scenario, scenarioKnownBy) && knows(budgets, budgetsKnownBy) && knows(regime, regimeKnownBy)
+    knows(scenario, scenarioKnownBy) && knows(budgets, budgetsKnownBy) && knows({ ...regime.network, lockStep: regime.network.delay === "lockstep" }, regimeKnownBy)
   );
 }
 

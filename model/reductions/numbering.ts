@@ -337,7 +337,7 @@ const messagePositions = (message: Message): readonly number[] => [
 const withNext = (at: number): readonly number[] => [at, at + 1];
 
 /*
- * Numbers that nobody reads any more. Some searches forget them (regime `keeps`), on top of the canonical
+ * Numbers that nobody reads any more. Some searches forget them (`reductions.abstraction`), on top of the canonical
  * form (canonical.ts): the first kind for progress and for safety, whose properties compare terms of
  * entries only with each other; the second kind for progress.
  *

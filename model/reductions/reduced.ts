@@ -1,5 +1,6 @@
 /** Puts the reductions together: each is on where the regime asks for it and its argument covers it. */
 
+import { overrideConfig } from "../cluster/regime.ts";
 import { wholeCluster } from "../cluster/cluster.ts";
 import { withFreeTimers } from "../cluster/free-timers.ts";
 import type { LastingAnswers } from "../cluster/free-timers.ts";
@@ -23,42 +24,43 @@ import { classesOf } from "./symmetry.ts";
 /** A cluster in which states that no question tells apart are one, as far as the regime asks for it. */
 export function cluster(name: string, rules: Rules, scenario: Scenario, regime: Regime): Cluster {
   const withLoss = (left: number): Cluster =>
-    clusterIn(name, rules, scenario, { ...regime, loss: left }, regime.loss);
-  const whole = withLoss(regime.loss);
-  const { keeps = "all", loss } = regime;
-  if (keeps === "all" || loss === 0) return whole;
+    clusterIn(name, rules, scenario, overrideConfig(regime, { loss: left }), regime.network.loss);
+  const whole = withLoss(regime.network.loss);
+  const { abstraction = "none" } = regime.reductions;
+  const { loss } = regime.network;
+  if (abstraction === "none" || loss === 0) return whole;
   const byLeft = [...Array.from({ length: loss }, (_, left) => withLoss(left)), whole];
-  const isReduced = byLeft.some((one) => one.keeps === keeps);
+  const isReduced = byLeft.some((one) => one.abstraction === abstraction);
   if (!isReduced) return whole;
-  return { ...withLossesKnown(byLeft, whole), unreduced: whole.unreduced ?? whole, keeps };
+  return { ...withLossesKnown(byLeft, whole), unreduced: whole.unreduced ?? whole, abstraction };
 }
 
-/** `lossMax`: how many messages might be lost from the start; `regime.loss`: how many are left. */
+/** `lossMax`: how many messages might be lost from the start; `regime.network.loss`: how many are left. */
 function clusterIn(name: string, rules: Rules, scenario: Scenario, regime: Regime, lossMax: number): Cluster {
   const bySlot = rulesBySlot(rules, scenario);
   const isCovered = (reduction: Reduction): boolean => covers(reduction, bySlot, scenario, regime);
-  const mayDeliverFirst = regime.deliveries === "urgentFirst" && isCovered("ample");
+  const mayDeliverFirst = regime.reductions.por && isCovered("ample");
   const plain = wholeCluster(name, rules, scenario, regime, mayDeliverFirst ? ampleOf : undefined);
   const hasClients = plain.initial[0].shared.clients !== undefined;
   const hasChanges = changesOf(scenario, rules).length > 0;
-  const { keeps = "all" } = regime;
+  const { abstraction = "none" } = regime.reductions;
   const areTermsFar = hasBreakages(scenario) || hasChanges || mayFallBehind(rules, scenario);
-  const mayForget = (keeps === "progress" || keeps === "safety") && !areTermsFar && isCovered("timers");
+  const mayForget = (abstraction === "progress" || abstraction === "safety") && !areTermsFar && isCovered("timers");
   const settling = mayForget ? settlingOf(rules, regime, scenario.budgets, lossMax) : null;
   const whole: Cluster = {
     ...plain,
     canonical: canonicalForm(rules.members.length, {
-      numbers: regime.labels === "canonical" && isCovered("numbers"),
-      classes: regime.symmetry === "members" && isCovered("names") ? classesOf(rules.members.length, scenario) : [],
+      numbers: regime.reductions.termNormalization && isCovered("numbers"),
+      classes: regime.reductions.symmetry === true && isCovered("names") ? classesOf(rules.members.length, scenario) : [],
       regime, settling, areTermsFar, rules,
       isDownForGood: !hasChanges && staysDown(scenario),
       hasClients,
     }),
-    keeps: settling === null ? "all" : keeps,
+    abstraction: settling === null ? "none" : abstraction,
   };
-  if (regime.timers === "free") return withTimersFree(whole, lastingAnswers(rules, scenario, regime));
+  if (regime.network.timers === "free") return withTimersFree(whole, lastingAnswers(rules, scenario, regime));
   if (settling === null) return whole;
-  return (keeps === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
+  return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
 }
 
 const hasBreakages = ({ broken, flappingLinks, pauseTicks, memberOverrides }: Scenario): boolean =>
@@ -76,7 +78,7 @@ const mayFallBehind = (
 const staysDown = ({ budgets }: Scenario): boolean => budgets.crashes === 0 && budgets.restarts === 0;
 
 /** Which answers to a leader may still count later, though they change nothing now (free-timers.ts)? */
-function lastingAnswers(rules: Rules, { budgets, steps }: Scenario, { dup }: Regime): LastingAnswers {
+function lastingAnswers(rules: Rules, { budgets, steps }: Scenario, { network: { dup } }: Regime): LastingAnswers {
   if (budgets.proposals > 0 || dup > 0 || steps !== undefined) return "all";
   return rules.repeatedRead === "sameId" ? "ofReads" : "none";
 }
@@ -93,7 +95,7 @@ function withTimersFree(whole: Cluster, lasting: LastingAnswers): Cluster {
 function withMembersAtRest(whole: Cluster, regime: Regime): Cluster {
   const delivered = withAmpleDeliveries(whole.moves, whole.partName);
   const atRest = (slot: number, member: Member): Member =>
-    withIdleTimer(regime.prompt ? member : delivered(slot, member), whole.rules, regime);
+    withIdleTimer(regime.network.delay === "sync" ? member : delivered(slot, member), whole.rules, regime);
   const delivering: Cluster = {
     ...whole,
     moves: (slot, member) => deliveringFirst(whole.moves(slot, member), member, whole.rules),

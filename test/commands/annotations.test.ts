@@ -8,7 +8,7 @@ import { lanRegime } from "../../model/cluster/regime.ts";
 import type { Report, Result } from "../../traces/formats/document.ts";
 
 const result = (changed: Partial<Result>): Result => ({
-  variant: "mine", scenario: "rejoin", regime: lanRegime, property: "ElectionSafety", verdict: "holds",
+  variant: "mine", scenario: "rejoin", ...lanRegime, property: "ElectionSafety", verdict: "holds",
   ...changed,
 });
 

@@ -34,7 +34,7 @@ test("the incident is one screen, with pages that are there", async (context) =>
 
 test("what the incident calls recorded is what the long searches found", () => {
   const late = stored("incident").rows.find(
-    ({ variant, regime }) => variant === "etcd-3.4+prevote" && !regime.prompt,
+    ({ variant, network }) => variant === "etcd-3.4+prevote" && network.delay !== "sync",
   );
   assert.equal(recorded.isBounded, late?.eventuallyStableLeader === "holds");
 });

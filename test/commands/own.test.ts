@@ -8,6 +8,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 import { stripVTControlCharacters } from "node:util";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { explore, noLimits } from "../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../checker/api.ts";
 import { check, parseTrace, replay } from "../../checker/api.ts";
@@ -18,7 +19,7 @@ import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import { linesOf } from "../../checker/commands/report.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
 
-const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { prompt: true } } as const;
+const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
 
 const own = (name: string, isBroken: (members: readonly MemberView[]) => boolean): UserProperty => ({
   name,
@@ -36,7 +37,7 @@ const oneAnswer = own("OneAnswerAtATime", (members) =>
 
 /** Does a search under this regime find what breaks it? It visits every state. */
 async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
-  const question = setupOf(prompt.variant, { ...prompt, budgets: {}, regime });
+  const question = { ...setupOf(prompt.variant, prompt), regime };
   const explored = await explore(observedWhole(clusterOf(question)), {
     properties: [adapted(property, "test")],
     limits: noLimits,
@@ -53,21 +54,21 @@ async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
 test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
   const { regime } = setupOf(prompt.variant, { budgets: {}, regime: prompt.regime });
   const full = unreduced(regime);
-  assert.equal(await finds(termsBelow153, { ...full, labels: "canonical" }), false);
-  assert.equal(await finds(oneAnswer, { ...full, deliveries: "urgentFirst" }), false);
+  assert.equal(await finds(termsBelow153, overrideConfig(full, { termNormalization: true })), false);
+  assert.equal(await finds(oneAnswer, overrideConfig(full, { por: true })), false);
   const { results, explorations } = await check(prompt, { properties: [termsBelow153, oneAnswer] });
   assert.deepEqual(
     results.map(({ property, verdict }) => [property, verdict]),
     [["TermsBelow153", "violated"], ["OneAnswerAtATime", "violated"]],
   );
   assert.equal(explorations.length, 1);
-  for (const { regime: used } of results) assert.deepEqual(used, { ...full });
+  for (const result of results) assert.deepEqual(overrideConfig(result), { ...full });
 });
 
 test("a reduction that is asked for together with a property of one's own is refused", async () => {
-  const reductions = [{ labels: "canonical" }, { deliveries: "urgentFirst" }, { symmetry: "members" }] as const;
+  const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
-    const asking = { ...prompt, regime: { prompt: true, ...reduction } };
+    const asking = { ...prompt, regime: { delay: "sync", ...reduction } } as const;
     await assert.rejects(check(asking, { properties: [oneAnswer] }), /could hide what OneAnswerAtATime asks/);
   }
 });
@@ -75,8 +76,8 @@ test("a reduction that is asked for together with a property of one's own is ref
 test("built-in properties keep their reductions beside one of one's own", async () => {
   const asked = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(prompt, asked);
-  const labels = results.map(({ property, regime }) => [property, regime.labels]);
-  assert.deepEqual(labels, [["ElectionSafety", "canonical"], ["TermsBelow153", "absolute"]]);
+  const labels = results.map(({ property, reductions }) => [property, reductions.termNormalization]);
+  assert.deepEqual(labels, [["ElectionSafety", true], ["TermsBelow153", false]]);
   const report = { format: "quorate-report", version: 2, results, explorations } as const;
   const order = linesOf(report, null).flatMap((line) => {
     const [first = ""] = stripVTControlCharacters(line).trim().split(/[ ,]/);
@@ -88,7 +89,7 @@ test("built-in properties keep their reductions beside one of one's own", async 
 
 test("a verdict that a bound on campaigns limits says so", async () => {
   const calm = own("NoPanicHere", (members) => members.some(({ panic }) => panic !== null));
-  const asking = { ...prompt, variant: "etcd-3.1.4", regime: { prompt: true, campaigns: 1 } };
+  const asking = { ...prompt, variant: "etcd-3.1.4", regime: { delay: "sync", maxCampaigns: 1 } } as const;
   const { results } = await check(asking, { properties: [calm] });
   assert.equal(results[0]?.verdict, "unknown");
   assert.match(results[0].notes?.join() ?? "", /^no violation within 1 campaign; the limit was reached [\d,]+ times/);

@@ -36,7 +36,7 @@ const anything = {
     crashes: 99, restarts: 99, partitions: 99, heals: 99, soloCampaigns: 99,
     proposals: 99, transfers: 99,
   },
-  regime: { delay: null, skew: null, order: "any", loss: 99, dup: 99 },
+  regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
 
 test("a walk is the same again, takes every kind of action, and each is enabled", () => {

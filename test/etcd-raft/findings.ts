@@ -30,7 +30,7 @@ export interface Found {
 export async function* findings(statesMax: number): AsyncGenerator<Found> {
   for (const scenario of scenarioNames) {
     for (const variant of libraryVariants) {
-      for (const regime of [{ prompt: true }, { delay: 0 }]) {
+      for (const regime of [{ delay: "sync" }, { delay: 0 }] as const) {
         const transfers = scenario === "leader-crash" ? { transfers: 1 } : {};
         const question = setupOf(variant, { scenario, budgets: transfers, regime });
         const traces: Trace[] = [];

@@ -121,8 +121,8 @@ async function stepsOneByOne(driver: Driver): Promise<Tally> {
   let tally = noTally;
   for (const scenario of scenarioNames) {
     for (const variant of libraryVariants) {
-      for (const regime of [{ prompt: true }, { delay: 0 }, { delay: null, skew: null, loss: 1 }]) {
-        const labels = { labels: "absolute", campaigns: 3 } as const;
+      for (const regime of [{ delay: "sync" }, { delay: 0 }, { delay: "async", skew: "async", loss: 1 }] as const) {
+        const labels = { termNormalization: false, maxCampaigns: 3 } as const;
         const budgets = { proposals: 1, transfers: 1 };
         const asked = clusterOf(setupOf(variant, { scenario, budgets, regime: { ...regime, ...labels } }));
         const short = { ...asked, initial: [shortened(asked.initial[0])] } as const;

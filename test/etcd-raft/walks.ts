@@ -5,7 +5,7 @@ import { setupOf } from "../../checker/check/setup.ts";
 import { actionsOf } from "../searches/exploring.ts";
 import { randomOf } from "../../checker/simulate/simulate.ts";
 import { cluster } from "../../model/reductions/reduced.ts";
-import type { Budgets, Regime } from "../../model/cluster/regime.ts";
+import type { Budgets, ConfigOverrides } from "../../model/cluster/regime.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { scenarioNames, scenarios, settingsOf } from "../../model/cluster/scenarios.ts";
 import type { ScenarioName } from "../../model/cluster/scenarios.ts";
@@ -25,11 +25,11 @@ const many: Budgets = {
   transfers: 6,
 };
 
-const regimes: readonly Partial<Regime>[] = [
-  { prompt: true },
+const regimes: readonly ConfigOverrides[] = [
+  { delay: "sync" },
   { delay: 0, loss: 4 },
   { delay: 1, order: "any", loss: 6, dup: 4 },
-  { delay: null, skew: null, order: "any", loss: 30, dup: 30 },
+  { delay: "async", skew: "async", order: "any", loss: 30, dup: 30 },
 ];
 
 /** The library takes pre-votes without leases too; no server asks that of it. */
@@ -65,7 +65,7 @@ export function walkOf(
     members: pick([3, 3, 5]) + (isReplaced ? 1 : 0),
     electionTick: pick([2, 3, 5, 10]),
     budgets: pick<Partial<Budgets>>([{}, many, many]),
-    regime: { ...pick(regimes), campaigns: null },
+    regime: { ...pick(regimes), maxCampaigns: null },
   });
   const set = { ...question.scenario, oneEntryPerAppend: pick([false, true]), targets: [1, 2, 3, 4, 5] };
   const rules = { ...variant.rules, ...settingsOf(set), maxInflight: pick([256, 256, 1, 2]) };

@@ -65,7 +65,7 @@ test("JSON that nests beyond all need is refused, and says where", () => {
 });
 
 test("a report's lines for GitHub hold no command of a name's", () => {
-  const result = { variant: "v\n::error::x", scenario: "s", property: "p,a:b", verdict: "violated", regime: {} };
+  const result = { variant: "v\n::error::x", scenario: "s", property: "p,a:b", verdict: "violated", network: {} };
   const report = { results: [result], explorations: [] } as unknown as Parameters<typeof githubOf>[0];
   const lines = githubOf(report).split("\n");
   assert.equal(lines.length, 2);

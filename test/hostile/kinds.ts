@@ -134,7 +134,7 @@ async function reported(random: Random): Promise<string | null> {
   const text = (): string => one(random, strangeTexts) + one(random, strangeTexts);
   const result = {
     variant: text(), scenario: text(), property: text(), reason: text(), verdict: "violated",
-    trace: text(), depth: 3, notes: [text()], regime: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
+    trace: text(), depth: 3, notes: [text()], network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   };
   const report = { format: "quorate-report", version: 2, explorations: [], results: [result] } as unknown as Report;
   const github = githubOf(report);

@@ -59,7 +59,7 @@ const raftLines = incident.split("\n").flatMap((line) => {
 const budgets = { crashes: 9, restarts: 9, partitions: 9, heals: 9, soloCampaigns: 9, proposals: 99, transfers: 9 };
 const setup = setupOf("etcd-3.1.4", {
   scenario: "bootstrap", budgets,
-  regime: { delay: null, skew: null, order: "any", loss: 99, dup: 99 },
+  regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
 const machine = machineOf(clusterOf(setup));
 const steps = randomWalk(machine, 5);

@@ -11,7 +11,7 @@ const alone = { scenario: "replace-member", members: 2, budgets: { crashes: 0 } 
 
 /** Whether every execution keeps or regains a leader, and whether one stays possible. */
 async function leaderWhile(changes: readonly OperatorStep[], start = dead): Promise<readonly string[]> {
-  const setup = { variant: "etcd-3.5", changes, regime: { prompt: true }, ...start };
+  const setup = { variant: "etcd-3.5", changes, regime: { delay: "sync" }, ...start } as const;
   const { results } = await check(setup, { properties: ["EventuallyStableLeader", "StableLeaderReachable"] });
   return results.map(({ verdict }) => verdict);
 }

@@ -30,7 +30,7 @@ function named(name: string): ClusterProperty {
 
 /** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
 const questionAbout = (variant: string): Setup =>
-  setupOf(variant, { budgets: {}, regime: { depositionsCounted: 1 } });
+  setupOf(variant, { budgets: {}, regime: { countedStepDowns: 1 } });
 
 const withoutBug = (question: Setup): Setup => ({
   ...question,

@@ -64,7 +64,7 @@ test("lease reads are fresh while clocks stay less than half an election timeout
   for (const electionTick of isDeep ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [[half - 1, /^holds/], [half, /^violated/]] as const) {
-      const regime = { prompt: true, skew } as const;
+      const regime = { delay: "sync", skew } as const;
       assert.match(verdictOf(await check({ ...start, electionTick, regime }, { properties: ["LinearizableReads"] })), verdict);
     }
   }
@@ -72,7 +72,7 @@ test("lease reads are fresh while clocks stay less than half an election timeout
 
 test("reductions change no verdict about reads", async () => {
   const one = { reads: 1, readRetries: 0 };
-  const plain = { delay: null, skew: null, labels: "absolute", symmetry: "none", keeps: "all" } as const;
+  const plain = { delay: "async", skew: "async", termNormalization: false, symmetry: false, abstraction: "none" } as const;
   for (const [rules, verdict] of [[{}, "holds"], [{ earlyRead: "answered" }, "violated 8"]] as const) {
     const [reduced, whole] = [await asked(withRules(rules), one), await asked(withRules(rules), one, plain)];
     assert.deepEqual([reduced, whole].map(verdictOf), [verdict, verdict]);

@@ -11,17 +11,17 @@ import type { Cluster } from "../../model/cluster/system.ts";
 import { noIndex } from "../../model/raft/node.ts";
 import { nodeKey } from "../../model/cluster/member.ts";
 import type { NodeState } from "../../model/raft/node.ts";
-import { lanRegime } from "../../model/cluster/regime.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides, Regime } from "../../model/cluster/regime.ts";
 import { eagerRound, eagerStart, everyDraw, seeded } from "./eager.ts";
 import type { Draw, EagerCluster } from "./eager.ts";
 import type { Odds } from "../../traces/formats/document.ts";
 import { isDeep, whenDeep } from "../deep.ts";
 
-function clusterAt(variant: string, electionTick: number, given: Partial<Regime>): Cluster {
+function clusterAt(variant: string, electionTick: number, given: ConfigOverrides): Cluster {
   const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
   const question = setupOf(variant, start);
-  const regime: Regime = { ...lanRegime, skew: null, deliveries: "interleaved", ...given };
+  const regime: Regime = overrideConfig(lanRegime, { skew: "async", por: false, ...given });
   return clusterOf({ ...question, regime });
 }
 
@@ -120,7 +120,7 @@ for (const [variant, electionTick, rounds, orders] of [
   ...(isDeep ? longHazards : []),
 ] as const) {
   test(`${variant}: hazards at electionTick ${electionTick} lead where all draws lead`, () => {
-    const cluster = clusterAt(variant, electionTick, { labels: "absolute" });
+    const cluster = clusterAt(variant, electionTick, { termNormalization: false });
     for (const at of isDeep ? orders : orders.slice(0, 1)) {
       const order = permutations([0, 1, 2])[at] ?? [];
       const expected = eagerly(cluster, order, rounds);

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { oddsOf, permutations } from "../../checker/check/odds.ts";
 import type { OddsOptions } from "../../checker/check/odds.ts";
 import { oddsCommand } from "../../checker/commands/odds.ts";
@@ -68,7 +69,7 @@ test("a cluster that is stable from the start takes no time", () => {
 
 test("a cluster that has lost its quorum never becomes stable, which is not a cut", () => {
   const question = setupOf("etcd-3.4+prevote", { electionTick: 3, budgets: {}, regime: {} });
-  const regime = { ...question.regime, skew: null, deliveries: "interleaved" } as const;
+  const regime = overrideConfig(question.regime, { skew: "async", por: false });
   const cluster = clusterOf({ ...question, regime });
   const [{ parts, shared }] = cluster.initial;
   const lost = parts.map((member, slot) => (slot === 0 ? member : crashed(member)));
@@ -238,7 +239,7 @@ test("an event some rounds before the end counts in its own round, if it was the
 
 test("a start from which nothing is left to happen takes no round", () => {
   const chain: Chain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
-  const expected = { distribution: [1], campaigns: 0, depositions: 0, neverStableProbability: 0, truncatedProbability: 0 };
+  const expected = { distribution: [1], maxCampaigns: 0, depositions: 0, neverStableProbability: 0, truncatedProbability: 0 };
   assert.deepEqual(lastElectionOf(chain), expected);
 });
 

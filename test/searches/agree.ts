@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { noLimits } from "../../checker/explore/explore.ts";
 import type { Explored } from "../../checker/explore/explore.ts";
 import { canonicalOf, stateKey } from "../../checker/explore/plain.ts";
@@ -13,7 +14,7 @@ import type { Setup } from "../../checker/check/setup.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
 
 type Found = Explored<Member, Environment>;
@@ -72,10 +73,10 @@ const depthsOf = ({ violations }: Found): readonly (number | null)[] =>
   violations.map((violation) => violation?.depth ?? null);
 
 /** The reductions that leave depths as they are; the third makes them no less. */
-const off: readonly Partial<Regime>[] = [
-  { labels: "absolute" },
+const off: readonly ConfigOverrides[] = [
+  { termNormalization: false },
   { timeouts: "eager" },
-  { deliveries: "interleaved" },
+  { por: false },
 ];
 
 /** How many reductions were compared: a graph that is too large without one is left out. */
@@ -84,14 +85,14 @@ export async function assertReductions(question: Setup, statesMax: number): Prom
   if (reduced === null) return 0;
   let compared = 0;
   for (const regime of off) {
-    const unreduced = { ...question, regime: { ...question.regime, ...regime } };
+    const unreduced = { ...question, regime: overrideConfig(question.regime, regime) };
     const full = await wholeSearch(unreduced, 8 * statesMax);
     if (full === null) continue;
     const name = JSON.stringify(regime);
     assert.deepEqual(answersOf(full), answersOf(reduced), name);
-    if (regime.deliveries === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
+    if (regime.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
     else assertNoLess(depthsOf(reduced), depthsOf(full));
-    if (regime.labels !== undefined) assertMerged(question, full, reduced);
+    if (regime.termNormalization !== undefined) assertMerged(question, full, reduced);
     compared += 1;
   }
   return compared;

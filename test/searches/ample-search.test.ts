@@ -204,7 +204,7 @@ test("a delivery comes first only under the conditions that the argument needs",
 test("an answer comes first only where no cut can take it away, and no owed tick can pass before it", () => {
   const message = answer("MsgHeartbeatResp", 0);
   const isFirst = (partitions: number, owedTicks: number): boolean => {
-    const regime = { delay: 0, prompt: false } as const;
+    const regime = { delay: 0 } as const;
     const question = setupOf("etcd-3.4", { budgets: { ...noFaults, partitions }, regime });
     const scenario = { ...question.scenario, targets: [leader.id] };
     const { initial, moves } = clusterOf({ ...question, scenario });

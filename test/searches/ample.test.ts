@@ -8,6 +8,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { plainSuccessors, stateKey } from "../../checker/explore/plain.ts";
 import { clusterOf } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
@@ -133,7 +134,7 @@ test("an ample delivery commutes with every other step", (context) => {
         targets: [1, 2, 3],
         budgets: { ...asked.scenario.budgets, ...own },
       };
-      const regime = { ...asked.regime, ...network, campaigns: null, delay: asked.regime.delay ?? 0 };
+      const regime = overrideConfig(asked.regime, { ...network, maxCampaigns: null, ...(asked.regime.network.delay === "async" && { delay: 0 }) });
       compared += walk({ ...asked, scenario, regime }, some);
     }),
     seeded(context, isDeep ? 1000 : 12),

@@ -9,14 +9,14 @@ import { setupOf } from "../../checker/check/setup.ts";
 import { noLimits } from "../../checker/explore/explore.ts";
 import { propertyNamed } from "../../checker/properties/properties.ts";
 import { mutants } from "../../model/cluster/variants.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { isDeep } from "../deep.ts";
 
-const shrunk: readonly Partial<Regime>[] = [
-  { campaigns: 0 },
-  { campaigns: 1 },
+const shrunk: readonly ConfigOverrides[] = [
+  { maxCampaigns: 0 },
+  { maxCampaigns: 1 },
   { capacity: 1 },
-  { labels: "absolute", campaigns: 1 },
+  { termNormalization: false, maxCampaigns: 1 },
 ];
 
 for (const mutant of mutants) {
@@ -24,7 +24,7 @@ for (const mutant of mutants) {
     const property = propertyNamed(mutant.caughtBy);
     assert.ok(property !== null);
     for (const regime of shrunk) {
-      const question = setupOf(mutant, { budgets: {}, regime: { depositionsCounted: 1, ...regime } });
+      const question = setupOf(mutant, { budgets: {}, regime: { countedStepDowns: 1, ...regime } });
       const run = silentRun({ ...noLimits, statesMax: isDeep ? 60_000 : 8_000 });
       const { evaluated, exploration } = await evaluate(question, [property], false, run);
       const told = `${JSON.stringify(regime)}: ${exploration.states} states`;

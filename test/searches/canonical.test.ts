@@ -5,6 +5,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { canonicalOf, plainSuccessors, stateKey } from "../../checker/explore/plain.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
@@ -73,7 +74,7 @@ const question = fc
       ...asked.scenario,
       budgets: { ...asked.scenario.budgets, proposals, crashes, restarts: crashes },
     },
-    regime: { ...asked.regime, campaigns: null },
+    regime: overrideConfig(asked.regime, { maxCampaigns: null }),
   }));
 const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" });
 

@@ -21,10 +21,10 @@ const settings: Readonly<Record<string, Options>> = {
     regime: { loss: 1, dup: 1, order: "any", delay: 1 },
   },
   "with every draw at its reset": { budgets: {}, regime: { timeouts: "eager" } },
-  "with no bound on delay and skew": { budgets: {}, regime: { delay: null, skew: null } },
+  "with no bound on delay and skew": { budgets: {}, regime: { delay: "async", skew: "async" } },
   "with every fault and request": {
     budgets: { crashes: 1, restarts: 1, partitions: 1, heals: 1, proposals: 1, transfers: 1 },
-    regime: { depositionsCounted: 2, campaigns: 3 },
+    regime: { countedStepDowns: 2, maxCampaigns: 3 },
   },
 };
 

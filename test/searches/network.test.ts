@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { networkText, onlyIfInstant } from "../../checker/check/network.ts";
-import { lanRegime } from "../../model/cluster/regime.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
 import type { ComparisonRow } from "../../traces/formats/document.ts";
 import { stored } from "../figures.ts";
 import { quorate } from "../commands/in-process.ts";
@@ -32,10 +32,10 @@ test("safety is searched where messages race with ticks, also beside other quest
 });
 
 test("no two networks have the same words", () => {
-  const delays = [{ prompt: true }, ...[null, 0, 1, 2].map((delay) => ({ delay }))];
+  const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
   const texts = delays.flatMap((delay) =>
-    [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: null }].map((more) =>
-      networkText({ ...lanRegime, ...delay, ...(more as object) }),
+    [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map((more) =>
+      networkText(overrideConfig(lanRegime, { ...delay, ...(more as object) })),
     ),
   );
   assert.equal(new Set(texts).size, texts.length);
@@ -53,7 +53,7 @@ test("what is said of another network is what the long searches found", () => {
   ];
   for (const variant of new Set(rows.map((row) => row.variant))) {
     const own = (isInstant: boolean): ComparisonRow | undefined =>
-      rows.find(({ variant: name, regime }) => name === variant && regime.prompt === isInstant);
+      rows.find(({ variant: name, network }) => name === variant && network.delay === "sync" === isInstant);
     const before = unboundedIn(own(true));
     const differing = unboundedIn(own(false)).filter((name) => !before.includes(name));
     assert.deepEqual(onlyIfInstant[variant] ?? [], differing, variant);

@@ -55,7 +55,7 @@ test("a far gap that one more entry made shorter may be near or far; by more, it
 });
 
 const cluster = (): Cluster =>
-  clusterOf(setupOf("etcd-3.4", { budgets: {}, regime: { delay: null, skew: null } }));
+  clusterOf(setupOf("etcd-3.4", { budgets: {}, regime: { delay: "async", skew: "async" } }));
 
 const changed = (state: State, slot: number, change: (node: NodeState) => NodeState): State => ({
   ...state,

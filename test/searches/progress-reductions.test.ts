@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { progressOf } from "../../checker/analysis/progress.ts";
 import { flagWhatReaches, flagWhereEdge, sharedComponents } from "../../checker/analysis/components.ts";
 import { stableStates } from "../../checker/analysis/liveness.ts";
@@ -17,7 +18,7 @@ import type { Member } from "../../model/cluster/member.ts";
 import { isUpToDate, lastIndex, lastTerm } from "../../model/raft/log.ts";
 import { settingsOf } from "../../model/cluster/scenarios.ts";
 import { marks } from "../../model/cluster/environment.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { settlingOf } from "../../model/reductions/settled.ts";
 import { progressPropertyNamed, safetyProperties } from "../../checker/properties/properties.ts";
 import type { Trace } from "../../traces/formats/document.ts";
@@ -29,29 +30,29 @@ import { classesOf } from "./classes.ts";
 import { exploring } from "./exploring.ts";
 import { isDeep, whenDeep as skip } from "../deep.ts";
 
-const asked = (variant: string, electionTick: number, regime: Partial<Regime>) =>
+const asked = (variant: string, electionTick: number, regime: ConfigOverrides) =>
   setupOf(variant, { electionTick, budgets: {}, regime });
 
-const found = (variant: string, electionTick: number, regime: Partial<Regime>) =>
+const found = (variant: string, electionTick: number, regime: ConfigOverrides) =>
   exploring(clusterOf(asked(variant, electionTick, regime)), { keepsGraph: true });
 
-type Case = readonly [variant: string, electionTick: number, regime: Partial<Regime>];
+type Case = readonly [variant: string, electionTick: number, regime: ConfigOverrides];
 
 const cases: readonly Case[] = [
-  ["etcd-3.1.4", 3, { prompt: true, campaigns: 2 }],
-  ["etcd-3.4", 4, { prompt: true }],
-  ["etcd-3.4", 3, { prompt: true, order: "any" }],
-  ["etcd-3.6", 3, { prompt: true }],
-  ["etcd-3.4", 3, { prompt: true, loss: 1, campaigns: 1 }],
+  ["etcd-3.1.4", 3, { delay: "sync", maxCampaigns: 2 }],
+  ["etcd-3.4", 4, { delay: "sync" }],
+  ["etcd-3.4", 3, { delay: "sync", order: "any" }],
+  ["etcd-3.6", 3, { delay: "sync" }],
+  ["etcd-3.4", 3, { delay: "sync", loss: 1, maxCampaigns: 1 }],
   // Those of 3.5 are the rules of 3.4 with pre-vote.
   ...(isDeep
     ? ([
-        ["etcd-3.5", 3, { prompt: true }],
-        ["etcd-3.4", 3, { prompt: true, loss: 1 }],
-        ["etcd-3.4", 3, { delay: 0, campaigns: 1 }],
-        ["etcd-3.4", 3, { prompt: true, loss: 1, order: "any" }],
-        ["etcd-3.4", 4, { delay: 0, loss: 1, campaigns: 1 }],
-        ["etcd-3.5", 4, { prompt: true, loss: 2 }],
+        ["etcd-3.5", 3, { delay: "sync" }],
+        ["etcd-3.4", 3, { delay: "sync", loss: 1 }],
+        ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
+        ["etcd-3.4", 3, { delay: "sync", loss: 1, order: "any" }],
+        ["etcd-3.4", 4, { delay: 0, loss: 1, maxCampaigns: 1 }],
+        ["etcd-3.5", 4, { delay: "sync", loss: 2 }],
       ] as const)
     : []),
 ];
@@ -62,7 +63,7 @@ for (const [variant, electionTick, regime] of cases) {
   test(`reduced, the graph has the same answers and as many classes: ${title}`, async () => {
     const [whole, reduced] = [
       await found(variant, electionTick, regime),
-      await found(variant, electionTick, { ...regime, keeps: "progress" }),
+      await found(variant, electionTick, { ...regime, abstraction: "progress" }),
     ];
     assert.ok(reduced.states < whole.states);
     const answers = [whole, reduced].map((one) => {
@@ -78,8 +79,8 @@ for (const [variant, electionTick, regime] of cases) {
 /** Is a state of this question told to be settled? */
 function tellingSettled({ variant, scenario, regime }: Setup): (state: MachineState) => boolean {
   const rules = { ...variant.rules, ...settingsOf(scenario) };
-  const byLossesLeft = Array.from({ length: regime.loss + 1 }, (_, loss) =>
-    settlingOf(rules, { ...regime, loss }, scenario.budgets, regime.loss),
+  const byLossesLeft = Array.from({ length: regime.network.loss + 1 }, (_, loss) =>
+    settlingOf(rules, overrideConfig(regime, { loss }), scenario.budgets, regime.network.loss),
   );
   return ({ parts, shared }) => {
     const settling = byLossesLeft[shared.left.losses] ?? null;
@@ -89,7 +90,7 @@ function tellingSettled({ variant, scenario, regime }: Setup): (state: MachineSt
 
 test("a cluster that is told to be settled is stable, and most stable ones are told", async () => {
   for (const [variant, electionTick, regime] of cases) {
-    if (regime.campaigns !== undefined) continue;
+    if (regime.maxCampaigns !== undefined) continue;
     const isSettled = tellingSettled(asked(variant, electionTick, regime));
     const { graph, states, stateAt, flagStates } = await found(variant, electionTick, regime);
     assert.ok(graph !== null);
@@ -156,25 +157,25 @@ function isLeaderless(members: readonly Member[]): boolean {
 
 test("until the latest term has a leader, a search that keeps what safety reads shows all there is", { skip }, async () => {
   for (const [variant, bounds] of [
-    ["etcd-3.4", { campaigns: 1 }],
-    ["etcd-3.4+prevote", { prompt: true }],
-    ["etcd-3.4", { prompt: true, loss: 1 }],
-    ["etcd-3.1.4", { prompt: true }],
+    ["etcd-3.4", { maxCampaigns: 1 }],
+    ["etcd-3.4+prevote", { delay: "sync" }],
+    ["etcd-3.4", { delay: "sync", loss: 1 }],
+    ["etcd-3.1.4", { delay: "sync" }],
   ] as const) {
-    const views = async (regime: Partial<Regime>): Promise<ReadonlySet<string>> => {
+    const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
       const { states, stateAt } = await exploring(clusterOf(asked(variant, 3, { ...bounds, ...regime })));
       const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
       return new Set(all.filter(isLeaderless).map(viewOf));
     };
-    const reduced = await views({ keeps: "safety", symmetry: "members" });
+    const reduced = await views({ abstraction: "safety", symmetry: true });
     const missed = [...(await views({}))].filter((view) => !reduced.has(view));
     assert.deepEqual(missed, [], variant);
   }
 });
 
 /** Planted behind the back of the reductions, which otherwise are off with a bug. */
-async function violatedWith(bug: Bug, variant: string, regime: Partial<Regime>): Promise<readonly string[]> {
-  const system = clusterOf(asked(variant, 4, { prompt: true, ...regime }));
+async function violatedWith(bug: Bug, variant: string, regime: ConfigOverrides): Promise<readonly string[]> {
+  const system = clusterOf(asked(variant, 4, { delay: "sync", ...regime }));
   (system.rules as { bug: Bug | null }).bug = bug;
   const { violations } = await exploring(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
@@ -185,7 +186,7 @@ test("what a planted bug violates is violated as well where only what safety rea
     let violated = 0;
     for (const bug of bugs) {
       const whole = await violatedWith(bug, "etcd-3.4", { loss });
-      const reduced = await violatedWith(bug, "etcd-3.4", { loss, keeps: "safety", symmetry: "members" });
+      const reduced = await violatedWith(bug, "etcd-3.4", { loss, abstraction: "safety", symmetry: true });
       assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
       violated += Math.min(1, whole.length);
     }
@@ -198,11 +199,11 @@ test("a member that is dead from the start to the end is not numbered, and no an
   const alive = { ...dead, condition: "up", lead: "sn-2" } as const;
   const cluster = [{ ...alive, name: "mn-0" }, { ...alive, name: "mn-1" }, dead];
   const header = { format: "quorate-scenario", version: 2, name: "dead", extends: "rejoin" } as const;
-  const explored = (keeps: "all" | "progress") => {
-    const asked = { scenario: { ...header, electionTick: 3, cluster }, regime: { prompt: true, keeps } };
+  const explored = (abstraction: "none" | "progress") => {
+    const asked = { scenario: { ...header, electionTick: 3, cluster }, regime: { delay: "sync", abstraction } } as const;
     return exploring(clusterOf(setupOf("etcd-3.4", asked)), { keepsGraph: true });
   };
-  const [whole, reduced] = [await explored("all"), await explored("progress")];
+  const [whole, reduced] = [await explored("none"), await explored("progress")];
   assert.ok(reduced.states < whole.states);
   assert.equal(classesOf(reduced), classesOf(whole));
   const answers = [whole, reduced].map((one) => {

@@ -4,7 +4,7 @@ import fc from "fast-check";
 
 import { setupOf } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { bugs } from "../../model/raft/rules.ts";
 import type { Bug, VersionRules } from "../../model/raft/rules.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
@@ -37,19 +37,17 @@ const rarely = fc.oneof(
 );
 const budgets = budgetsOf(rarely);
 
-const regime: fc.Arbitrary<Partial<Regime>> = fc
+const regime: fc.Arbitrary<ConfigOverrides> = fc
   .record({
-    delay: fc.constantFrom(0, 0, 0, 1, null),
-    prompt: fc.constantFrom(true, true, true, false),
+    delay: fc.constantFrom<NonNullable<ConfigOverrides["delay"]>[]>("sync", "sync", "sync", "sync", "sync", "sync", 0, 1, "async"),
     order: fc.constantFrom("fifo", "any"),
     loss: rarely,
     dup: rarely,
     skew: fc.constantFrom(1, 1, 1, 2),
     capacity: fc.constantFrom(8, 8, 8, 2, 1),
-    campaigns: fc.constantFrom(0, 1, 1, 1, 2),
-    depositionsCounted: fc.constantFrom(null, 2),
-  })
-  .map((given) => (given.prompt ? { ...given, delay: 0 } : given));
+    maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2),
+    countedStepDowns: fc.constantFrom(null, 2),
+  });
 
 export const randomQuestion: fc.Arbitrary<Setup> = fc
   .record({

@@ -6,32 +6,32 @@ import fc from "fast-check";
 
 import { setupOf, variantsAndMutants } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
-import { clusterBudgets } from "../../model/cluster/regime.ts";
-import type { Budgets, Regime } from "../../model/cluster/regime.ts";
+import { clusterBudgets, overrideConfig } from "../../model/cluster/regime.ts";
+import type { Budgets, ConfigOverrides } from "../../model/cluster/regime.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import { eachOf } from "../../traces/formats/shared-types.ts";
 
 /** Mostly 0, as each 1 multiplies the states. */
 const rarely = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: fc.constant(1) });
 
-const network = fc.constantFrom<Partial<Regime>[]>(
-  { delay: 0, prompt: true },
+const network = fc.constantFrom<ConfigOverrides[]>(
+  { delay: "sync" },
   { delay: 0 },
   { delay: 1 },
-  { delay: null, skew: null, capacity: 2 },
+  { delay: "async", skew: "async", capacity: 2 },
 );
 
-const regime: fc.Arbitrary<Partial<Regime>> = fc
+const regime: fc.Arbitrary<ConfigOverrides> = fc
   .tuple(
     network,
     fc.record({
       order: fc.constantFrom("fifo", "any"),
       loss: rarely,
       dup: rarely,
-      campaigns: fc.integer({ min: 1, max: 2 }),
+      maxCampaigns: fc.integer({ min: 1, max: 2 }),
     }),
   )
-  .map(([given, rest]) => ({ ...given, ...rest, depositionsCounted: 1 }));
+  .map(([given, rest]) => ({ ...given, ...rest, countedStepDowns: 1 }));
 
 /** Of each kind of step as many as `times` says. */
 export const budgetsOf = (times: fc.Arbitrary<number>): fc.Arbitrary<Budgets> =>
@@ -72,7 +72,7 @@ export async function forQuestions(
   );
 }
 
-export const withRegime = (question: Setup, regime: Partial<Regime>): Setup => ({
+export const withRegime = (question: Setup, regime: ConfigOverrides): Setup => ({
   ...question,
-  regime: { ...question.regime, ...regime },
+  regime: overrideConfig(question.regime, regime),
 });

@@ -12,7 +12,7 @@ import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import { noFaults } from "../../model/cluster/regime.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import type { SeenEnvironment } from "../../model/cluster/environment.ts";
 import type { SeenMember } from "../../model/cluster/member.ts";
 import { exploring } from "./exploring.ts";
@@ -73,17 +73,17 @@ const upTo = ({ depths }: Seen, to: number): readonly (readonly [string, number 
   depths.map((depth, at) => [properties[at]?.name ?? "", depth !== null && depth <= to ? depth : null]);
 
 /** Those that leave every step of an execution one step. Symmetry alone: symmetry.test.ts. */
-const stepwise: readonly (readonly [string, Partial<Regime>, Partial<Regime>])[] = [
-  ["labels", {}, { labels: "absolute" }],
+const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[] = [
+  ["labels", {}, { termNormalization: false }],
   ["timeouts", {}, { timeouts: "eager" }],
-  ["all of them", { symmetry: "members" }, { labels: "absolute", timeouts: "eager", symmetry: "none" }],
+  ["all of them", { symmetry: true }, { termNormalization: false, timeouts: "eager", symmetry: false }],
 ];
 
 for (const [name, on, off] of stepwise) {
   test(`${name}: every property is broken at the same depth with and without`, async (context) => {
     let broken = 0;
     await forQuestions(context, times(5), async (given) => {
-      const question = withRegime(given, { deliveries: "interleaved" });
+      const question = withRegime(given, { por: false });
       const reduced = await seen(withRegime(question, on), sizeMax);
       const full = await seen(withRegime(question, off), sizeMax);
       const to = Math.min(reduced.wholeTo, full.wholeTo);
@@ -120,7 +120,7 @@ function differences(one: Depths, other: Depths): readonly string[] {
 }
 
 /** Capacity 8: a channel is never full. */
-const comparable = { deliveries: "interleaved", capacity: 8 } as const;
+const comparable = { por: false, capacity: 8 } as const;
 
 test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
   await forQuestions(context, times(4), async (given) => {
@@ -131,7 +131,7 @@ test("with canonical labels a search finds the canonical form of each state, at 
 });
 
 const absoluteOf = (question: Setup): Cluster =>
-  clusterOf(withRegime(question, { ...comparable, labels: "absolute" }));
+  clusterOf(withRegime(question, { ...comparable, termNormalization: false }));
 
 /** Forgets who leads: members that a lease holds and members that it does not become one. */
 function leadless(cluster: Cluster): Cluster {
@@ -164,11 +164,11 @@ test("a canonical form that drops a field which a step reads is caught", async (
 test("a planted bug that gives old entries other indexes is found as soon with canonical labels", async () => {
   const question = setupOf("mutant:truncates-committed-entries", {
     scenario: "figure-8", budgets: { ...noFaults, transfers: 1 },
-    regime: { prompt: true, campaigns: 1, deliveries: "interleaved" },
+    regime: { delay: "sync", maxCampaigns: 1, por: false },
   });
   const found = await seen(question, 4000);
   assert.equal(found.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")], 2);
-  assert.deepEqual(found.depths, (await seen(withRegime(question, { labels: "absolute" }), 4000)).depths);
+  assert.deepEqual(found.depths, (await seen(withRegime(question, { termNormalization: false }), 4000)).depths);
 });
 
 async function progressIn(question: Setup, statesMax: number): Promise<unknown> {
@@ -187,7 +187,7 @@ async function progressIn(question: Setup, statesMax: number): Promise<unknown> 
  * enough to tell?
  */
 async function isAsWithout(question: Setup): Promise<boolean> {
-  const plain = withRegime(question, { deliveries: "interleaved" });
+  const plain = withRegime(question, { por: false });
   const full = await seen(plain, 8 * sizeMax);
   if (full.wholeTo !== Infinity) return false;
   const reduced = await seen(question, 16 * sizeMax);
@@ -202,15 +202,15 @@ async function isAsWithout(question: Setup): Promise<boolean> {
 }
 
 test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
-  const regime = { campaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
+  const regime = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: noFaults };
-  const fixed = setupOf("etcd-3.1.4", { ...options, regime: { ...regime, prompt: true } });
+  const fixed = setupOf("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
   assert.ok(await isAsWithout(fixed), "too many states");
   let compared = 0;
   await forQuestions(context, times(8), async (given) => {
-    const delay = given.regime.delay === 1 ? 1 : 0;
+    const delay = given.regime.network.delay === 1 ? 1 : "sync";
     const scenario = { ...given.scenario, ...options };
-    const question = withRegime({ ...given, scenario }, { ...regime, delay, prompt: delay === 0 });
+    const question = withRegime({ ...given, scenario }, { ...regime, delay });
     if (await isAsWithout(question)) compared += 1;
   });
   context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);

@@ -10,30 +10,30 @@ import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import type { SetupOptions } from "../../checker/check/setup.ts";
 import { safetyProperties } from "../../checker/properties/properties.ts";
 import { regimeText } from "../../checker/check/setup.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides, Regime } from "../../model/cluster/regime.ts";
 import { exploring } from "./exploring.ts";
 
-type Reductions = Required<Pick<Regime, "labels" | "timeouts" | "deliveries" | "symmetry">>;
+type Reductions = Required<Omit<Regime["reductions"], "abstraction">>;
 
 const all: Reductions = {
-  labels: "canonical",
+  termNormalization: true,
   timeouts: "lazy",
-  deliveries: "urgentFirst",
-  symmetry: "members",
+  por: true,
+  symmetry: true,
 };
 const none: Reductions = {
-  labels: "absolute",
+  termNormalization: false,
   timeouts: "eager",
-  deliveries: "interleaved",
-  symmetry: "none",
+  por: false,
+  symmetry: false,
 };
 
 /** As the columns of the table name them. */
 const settings: Readonly<Record<string, Reductions>> = {
   all,
-  "without labels": { ...all, labels: none.labels },
+  "without labels": { ...all, termNormalization: false },
   "without timeouts": { ...all, timeouts: none.timeouts },
-  "without deliveries": { ...all, deliveries: none.deliveries },
+  "without deliveries": { ...all, por: false },
   "without symmetry": { ...all, symmetry: none.symmetry },
   none,
 };
@@ -47,7 +47,7 @@ export interface ReductionsQuestion {
 const asked = (
   variant: string,
   scenario: string,
-  regime: Partial<Regime>,
+  regime: ConfigOverrides,
   more: Partial<SetupOptions> = {},
 ): ReductionsQuestion => ({
   variant,
@@ -57,12 +57,12 @@ const asked = (
 const withoutCrashes = { crashes: 0, restarts: 0 };
 
 export const reductionsQuestions: readonly ReductionsQuestion[] = [
-  asked("etcd-3.1.4", "rejoin", { campaigns: 2 }),
-  asked("etcd-3.4", "partition", { campaigns: 2, prompt: true }),
-  asked("etcd-3.4", "leader-crash", { campaigns: 2, prompt: true }),
-  asked("etcd-3.4", "bootstrap", { campaigns: 1 }),
-  asked("etcd-3.4", "bootstrap", { campaigns: 1, prompt: true }, { members: 5, budgets: withoutCrashes }),
-  asked("raft-basic", "figure-8", { campaigns: 1, prompt: true }),
+  asked("etcd-3.1.4", "rejoin", { maxCampaigns: 2 }),
+  asked("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
+  asked("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
+  asked("etcd-3.4", "bootstrap", { maxCampaigns: 1 }),
+  asked("etcd-3.4", "bootstrap", { maxCampaigns: 1, delay: "sync" }, { members: 5, budgets: withoutCrashes }),
+  asked("raft-basic", "figure-8", { maxCampaigns: 1, delay: "sync" }),
 ];
 
 interface Counted {
@@ -89,7 +89,7 @@ export async function countedRow({ variant, options }: ReductionsQuestion): Prom
     const { states, transitions } = found;
     counted[name] = { states, transitions, verdict: isBroken ? "violated" : "holds" };
   }
-  const bound = `campaigns ${regime.campaigns ?? "any"}`;
+  const bound = `campaigns ${regime.bounds.maxCampaigns ?? "any"}`;
   return {
     variant,
     scenario: scenario.name,

@@ -10,11 +10,11 @@ import type { ProgressFindings } from "../../checker/analysis/progress.ts";
 import { setupOf } from "../../checker/check/setup.ts";
 import type { SetupOptions } from "../../checker/check/setup.ts";
 import { silentRun } from "../../checker/check/run.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
 import { isDeep, whenDeep } from "../deep.ts";
 
-const asked = (electionTick: number, regime: Partial<Regime>): SetupOptions => ({
+const asked = (electionTick: number, regime: ConfigOverrides): SetupOptions => ({
   electionTick,
   budgets: {},
   regime,
@@ -37,15 +37,15 @@ const answersOf = ({ worst, liveness }: ProgressFindings): unknown => [
 
 /** Random questions are asked in random-reductions.test.ts; these are searched to their end. */
 const variants = ["etcd-3.1.4", ...(isDeep ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : [])];
-const off: readonly Partial<Regime>[] = [
-  { labels: "absolute" },
+const off: readonly ConfigOverrides[] = [
+  { termNormalization: false },
   { timeouts: "eager" },
-  { deliveries: "interleaved" },
-  { labels: "absolute", timeouts: "eager", deliveries: "interleaved" },
+  { por: false },
+  { termNormalization: false, timeouts: "eager", por: false },
 ];
 
 /** Campaigns are bounded, so that the search without the canonical form has an end too. */
-const bounded = { campaigns: isDeep ? 3 : 2, prompt: true } as const;
+const bounded = { maxCampaigns: isDeep ? 3 : 2, delay: "sync" } as const;
 
 for (const variant of variants) {
   test(`${variant} has the same bounds with and without each reduction`, async () => {
@@ -59,29 +59,29 @@ for (const variant of variants) {
 }
 
 test("with free interleaving the reductions change no answer either", { skip: whenDeep }, async () => {
-  const regime = { campaigns: 1, delay: 0 } as const;
+  const regime = { maxCampaigns: 1, delay: 0 } as const;
   const reduced = await progress("etcd-3.4", asked(2, regime));
-  for (const unreduced of [{ labels: "absolute" }, { deliveries: "interleaved" }] as const) {
+  for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
     const full = await progress("etcd-3.4", asked(2, { ...regime, ...unreduced }));
     assert.deepEqual(answersOf(full.progress), answersOf(reduced.progress), JSON.stringify(unreduced));
   }
 });
 
 test("a smaller bound never makes a proof of what is violated or unbounded", { skip: whenDeep }, async () => {
-  const whole = await progress("etcd-3.1.4", asked(3, { prompt: true }));
+  const whole = await progress("etcd-3.1.4", asked(3, { delay: "sync" }));
   const refuted = [
     ...whole.progress.worst.filter(({ worst }) => worst === "unbounded"),
     ...whole.progress.liveness.filter(({ verdict }) => verdict === "violated"),
   ].map(({ name }) => name);
   assert.ok(refuted.length >= 5);
   const [campaigns, limits] = isDeep ? [[1, 2, 4], [500, 5000, 30_000]] : [[1], [500, 5000]];
-  const smaller: readonly [Partial<Regime>, number][] = [
-    ...campaigns.map((most) => [{ campaigns: most }, Infinity] as [Partial<Regime>, number]),
-    ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [Partial<Regime>, number]),
-    ...limits.map((statesMax) => [{}, statesMax] as [Partial<Regime>, number]),
+  const smaller: readonly [ConfigOverrides, number][] = [
+    ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
+    ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
+    ...limits.map((statesMax) => [{}, statesMax] as [ConfigOverrides, number]),
   ];
   for (const [regime, statesMax] of smaller) {
-    const cut = await progress("etcd-3.1.4", asked(3, { prompt: true, ...regime }), statesMax);
+    const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), statesMax);
     for (const { name, worst } of cut.progress.worst) {
       if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
     }

@@ -9,6 +9,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import { violationOf } from "../../checker/check/machine.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import { plainSuccessors } from "../../checker/explore/plain.ts";
@@ -152,7 +153,7 @@ test("each property, told twice, is broken by the same states and steps", (conte
       const system = clusterOf({
         variant: { ...variant, rules: { ...variant.rules, bug } },
         scenario: { ...scenario, budgets },
-        regime: { ...regime, campaigns: null },
+        regime: overrideConfig(regime, { maxCampaigns: null }),
       });
       let state: State | undefined = system.initial[0];
       for (const choice of some) {
@@ -193,7 +194,7 @@ test("a server of etcd 3.4 that restarts is given electionTick - 2 ticks once pe
 });
 
 test("a channel holds no more messages than its capacity", () => {
-  const regime = { capacity: 2, delay: null, skew: null };
+  const regime = { capacity: 2, delay: "async", skew: "async" } as const;
   const system = clusterOf(setupOf("etcd-3.4", { ...faults, regime }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
     plainSuccessors(system, after(system, ...proposals)).refused;

@@ -19,7 +19,7 @@ import { refuseReductions, searchesFor } from "../../checker/check/searches.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import { renamedEnvironment, senderOf } from "../../model/cluster/environment.ts";
 import { mutants } from "../../model/cluster/variants.ts";
-import { lanRegime } from "../../model/cluster/regime.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
 import { classesOf, permutationsOf, renaming } from "../../model/reductions/symmetry.ts";
 import type { SeenEnvironment } from "../../model/cluster/environment.ts";
@@ -35,7 +35,7 @@ type ClusterProperty = Property<SeenMember, SeenEnvironment>;
 const times = (runs: number): number => (isDeep ? 12 * runs : runs);
 
 const symmetricOf = (question: Setup): Cluster =>
-  clusterOf(withRegime(question, { symmetry: "members" }));
+  clusterOf(withRegime(question, { symmetry: true }));
 
 /** What a state offers, without names: where each step leads, renamed as asked. */
 function offered(
@@ -126,7 +126,7 @@ function walked(cluster: Cluster, explored: Awaited<ReturnType<typeof orbitsOf>>
 test("with symmetry a search finds each class of states, at its least depth, and no other", async (context) => {
   let [classes, fewer] = [0, 0];
   await forQuestions(context, times(8), async (given) => {
-    const question = withRegime(given, { deliveries: "interleaved" });
+    const question = withRegime(given, { por: false });
     const [named, symmetric] = [clusterOf(question), symmetricOf(question)];
     const orbitOf = orbitsIn(named, question);
     const [full, reduced] = [await orbitsOf(named, orbitOf), await orbitsOf(symmetric, orbitOf)];
@@ -209,7 +209,7 @@ const firstLeads: ClusterProperty = {
 /** The symmetry of the searches for these properties. */
 const symmetryFor = (properties: readonly ClusterProperty[], regime: Regime = lanRegime): string =>
   searchesFor({ properties, progress: [] }, regime)
-    .map(({ regime: own }) => own.symmetry)
+    .map(({ regime: own }) => own.reductions.symmetry)
     .join();
 
 test("every property for which symmetry is used says the same of renamed members", (context) => {
@@ -218,7 +218,7 @@ test("every property for which symmetry is used says the same of renamed members
   context.diagnostic(`seed ${seed}`);
   const renamings = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
   for (const property of listed) {
-    assert.ok(property !== null && symmetryFor([property]) === "members", "not listed");
+    assert.ok(property !== null && symmetryFor([property]) === "true", "not listed");
     const holds = fc.property(seenSteps, renamings, (steps, to) => saysTheSame(property, steps, to));
     fc.assert(holds, { seed, numRuns: 150 });
   }
@@ -231,7 +231,7 @@ const bootstrap = (variant: string): Setup =>
     scenario: "bootstrap",
     electionTick: 2,
     budgets: { crashes: 0, restarts: 0 },
-    regime: { prompt: true, campaigns: 2 },
+    regime: { delay: "sync", maxCampaigns: 2 },
   });
 
 const leadsFirst = (slot: number): ClusterProperty => ({
@@ -251,12 +251,12 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   const rounds = progressPropertyNamed("ElectionRounds");
   assert.ok(rounds !== null);
   for (const asked of [{ properties: [own], progress: [] }, { properties: [], progress: [rounds] }]) {
-    const given = { symmetry: "members" } as const;
-    assert.throws(() => refuseReductions(asked, lanRegime, given), /--symmetry members: .* could hide what/);
-    assert.ok(searchesFor(asked, lanRegime).every(({ regime }) => regime.symmetry === "none"));
+    const given = { symmetry: true } as const;
+    assert.throws(() => refuseReductions(asked, lanRegime, given), /--symmetry: .* could hide what/);
+    assert.ok(searchesFor(asked, lanRegime).every(({ regime }) => regime.reductions.symmetry === false));
   }
-  assert.equal(symmetryFor([...safetyProperties, own]), "members,none");
-  assert.equal(symmetryFor(safetyProperties, { ...lanRegime, symmetry: "none" }), "none");
+  assert.equal(symmetryFor([...safetyProperties, own]), "true,false");
+  assert.equal(symmetryFor(safetyProperties, overrideConfig(lanRegime, { symmetry: false })), "false");
 });
 
 const run = silentRun(noLimits);
@@ -265,9 +265,9 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
   test(`${name} is caught at the same depth with symmetry, by steps that its members can take`, async () => {
     const property = propertyNamed(caughtBy);
     assert.ok(property !== null, caughtBy);
-    const asked = (symmetry: "members" | "none") =>
-      evaluate(withRegime(setupOf(name, { budgets: {}, regime: { deliveries: "interleaved" } }), { symmetry }), [property], false, run);
-    const [full, reduced] = [await asked("none"), await asked("members")];
+    const asked = (symmetry: boolean) =>
+      evaluate(withRegime(setupOf(name, { budgets: {}, regime: { por: false } }), { symmetry }), [property], false, run);
+    const [full, reduced] = [await asked(false), await asked(true)];
     const trace = reduced.evaluated[0]?.trace;
     assert.ok(trace !== undefined && trace !== null, "not caught");
     assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);

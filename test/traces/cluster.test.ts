@@ -4,7 +4,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { cluster } from "../../model/reductions/reduced.ts";
-import { lanRegime } from "../../model/cluster/regime.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
 import { scenarios, settingsOf } from "../../model/cluster/scenarios.ts";
 import { variants } from "../../model/cluster/variants.ts";
@@ -18,9 +18,9 @@ import { machineOf } from "./cluster-machine.ts";
 import { matchesGolden } from "./golden.ts";
 import { isDeep } from "../deep.ts";
 
-type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | "regime">;
+type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
 
-const machineFor = ({ variant, rules, scenarioSettings, regime }: Asked): Machine =>
+const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): Machine =>
   machineOf(
     cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, regime),
   );
@@ -40,7 +40,7 @@ function walked(asked: Asked, choices: readonly number[], prompt: boolean): Trac
     {
       variant: { name: asked.variant, rules: asked.rules },
       scenario: asked.scenarioSettings,
-      regime: asked.regime,
+      regime: asked,
       kind: "walk", property: "none", reason: "A walk shows what can be.",
     },
     machine,
@@ -52,13 +52,10 @@ function asked(variantName: string, scenarioName: string, regime: Regime): Asked
   const variant = variants.find(({ name }) => name === variantName);
   const scenario = scenarios.find(({ name }) => name === scenarioName);
   if (variant === undefined || scenario === undefined) throw new Error("no such question");
-  return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, regime };
+  return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, ...regime };
 }
 
-const faulty: Regime = {
-  ...lanRegime, delay: 1, loss: 2, dup: 1, order: "any",
-  deliveries: "interleaved",
-};
+const faulty: Regime = overrideConfig(lanRegime, { delay: 1, loss: 2, dup: 1, order: "any", por: false });
 
 test("every walk of the real cluster is read, replays, and can be told", () => {
   const someVariant = fc.constantFrom(...variants.map(({ name }) => name));
@@ -84,7 +81,7 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
 
 /** The first enabled step, always: a fixed run of the incident's start. */
 const firsts = new Array<number>(60).fill(0);
-const everyOrder: Regime = { ...lanRegime, deliveries: "interleaved" };
+const everyOrder: Regime = overrideConfig(lanRegime, { por: false });
 const rejoin = walked(asked("etcd-3.1.4", "rejoin", everyOrder), firsts, true);
 
 test("the incident's start reads like the incident's analysis", () => {
@@ -97,8 +94,8 @@ test("a trace with other rules, another start or another regime written into it 
     { rules: { ...rejoin.rules, wording: "3.4" } },
     { scenarioSettings: { ...rejoin.scenarioSettings, term: 150 } },
     { scenarioSettings: { ...rejoin.scenarioSettings, electionTick: 6 } },
-    { regime: { ...rejoin.regime, loss: 1 } },
-    { regime: { ...rejoin.regime, timeouts: "eager" } },
+    overrideConfig(rejoin, { loss: 1 }),
+    overrideConfig(rejoin, { timeouts: "eager" }),
   ];
   for (const other of others) {
     const edited = { ...rejoin, ...other };

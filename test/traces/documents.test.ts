@@ -3,7 +3,6 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Regime } from "../../model/cluster/regime.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import type {
   Comparison, ComparisonRow, Odds, Report, VariantFile,
@@ -21,25 +20,25 @@ const orNull = <T>(some: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(s
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 const probability = fc.double({ min: 0, max: 1, noNaN: true });
 const counts = fc.dictionary(name, count, { maxKeys: 4 });
-const regime: fc.Arbitrary<Regime> = fc.record({
-  delay: orNull(count), order: fc.constantFrom("fifo", "any"), loss: count, dup: count,
-  skew: orNull(count), capacity: count, campaigns: orNull(count),
-  depositionsCounted: orNull(count), timeouts: fc.constantFrom("lazy", "eager"),
-  labels: fc.constantFrom("canonical", "absolute"),
-  deliveries: fc.constantFrom("urgentFirst", "interleaved"),
-  prompt: fc.boolean(),
-});
+const config = {
+  network: fc.record({
+    delay: fc.oneof(count, fc.constantFrom("sync", "lockstep", "async")), order: fc.constantFrom("fifo", "any"),
+    loss: count, dup: count, skew: fc.oneof(count, fc.constant("async")),
+  }),
+  bounds: fc.record({ capacity: count, maxCampaigns: orNull(count), countedStepDowns: orNull(count) }),
+  reductions: fc.record({ timeouts: fc.constantFrom("lazy", "eager"), termNormalization: fc.boolean(), por: fc.boolean() }),
+};
 
 const report = fc.record({
   format: fc.constant("quorate-report"), version: fc.constant(2),
   results: fc.array(
     fc.record(
       {
-        variant: name, scenario: name, regime, property: name, verdict,
+        variant: name, scenario: name, ...config, property: name, verdict,
         worst, depth: count, trace: name, reason: name, expected: verdict,
         notes: fc.array(name, { maxLength: 2 }),
       },
-      { requiredKeys: ["variant", "scenario", "regime", "property", "verdict"] },
+      { requiredKeys: ["variant", "scenario", "network", "bounds", "reductions", "property", "verdict"] },
     ),
     { maxLength: 3 },
   ),
@@ -64,7 +63,7 @@ const row = fc.record({
   variant: name, safety: verdict, rounds: orNull(worst), elections: orNull(worst),
   stepDowns: orNull(worst), ticks: orNull(worst), eventuallyStableLeader: verdict, stableLeaderReachable: verdict,
   meanSeconds: orNull(amount), p99Seconds: orNull(amount), atLeast13s: orNull(probability),
-  states: count, scenario: name, regime, electionTick: count, tickMs: count,
+  states: count, scenario: name, ...config, electionTick: count, tickMs: count,
   disruptions: orNull(worst), lowerBounds: counts, limitingBounds: counts, stableStates: count,
   transitions: count, depth: count, stopReason: orNull(name), traces: fc.dictionary(name, name),
 }) as fc.Arbitrary<ComparisonRow>;

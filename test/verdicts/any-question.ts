@@ -10,7 +10,7 @@ import type { Setup } from "../../checker/check/setup.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { mutants, variants } from "../../model/cluster/variants.ts";
 import { noFaults } from "../../model/cluster/regime.ts";
-import type { Budgets, Regime } from "../../model/cluster/regime.ts";
+import type { Budgets, ConfigOverrides } from "../../model/cluster/regime.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/formats/document.ts";
 import { ruleFields } from "../../traces/formats/model-schema.ts";
@@ -19,7 +19,7 @@ import { ruleFields } from "../../traces/formats/model-schema.ts";
 export interface Question {
   readonly variant: string | VariantFile;
   readonly scenario: ScenarioFile;
-  readonly regime: Partial<Regime>;
+  readonly regime: ConfigOverrides;
 }
 
 /** null: the files contradict themselves, as a usage error says. */
@@ -118,12 +118,12 @@ const scenario = fc
 
 const regime = fc
   .record({
-    network: fc.constantFrom<Partial<Regime>[]>(
-      { prompt: true }, { prompt: true }, { delay: 0 }, { delay: 1 },
+    network: fc.constantFrom<ConfigOverrides[]>(
+      { delay: "sync" }, { delay: "sync" }, { delay: 0 }, { delay: 1 },
     ),
     loss: one, dup: one, order: rarely(fc.constant("any" as const)), skew: rarely(fc.constant(2), 8),
   })
-  .map(({ network, ...faults }): Partial<Regime> => ({ ...network, ...(given(faults) as Partial<Regime>) }));
+  .map(({ network, ...faults }): ConfigOverrides => ({ ...network, ...(given(faults) as ConfigOverrides) }));
 
 export const anyQuestion: fc.Arbitrary<Question> = fc.record({ variant, scenario, regime });
 

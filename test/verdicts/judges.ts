@@ -17,8 +17,8 @@ import { propertiesNamed } from "../../checker/check/user-files.ts";
 import { noLimits } from "../../checker/explore/explore.ts";
 import { propertyNamed } from "../../checker/properties/properties.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { lanRegime, noFaults } from "../../model/cluster/regime.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { LinksTable } from "../../traces/formats/document.ts";
 import { exploring } from "../searches/exploring.ts";
@@ -31,17 +31,17 @@ export type Judge = (question: Question) => Promise<number>;
 
 interface Kind {
   readonly properties: readonly string[];
-  readonly bounds: Partial<Regime>;
+  readonly bounds: ConfigOverrides;
   /** Every reduction off. */
-  readonly off: Partial<Regime>;
+  readonly off: ConfigOverrides;
 }
 
-const off = { deliveries: "interleaved", symmetry: "none", keeps: "all", timeouts: "eager" } as const;
+const off = { por: false, symmetry: false, abstraction: "none", timeouts: "eager" } as const;
 
 export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
   safety: {
     properties: ["safety", "StepDowns:0", "ElectionRounds:1"],
-    bounds: { campaigns: 2 }, off: { ...off, labels: "absolute" },
+    bounds: { maxCampaigns: 2 }, off: { ...off, termNormalization: false },
   },
   // Without canonical numbers an endless election has no end.
   progress: {
@@ -63,7 +63,7 @@ interface Answer {
 async function answersTo(
   question: Question,
   { properties, bounds }: Kind,
-  reductions: Partial<Regime>,
+  reductions: ConfigOverrides,
   statesMax: number,
 ): Promise<ReadonlyMap<string, Answer> | null> {
   const setup = setupIn({ ...question, regime: { ...question.regime, ...bounds, ...reductions } });
@@ -123,9 +123,9 @@ export async function linksJudge({ variant, electionTick, broken }: LinksQuestio
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
   const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
-  const regime = forProgress({ ...lanRegime, prompt: true });
+  const regime = forProgress(overrideConfig(lanRegime, { delay: "sync" }));
   const start = { scenario: "leader-crash", budgets: noFaults, electionTick, broken } as const;
-  const setup = setupOf(variant, { ...start, regime });
+  const setup = { ...setupOf(variant, start), regime };
   const cluster = clusterOf(setup);
   const limits = { ...noLimits, statesMax: 5000 };
   const found = [];

@@ -24,7 +24,7 @@ const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[numbe
 const leader = member("sn-2", { role: "leader" });
 
 async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
-  const regime = { prompt: true, ...asked.regime };
+  const regime = { delay: "sync", ...asked.regime } as const;
   const { results, traces } = await check({ ...asked, regime }, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
     const found = replayed(trace, propertyNamed(trace.property));
@@ -60,7 +60,7 @@ test("a voter and a learner are not exchanged", async () => {
   const cluster = [member("mn-0", { condition: "restarted" }), member("mn-1"), leader];
   const voters = ["mn-0", "sn-2"];
   const own = scenario({ cluster, voters, electionTick: 3 });
-  const asked = { variant: "etcd-3.4", scenario: own, regime: { campaigns: 2 } };
+  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
@@ -77,7 +77,7 @@ test("where terms so far apart count as one that no steps lead to a violation, i
   const own = scenario({
     extends: "leader-crash", electionTick: 2, cluster, broken: ["mn-1--mn-0"], budgets: { restarts: 1 },
   });
-  const asked = { variant: "etcd-3.4", scenario: own, regime: { campaigns: 2 } };
+  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
   assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
 });
 
@@ -133,14 +133,14 @@ test("odds say that they are not exact where an append holds one entry", () => {
 });
 
 test("a timeout of thousands of ticks is searched as any other", async () => {
-  const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { prompt: true } };
+  const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { delay: "sync" } } as const;
   const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
   assert.deepEqual(results.map(({ verdict }) => verdict), ["unknown"]);
 });
 
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
 function forged(property: string, reason: string): Trace {
-  const healthy = { scenario: "leader-crash", electionTick: 3, regime: { prompt: true } } as const;
+  const healthy = { scenario: "leader-crash", electionTick: 3, regime: { delay: "sync" } } as const;
   const setup = setupOf("etcd-3.5", { ...healthy, budgets: { crashes: 0, restarts: 0, proposals: 0 } });
   const machine = machineOf(clusterOf(setup));
   const isCalm = ({ events }: MachineStep): boolean => !events.some(({ kind }) => kind === "startingElection");

@@ -6,7 +6,7 @@ import type { Static } from "typebox";
 import type { Budgets } from "../../model/cluster/regime.ts";
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 import {
-  action, budgetFields, electionTick, identity, operatorStep, memberOverrides, regime, ruleFields, rules, scenario,
+  action, budgetFields, electionTick, identity, operatorStep, memberOverrides, configFields, ruleFields, rules, scenario,
   size, pauseTicks, startingFields, tickMs,
 } from "./model-schema.ts";
 import type { EnvironmentFields, MemberFields, SentMessage } from "./model-schema.ts";
@@ -62,7 +62,7 @@ export const trace = document("quorate-trace", "trace", "A run of the model, ste
   rules,
   scenario: name,
   scenarioSettings: scenario,
-  regime,
+  ...configFields,
   property: name,
   /** The file of a user's own property; a replay needs it again. */
   propertyFrom: optional(name),
@@ -88,7 +88,7 @@ export type Worst = Static<typeof worst>;
 const resultFields = {
   variant: name,
   scenario: name,
-  regime,
+  ...configFields,
   property: name,
   verdict,
   reason: optional(text),
@@ -160,7 +160,7 @@ const comparisonRow = whole({
   }),
   states: count,
   scenario: name,
-  regime,
+  ...configFields,
   electionTick: count,
   tickMs: count,
   /** The steps with which an operator replaces a member. */
@@ -367,7 +367,7 @@ export type SimulationResult = Document<typeof simulationResult>;
 export const simulation = document("quorate-simulation", "simulation", "What quorate simulate found on random walks.", {
   variant: name,
   scenario: name,
-  regime,
+  ...configFields,
   /** The seed of the first walk; each further walk adds 1. */
   seed: count,
   walksAsked: count,

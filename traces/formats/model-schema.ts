@@ -30,24 +30,27 @@ const optional = Type.Optional;
 export const membersMax = 7;
 const node = integer(`a member's number, from 1 to ${membersMax}`, 1, membersMax);
 
-export const regime = whole<Regime>({
-  delay: countOrNull,
-  prompt: boolean,
-  order: oneOf<Regime["order"]>({ fifo: true, any: true }),
-  loss: count,
-  dup: count,
-  skew: countOrNull,
-  timers: optional(Type.Literal("free")),
-  lockStep: optional(Type.Literal(true)),
-  capacity: count,
-  campaigns: countOrNull,
-  depositionsCounted: countOrNull,
-  timeouts: oneOf<Regime["timeouts"]>({ lazy: true, eager: true }),
-  labels: oneOf<Regime["labels"]>({ canonical: true, absolute: true }),
-  deliveries: oneOf<Regime["deliveries"]>({ urgentFirst: true, interleaved: true }),
-  symmetry: optional(oneOf<NonNullable<Regime["symmetry"]>>({ members: true, none: true })),
-  keeps: optional(oneOf<NonNullable<Regime["keeps"]>>({ progress: true, safety: true, reads: true, all: true })),
-});
+/** The fields with which traces and results record their search configuration. */
+export const configFields = {
+  network: whole<Regime["network"]>({
+    delay: Type.Union([count, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
+      description: 'a number of ticks, "sync", "lockstep" or "async"',
+    }),
+    order: oneOf({ fifo: true, any: true }),
+    loss: count,
+    dup: count,
+    skew: Type.Union([count, Type.Literal("async")], { description: 'a number of ticks or "async"' }),
+    timers: optional(Type.Literal("free")),
+  }),
+  bounds: whole<Regime["bounds"]>({ capacity: count, maxCampaigns: countOrNull, countedStepDowns: countOrNull }),
+  reductions: whole<Regime["reductions"]>({
+    timeouts: oneOf({ lazy: true, eager: true }),
+    termNormalization: boolean,
+    por: boolean,
+    symmetry: optional(boolean),
+    abstraction: optional(oneOf({ progress: true, safety: true, reads: true, none: true })),
+  }),
+};
 
 const valueOf = ({ description, values }: Rule): TSchema =>
   typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });

@@ -36,7 +36,7 @@ const fields = {
   termNormalization: Type.Boolean(),
   por: Type.Boolean(),
   abstraction: Type.Boolean(),
-  symmetry: word("members", "none"),
+  symmetry: Type.Boolean(),
   ...eachOf({ ...clusterBudgets, ...readBudgets }, count),
 };
 

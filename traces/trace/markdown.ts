@@ -42,13 +42,12 @@ const findings: Readonly<Record<TraceKind, string>> = {
   walk: "What the walk shows",
 };
 
-function settings({ scenario, scenarioSettings, regime, members, steps }: Trace): string {
+function settings({ scenario, scenarioSettings, network, members, steps }: Trace): string {
   const { electionTick, tickMs } = scenarioSettings;
-  const limit = (bound: number | null): string => String(bound ?? "without limit");
   return [
     `- scenario: ${plain(scenario)}; election timeout ${electionTick} ticks of ${tickMs} ms`,
-    `- regime: ${regime.prompt ? "prompt" : `delay ${limit(regime.delay)}`}, order ${regime.order}, loss ${regime.loss}, ` +
-      `dup ${regime.dup}, skew ${limit(regime.skew)}`,
+    `- regime: ${network.delay === "sync" ? "prompt" : `delay ${network.delay}`}, order ${network.order}, loss ${network.loss}, ` +
+      `dup ${network.dup}, skew ${network.skew}`,
     `- members: ${members.map(({ name, id }) => `${plain(name)} ${plain(id)}`).join(", ")}`,
     `- steps: ${steps.length}`,
   ].join("\n");
@@ -87,10 +86,10 @@ function eventText(
 }
 
 /** Where timers are free, ticks tell no time. */
-function timeText({ regime, scenarioSettings }: Trace, { moments }: Story, at: number): string {
+function timeText({ network, scenarioSettings }: Trace, { moments }: Story, at: number): string {
   const tick = moments[at]?.tick ?? 0;
   const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
-  return regime.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
+  return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
 }
 
 /** Fenced by more backticks than any row contains. */

@@ -3,6 +3,7 @@
  * `traces/` runs nothing of the model itself.
  */
 
+import { overrideConfig } from "../../model/cluster/regime.ts";
 import type { Action, Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
@@ -69,7 +70,7 @@ export function recordTrace(
     rules: variant.rules,
     scenario: scenario.own ?? scenario.name,
     scenarioSettings: scenario,
-    regime,
+    ...overrideConfig(regime),
     property,
     reason,
     members: machine.members,

@@ -91,8 +91,8 @@ function ofLogs(explanation: Explanation): Head {
 }
 
 function ofTrace(trace: Trace, frame?: Frame): Head {
-  const { scenario, regime, steps, reason, property, members } = trace;
-  const network = regime.prompt ? "prompt network" : `delay ${regime.delay ?? "without limit"}`;
+  const { scenario, steps, reason, property, members } = trace;
+  const network = trace.network.delay === "sync" ? "prompt network" : `delay ${trace.network.delay ?? "without limit"}`;
   const why = reason.replace(`${property}: `, "");
   const isNamed = members.some(({ name }) => why.startsWith(name));
   const finding = `${isNamed ? why.charAt(0) : why.charAt(0).toUpperCase()}${why.slice(1)}.`;

@@ -194,19 +194,19 @@ function Rows({ story, before, after, rows }: RowsProps) {
 
 /** What a trace shows, under which rules, and how to run it again. */
 export function TracePanel({ trace, story }: { readonly trace: Trace; readonly story: Story }) {
-  const { variant, scenario, regime, scenarioSettings } = trace;
+  const { variant, scenario, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
-  const network = regime.prompt
+  const network = trace.network.delay === "sync"
     ? "prompt: nobody ticks while a message is under way"
-    : regime.delay === null
+    : trace.network.delay === "async"
       ? "messages may take any time"
-      : `a message arrives before its receiver has ticked more than ${regime.delay} times`;
+      : `a message arrives before its receiver has ticked more than ${trace.network.delay} times`;
   const facts = {
     variant,
     scenario,
-    network: `${network}; ${regime.order === "fifo" ? "in order" : "in any order"}`,
+    network: `${network}; ${trace.network.order === "fifo" ? "in order" : "in any order"}`,
     "election timeout": `${electionTick} ticks of ${tickMs} ms`,
-    "losses, copies": `${regime.loss}, ${regime.dup}`,
+    "losses, copies": `${trace.network.loss}, ${trace.network.dup}`,
   };
   return (
     <>
