@@ -221,7 +221,10 @@ const addLogs: Add = (quorate, setExit, out) => {
       [],
     )
     .option("--election-tick <ticks>", "election timeout in ticks, if the logs do not have it", wholeNumber(2))
-    .option("--max-seconds <time>", "stop after this time (verdict unknown), such as 90s", seconds, 10)
+    .option("--out <dir>", "search for the executions that produce the logs, and write them here")
+    .option("--heartbeat-interval <time>", "with --out: such as 100ms, if the logs do not have it", milliseconds(1))
+    .option("--max-states <n>", "with --out: state limit for each episode (default: 50000)", wholeNumber(1))
+    .option("--max-seconds <time>", "stop after this time (verdict unknown), such as 90s", seconds, 60)
     .addOption(formats("answer", "text", "json"))
     .action(async (paths: string[], options: ValidateOptions) => {
       const { validateLogs } = await import("./commands/validate.ts");

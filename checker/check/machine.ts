@@ -8,7 +8,7 @@ import { cluster } from "../../model/reductions/reduced.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { MemberMove } from "../../model/cluster/effect.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { identities, settingsOf } from "../../model/cluster/scenarios.ts";
+import { settingsOf } from "../../model/cluster/scenarios.ts";
 import type { Identity } from "../../model/cluster/scenarios.ts";
 import type { Trace } from "../../traces/formats/document.ts";
 import { same } from "../../traces/formats/parse-json.ts";
@@ -21,7 +21,7 @@ const digitsOfHash = 12;
 /** Without reductions: a replay may take any step that the model allows. */
 export function machineOf(cluster: Cluster): Machine {
   return {
-    members: identities(cluster.slots),
+    members: cluster.members,
     initial: cluster.initial[0],
     successors: (state) => stepsFrom(cluster, state).map(({ step }) => step),
     refusals: (state) => plainSuccessors(cluster, state).refused,

@@ -30,6 +30,8 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
   const system = property !== null && isUserProperty(property) ? observedWhole(made, trace.members) : made;
   const found = replay(trace, machineOf(system));
   if (!found.ok || (property === null && trace.propertyFrom !== undefined)) return found;
+  // A walk claims only to be an execution.
+  if (trace.kind === "walk") return found;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
     const why = unshownIn(trace, system, found.states);
@@ -47,8 +49,9 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
   const first = reasons.findIndex((reason) => reason !== null);
   const refused = (why: string): Replayed => ({ ok: false, step: Math.max(-1, first - 1), why });
   if (first === -1) return refused(`every step fits, but none violates ${name}.`);
-  if (first < states.length - 1) {
-    return refused(`every step fits, but ${name} is violated by step ${first - 1} already, not by the last one.`);
+  const { violatedAt = trace.steps.length - 1 } = trace;
+  if (first - 1 !== violatedAt) {
+    return refused(`every step fits, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`);
   }
   const reason = inNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason ? found : refused(`its reason is not that of the model: ${reason}.`);

@@ -2,16 +2,22 @@
 
 import { step } from "../../model/raft/step.ts";
 import { variants } from "../../model/cluster/variants.ts";
-import type { Validation } from "../../traces/formats/document.ts";
-import { documentText } from "../../traces/formats/write.ts";
+import { explain } from "../../traces/explain/explain.ts";
+import { membersMax } from "../../traces/formats/model-schema.ts";
+import type { EpisodeMatch, Validation } from "../../traces/formats/document.ts";
+import { documentText, writeDocument, writeWhole } from "../../traces/formats/write.ts";
 import type { History } from "../../traces/history/history.ts";
 import { readMemberName } from "../../traces/history/members.ts";
 import { readHistory } from "../../traces/history/read-history.ts";
 import {
-  electionTickOf, validate, validationText, variantNamesOf,
+  electionTickOf, validate, variantNamesOf,
 } from "../../traces/validate/validate.ts";
 import { variantNamed } from "../check/setup.ts";
 import { UsageError, valid } from "../usage-error.ts";
+import { splitIntoEpisodes } from "../validate/episodes.ts";
+import { formatReproduction, formatValidation } from "../validate/report.ts";
+import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
+import type { TimerSettings } from "../validate/reproduce.ts";
 
 export interface ValidateOptions {
   readonly variant: string;
@@ -19,26 +25,107 @@ export interface ValidateOptions {
   readonly electionTick?: number;
   readonly maxSeconds: number;
   readonly format: "text" | "json";
+  /** The directory for matching traces. Without it, only each member's own log is checked. */
+  readonly out?: string;
+  /** In milliseconds. */
+  readonly heartbeatInterval?: number;
+  /** The limit for each episode. */
+  readonly maxStates?: number;
 }
 
 const exitCodes = { explained: 0, unexplained: 1, unknown: 3 } as const;
 
-/** 0: explained; 1: not a behaviour of the variant; 3: cut. */
+/**
+ * Checks logs against a variant and, with `--out`, writes the executions that produce them.
+ *
+ * @returns The exit code: 0 if the logs conform, 1 if they do not, and 3 if that is unknown or a
+ * requested trace was not found.
+ */
 export async function validateLogs(
   paths: readonly string[],
   options: ValidateOptions,
   out: (text: string) => void,
 ): Promise<number> {
+  if (options.out === undefined && (options.heartbeatInterval ?? options.maxStates) !== undefined) {
+    throw new UsageError("--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR");
+  }
   const members = options.member.map((text) => valid(readMemberName(text)));
   const history = valid(await readHistory(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
   if (history.product !== undefined)
     throw new UsageError(`these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`);
-  const found = validationOf(history, options, isTimeUp);
-  const document = { ...found, run: { seconds: (Date.now() - beganMs) / 1000 } };
-  out(options.format === "json" ? documentText(document).trimEnd() : validationText(document));
-  return exitCodes[document.verdict];
+  const print = options.format === "text" ? out : () => undefined;
+  let validation = validationOf(history, options, isTimeUp);
+  print(formatValidation(validation));
+  let exitCode: number = exitCodes[validation.verdict];
+  if (options.out !== undefined) {
+    const variant = options.variant === "auto" ? validation.variant : options.variant;
+    const episodes = await writeMatchingTraces(history, { ...options, variant }, options.out, isTimeUp, print);
+    validation = { ...validation, episodes };
+    const isReproduced = episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
+    if (exitCode === 0 && !isReproduced) exitCode = exitCodes.unknown;
+  }
+  if (options.format === "json") {
+    out(documentText({ ...validation, run: { seconds: (Date.now() - beganMs) / 1000 } }).trimEnd());
+  }
+  return exitCode;
+}
+
+/** Reproduces each episode, and saves and reports its trace before it starts on the next. */
+async function writeMatchingTraces(
+  history: History,
+  options: ValidateOptions,
+  directory: string,
+  isTimeUp: () => boolean,
+  print: (text: string) => void,
+): Promise<EpisodeMatch[]> {
+  const episodes = splitIntoEpisodes(history);
+  const size = episodes[0]?.members.length;
+  if (size === undefined) {
+    print("\nNo trace: the logs contain no election or rejoin after the cluster's bootstrap.");
+    return [];
+  }
+  if (size < 3 || size > membersMax) {
+    print(`\nNo trace: the search needs 3 to ${membersMax} members, and the logs name ${size}.`);
+    return [];
+  }
+  const { tracePage } = await import("../../traces/viewer/page.tsx");
+  const variant = variantNamed(options.variant);
+  const timers = resolveTimers(history, options);
+  const limits = { maxStates: options.maxStates ?? defaultMatchStates, isTimeUp };
+  const matches: EpisodeMatch[] = [];
+  for (const [i, episode] of episodes.entries()) {
+    const reproduction = reproduceEpisode(episode, variant, timers, limits);
+    const { match, trace } = reproduction;
+    const stem = `episode-${i + 1}${match.stopReason === null ? "" : ".prefix"}`;
+    const jsonPath = valid(writeDocument(directory, `${stem}.trace.json`, trace));
+    const htmlPath = valid(writeWhole(directory, `${stem}.html`, await tracePage(trace, { jsonPath })));
+    const title = `Episode ${i + 1} of ${episodes.length}`;
+    print(`\n${formatReproduction(title, reproduction, timers.source, [jsonPath, htmlPath])}`);
+    matches.push({ ...match, trace: `${stem}.trace.json` });
+    if (match.stopReason === "time") break;
+  }
+  const reproduced = matches.filter(({ stopReason }) => stopReason === null).length;
+  if (episodes.length > 1) print(`\nReproduced ${reproduced} of ${episodes.length} episodes.`);
+  return matches;
+}
+
+/** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
+function resolveTimers(history: History, options: ValidateOptions): TimerSettings & { source: string } {
+  const { heartbeatMs, electionTick, estimated } = explain(history, { ask: null }).settings;
+  const tickMs = options.heartbeatInterval ?? heartbeatMs;
+  const ticks = options.electionTick ?? electionTick;
+  if (tickMs !== null && ticks !== null) {
+    const isLogged = tickMs === heartbeatMs && ticks === electionTick;
+    return { tickMs, electionTick: Math.max(2, ticks), source: isLogged ? "from the logs" : "as given" };
+  }
+  const guess = estimated?.heartbeatMs == null ? "etcd's defaults assumed" : "estimated from the logs";
+  return {
+    tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
+    electionTick: ticks ?? estimated?.electionTick ?? electionTickOf(history),
+    source: `${guess}; set with --heartbeat-interval and --election-tick`,
+  };
 }
 
 /** The verdict on the given variant, or the likeliest one, and which other variants explain all lines. */

@@ -17,7 +17,7 @@ import type { AmpleOf, Context, MemberMoves } from "./moves.ts";
 import { withAnswers } from "./reads.ts";
 import type { Regime } from "./regime.ts";
 import type { Rules } from "../raft/rules.ts";
-import { changesOf, initialState, rulesBySlot } from "./scenarios.ts";
+import { changesOf, initialState, rulesBySlot, scenarioIdentities } from "./scenarios.ts";
 import type { Scenario } from "./scenarios.ts";
 import type { Cluster, Received } from "./system.ts";
 
@@ -46,6 +46,7 @@ export function wholeCluster(
   const moves = movesIn(context, hasClients);
   return {
     name, slots: rules.members.length, initial: [initial],
+    members: scenarioIdentities(scenario),
     partKey: memberKey,
     partName: memberNameOf(names),
     sharedKey: environmentKey,

@@ -185,6 +185,13 @@ const incidentMembers: readonly Identity[] = [
 /** Those of the incident first. */
 export const identities = (members: number): readonly Identity[] => incidentMembers.slice(0, members);
 
+/** Returns the members of a scenario. One derived from logs has the real names and ids. */
+export const scenarioIdentities = ({ members, cluster }: Scenario): readonly Identity[] =>
+  identities(members).map((standard, i) => {
+    const given = cluster?.[i];
+    return given?.id === undefined ? standard : { node: standard.node, name: given.name, id: given.id };
+  });
+
 export const settingsOf = (scenario: Scenario): Settings => ({
   members: identities(scenario.members).map(({ node }) => node),
   electionTick: scenario.electionTick,
@@ -338,6 +345,10 @@ export interface StartingMember {
   readonly log: readonly { readonly term: number; readonly last: number; readonly change?: Change }[];
   /** The log is compacted up to this index. */
   readonly compacted?: number;
+  /** The member's hexadecimal id. Only scenarios derived from logs have it. */
+  readonly id?: string;
+  /** Ticks since the election timer was reset. Only scenarios derived from logs have it. */
+  readonly electionElapsed?: number;
 }
 
 /** A leader replicates to members that are up with its own log, and probes the others. */
@@ -363,7 +374,8 @@ function startingMembers(
       own.role === "leader"
         ? leading(id, disk.term, disk.log, disk.commit, progress, rules)
         : { ...freshNode(id, disk, rules, "open"), lead: nodeId(own.lead) };
-    const member = { ...memberOf(node), cut: own.condition === "isolated" };
+    const { electionElapsed = 0 } = own;
+    const member = { ...memberOf({ ...node, electionElapsed }), cut: own.condition === "isolated" };
     return own.condition === "down" ? crashed(member) : member;
   });
 }

@@ -6,12 +6,14 @@ import type { hasHeard } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
 import type { MemberMoves, Steps } from "./moves.ts";
 import type { Regime } from "./regime.ts";
+import type { Identity } from "./scenarios.ts";
 import type { Rules } from "../raft/rules.ts";
 
 /** A cluster under rules, in a scenario and a regime, in the shape of the explorer's `System`. */
 export interface Cluster {
   readonly name: string;
   readonly slots: number;
+  readonly members: readonly Identity[];
   readonly initial: readonly [{ readonly parts: readonly Member[]; readonly shared: Environment }];
   readonly partKey: (member: Member) => string;
   readonly partName: (member: Member) => string;

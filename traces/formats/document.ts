@@ -74,6 +74,22 @@ export const trace = document("quorate-trace", "trace", "A run of the model, ste
   /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
   loop: optional(count),
   loopIterations: optional(Type.Literal(2)),
+  /** For a counterexample that continues after the violation: the index of the violating step. */
+  violatedAt: optional(count),
+  /** For a trace that `validate` found: how it relates to the logs. */
+  history: optional(
+    whole({
+      matchedLines: count,
+      /** How late a tick or a log line was allowed to be. */
+      toleranceMs: count,
+      /** The time of each step since the initial state. */
+      stepTimesMs: Type.Array(count),
+      /** By member: what its clock read in the initial state, on the scale of its log's timestamps. */
+      clockStartMs: Type.Record(Type.String(), Type.Number()),
+      /** The location of each matched line, and the index of the step that prints it. */
+      lines: Type.Array(whole({ step: count, file: text, line: count })),
+    }),
+  ),
 });
 export type Trace = Document<typeof trace>;
 
@@ -265,6 +281,29 @@ export type Odds = Document<typeof odds>;
 
 const unexplainedLine = whole({ member: name, file: text, line: count, text });
 
+/** The result of searching for an execution that prints one episode of the logs. */
+const episodeMatch = whole({
+  /** The member whose restart begins the episode, or null. */
+  restarted: nameOrNull,
+  firstLine: unexplainedLine,
+  lines: count,
+  matchedLines: count,
+  /** The earliest line that the longest execution does not print, or null if it prints all. */
+  blockingLine: Type.Union([unexplainedLine, Type.Null()]),
+  tickMs: count,
+  electionTick: count,
+  electionRounds: count,
+  durationMs: count,
+  /** The leader at the end of the execution. */
+  leader: Type.Union([whole({ member: name, term: count }), Type.Null()]),
+  states: count,
+  /** Why the search gave up, or null if it matched every line. */
+  stopReason: Type.Union([word("states", "time", "exhausted"), Type.Null()]),
+  /** The name of the trace file. */
+  trace: name,
+});
+export type EpisodeMatch = Document<typeof episodeMatch>;
+
 export const validation = document("quorate-validation", "validation", "What quorate validate found: is a history a behaviour of a variant?", {
   variant: name,
   verdict: word("explained", "unexplained", "unknown"),
@@ -289,6 +328,8 @@ export const validation = document("quorate-validation", "validation", "What quo
   refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
   /** The other variants that explain every line. */
   explainedBy: Type.Array(name),
+  /** Present with `--out`. */
+  episodes: optional(Type.Array(episodeMatch)),
   /** How often the model was stepped for this variant. */
   steps: count,
   notes: optional(Type.Array(text)),
@@ -300,7 +341,7 @@ const memberInFile = whole({
   ...Type.Partial(Type.Object({ ...startingFields, vote: nameOrNull, lead: nameOrNull })).properties,
   name, term: count, log: startingFields.log,
 });
-type InFile = Omit<StartingMember, "vote" | "lead"> & { vote: string | null; lead: string | null };
+type InFile = Omit<StartingMember, "vote" | "lead" | "id" | "electionElapsed"> & { vote: string | null; lead: string | null };
 export type MemberInFile = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
 
 /** A user's own scenario. Absent fields are as in the scenario that it extends. */

@@ -93,7 +93,9 @@ const entries = Type.Array(whole<EntryRun>({ term: count, last: count, change: o
   description: "an array of runs of entries, each of one term, up to and including an index",
 });
 
-export const startingFields: Fields<StartingMember> = {
+const memberId = Type.String({ description: "a member's id: 1 to 16 hexadecimal digits", pattern: "^[0-9a-f]{1,16}$" });
+
+export const startingFields: Fields<Omit<StartingMember, "id" | "electionElapsed">> = {
   name,
   condition: oneOf<StartingMember["condition"]>({ up: true, down: true, isolated: true, restarted: true }),
   role: oneOf<StartingMember["role"]>({ follower: true, leader: true }),
@@ -104,6 +106,8 @@ export const startingFields: Fields<StartingMember> = {
   log: entries,
   compacted: optional(count),
 };
+
+const startingMember = whole<StartingMember>({ ...startingFields, id: optional(memberId), electionElapsed: optional(count) });
 
 export const electionTick = integer("a whole number from 2 to 100000", 2, 100_000);
 export const tickMs = integer("a whole number from 1 to 1000000000", 1, 1_000_000_000);
@@ -134,13 +138,13 @@ export const scenario = whole<Scenario>({
   memberOverrides: optional(Type.Record(Type.String({ pattern: "^[1-5]$" }), memberOverrides)),
   steps: optional(Type.Array(operatorStep)),
   own: optional(name),
-  cluster: optional(Type.Array(whole<StartingMember>(startingFields), { minItems: 3, maxItems: membersMax })),
+  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: membersMax })),
   voters: optional(ids),
 });
 
 export const identity = whole<Identity>({
   name,
-  id: Type.String({ description: "a member's id: 1 to 16 hexadecimal digits", pattern: "^[0-9a-f]{1,16}$" }),
+  id: memberId,
   node,
 });
 

@@ -269,7 +269,7 @@ export function fitOf(
     if (line === undefined || (to > at && line.beginsProcess && event.kind !== "newRaft")) break;
     // 3.1 sends its vote requests in the order of a Go map, which is random.
     const same = event.kind === "sentVoteRequest" ? asked : [event];
-    const found = same.findIndex((one) => says(one, line, members));
+    const found = same.findIndex((one) => matchesLine(one, line, members));
     if (found !== -1) {
       same.splice(found, 1);
       to += 1;
@@ -288,7 +288,8 @@ const ids = new Set(["node", "from", "to", "lead", "vote"]);
 /** The model does not know what the server has applied and stored, nor the peers that newRaft names. */
 export const ofServer: ReadonlySet<string> = new Set(["peers", "applied", "offset", "count"]);
 
-function says(event: Event, { kind, fields }: Awaited, members: readonly Watched[]): boolean {
+/** Tests whether an event of the model prints exactly this log line. */
+export function matchesLine(event: Event, { kind, fields }: Awaited, members: readonly Watched[]): boolean {
   if (event.kind !== kind) return false;
   const idOf = (node: number): string => members[node - 1]?.id ?? "0";
   return Object.entries(fields).every(

@@ -1,0 +1,193 @@
+/**
+ * Splits a history into episodes. etcd logs neither client writes nor heartbeats, so the quiet time
+ * between two episodes cannot be reconstructed, and each episode is reproduced on its own.
+ */
+
+import { nodeId } from "../../model/raft/node.ts";
+import type { History } from "../../traces/history/history.ts";
+import { momentsOf } from "../../traces/history/moments.ts";
+import { numberIn, textIn, watchedMembers } from "../../traces/validate/lines.ts";
+import type { Awaited, Watched } from "../../traces/validate/lines.ts";
+
+/** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
+export const electionLineKinds: ReadonlySet<string> = new Set([
+  "becameFollower", "becamePreCandidate", "becameCandidate", "becameLeader",
+  "startingElection", "startedElectionForTransfer", "quorumNotActive",
+  "sentVoteRequest", "receivedVote", "receivedVoteRejection", "tally",
+  "higherTerm", "lowerTerm", "leaseNotExpired", "castVote", "rejectedVote",
+  "electedLeader", "changedLeader", "lostLeader",
+]);
+
+/** A member's Raft state as far as its log shows it. Members are hexadecimal ids; "0" is none. */
+export interface LoggedState {
+  readonly term?: number;
+  readonly vote?: string;
+  readonly lead?: string;
+}
+
+export interface EpisodeLine extends Awaited {
+  /** The line's position in the causal order of all members' lines. */
+  readonly position: number;
+}
+
+export interface EpisodeMember extends Watched {
+  /** The election lines of this episode, or null if the member's log was not given. */
+  readonly lines: readonly EpisodeLine[] | null;
+  /** The state shown by the member's earlier lines. */
+  readonly before: LoggedState;
+  /** The lines that Raft printed while this member restarted, if that begins the episode. */
+  readonly restartLines: readonly Awaited[];
+  /** What the member's log continues with after the episode. */
+  readonly followedBy: "lines" | "restart" | "nothing";
+  /** The range of what must be added to its timestamps to get the reference member's time. */
+  readonly clockOffset: { readonly estimateMs: number; readonly errorMs: number };
+}
+
+/**
+ * A period that begins with a restart or a disruption of a stable leader. It ends when all running
+ * members agree on a leader, or at the next restart.
+ */
+export interface LogEpisode {
+  /** All members of the cluster, sorted by name and numbered from 1. */
+  readonly members: readonly EpisodeMember[];
+}
+
+/** A member prints these lines on its own initiative. */
+const triggerKinds = new Set(["startingElection", "quorumNotActive", "startedElectionForTransfer"]);
+
+/** Where no message relates two clocks, they are assumed to differ by at most this. */
+const maxClockErrorMs = 1000;
+
+/** A late reply belongs to the preceding election unless the logs were quiet for this long. */
+const quietMs = 5000;
+
+/**
+ * Returns the episodes in which a member restarts or a leader changes, in order. If there are none,
+ * returns those with failed campaigns only. The bootstrap of a new cluster is not an episode.
+ */
+export function splitIntoEpisodes(history: History): LogEpisode[] {
+  const { all, clocks } = momentsOf(history);
+  const readers = watchedMembers(history)
+    .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
+    .map((member) => ({
+      member,
+      lines: (member.lines ?? []).filter(({ kind }) => electionLineKinds.has(kind) || kind === "newRaft"),
+      next: 0,
+      state: {} as LoggedState,
+    }));
+  type Reader = (typeof readers)[number];
+
+  const continuation = ({ lines, next }: Reader): EpisodeMember["followedBy"] => {
+    if (next === lines.length) return "nothing";
+    return isRestartLine(lines, next, history) ? "restart" : "lines";
+  };
+  const isSettled = (): boolean => {
+    const states = readers.filter((reader) => continuation(reader) === "lines").map(({ state }) => state);
+    return states.every(({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === states[0].term);
+  };
+  const begin = () =>
+    readers.map(({ state }) => ({ before: state, lines: [] as EpisodeLine[], restartLines: [] as Awaited[] }));
+
+  const episodes: LogEpisode[] = [];
+  let current = begin();
+  const finish = (): void => {
+    const members = readers.map((reader, i): EpisodeMember => {
+      const { member } = reader;
+      const clock = clocks.differences.find((difference) => difference.member === member.id);
+      const errorMs = Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
+      return {
+        ...member,
+        ...current[i]!,
+        // A member that no line names still needs an identity in the trace.
+        ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
+        node: nodeId(i + 1),
+        lines: member.lines === null ? null : current[i]!.lines,
+        followedBy: continuation(reader),
+        clockOffset: {
+          estimateMs: Math.round(clock?.aheadMs ?? 0),
+          errorMs: clock?.aheadMs === null ? Infinity : Math.ceil(errorMs),
+        },
+      };
+    });
+    episodes.push({ members });
+    current = begin();
+  };
+
+  let previousMs: number | null = null;
+  for (const { line, position, ms } of all) {
+    const i = readers.findIndex(({ lines, next }) => lines[next]?.line === line);
+    const reader = readers[i];
+    if (reader === undefined) continue;
+    const expected = reader.lines[reader.next]!;
+    if (continuation(reader) === "restart") {
+      if (expected.beginsProcess || current[i]!.restartLines.length !== 1 || expected.kind !== "newRaft") finish();
+      current[i]!.restartLines.push(expected);
+      reader.state = { ...applyLine(reader.state, expected), lead: "0" };
+      current[i]!.before = reader.state;
+    } else {
+      const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
+      if ((triggerKinds.has(expected.kind) || wasQuiet) && isSettled()) {
+        // From etcd 3.5 on, a transfer prints two trigger lines in one step.
+        if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finish();
+      }
+      current[i]!.lines.push({ ...expected, position });
+      reader.state = applyLine(reader.state, expected);
+    }
+    reader.next += 1;
+    previousMs = ms;
+  }
+  finish();
+
+  const candidates = episodes.filter((episode) => episodeLines(episode).length > 0 && !isBootstrap(episode));
+  const significant = candidates.filter(
+    (episode) =>
+      restartedMember(episode) !== undefined ||
+      episodeLines(episode).some(({ kind }) => ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind)),
+  );
+  return significant.length > 0 ? significant : candidates;
+}
+
+/** Returns the lines of all members in causal order. */
+export const episodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
+  members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
+
+/** Returns the member whose restart begins the episode, if any. */
+export const restartedMember = ({ members }: LogEpisode): EpisodeMember | undefined =>
+  members.find(({ restartLines }) => restartLines.length > 0);
+
+const isBootstrap = (episode: LogEpisode): boolean => restartedMember(episode)?.before.term === 0;
+
+/** Raft prints "became follower" and then "newRaft" when it starts. An excerpt may omit the latter. */
+function isRestartLine(lines: readonly Awaited[], i: number, history: History): boolean {
+  const expected = lines[i]!;
+  if (expected.kind === "newRaft") return true;
+  if (expected.kind !== "becameFollower") return false;
+  if (lines[i + 1]?.kind === "newRaft") return true;
+  const member = history.members.find(({ id }) => id === textIn(expected, "node"));
+  return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
+}
+
+/** Returns a member's state after it has printed a line. */
+function applyLine(state: LoggedState, line: Awaited): LoggedState {
+  const term = numberIn(line, "term");
+  const self = textIn(line, "node");
+  switch (line.kind) {
+    case "newRaft":
+    case "becameFollower":
+      if (state.term === undefined || state.term === term) return { ...state, term };
+      return { ...state, term, vote: "0" };
+    case "becameCandidate":
+      return { term, vote: self, lead: "0" };
+    case "becameLeader":
+      return { term, vote: self, lead: self };
+    case "castVote":
+      return textIn(line, "type") === "MsgVote" ? { ...state, term, vote: textIn(line, "from") } : state;
+    case "electedLeader":
+    case "changedLeader":
+      return { ...state, term, lead: textIn(line, "lead") };
+    case "lostLeader":
+      return { ...state, term, lead: "0" };
+    default:
+      return state;
+  }
+}

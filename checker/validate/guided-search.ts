@@ -1,0 +1,247 @@
+/**
+ * Searches the cluster model for an execution that prints the lines of an episode.
+ *
+ * A step is taken only if it prints its member's next lines, or nothing, at a time that the
+ * timestamps allow. The search starts with a synchronous network and no faults, and then allows one
+ * more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
+ * 2011). A trace therefore contains a fault only if the search found no trace without one.
+ */
+
+import { wholeCluster } from "../../model/cluster/cluster.ts";
+import type { MemberMove } from "../../model/cluster/effect.ts";
+import type { Action } from "../../model/cluster/environment.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import type { Regime } from "../../model/cluster/regime.ts";
+import { initialState, settingsOf } from "../../model/cluster/scenarios.ts";
+import type { Scenario } from "../../model/cluster/scenarios.ts";
+import type { Cluster } from "../../model/cluster/system.ts";
+import type { Variant } from "../../model/cluster/variants.ts";
+import { memoizedByObject } from "../../model/memoized.ts";
+import { lastIndex } from "../../model/raft/log.ts";
+import type { MachineState } from "../../traces/trace/record.ts";
+import { matchesLine } from "../../traces/validate/member.ts";
+import { stepsOf } from "../explore/plain.ts";
+import { electionLineKinds, episodeLines, restartedMember } from "./episodes.ts";
+import type { LogEpisode } from "./episodes.ts";
+import { loggedLogEnds } from "./initial-state.ts";
+import type { EpisodeTiming, MatchPosition } from "./timing.ts";
+import type { Zone } from "./zone.ts";
+
+/** The end of an execution that prints a prefix of each member's lines. */
+export interface MatchNode extends MatchPosition {
+  /** The scenario whose initial state the execution starts from. */
+  readonly scenario: Scenario;
+  readonly state: MachineState;
+  readonly zone: Zone;
+  readonly matchedLines: number;
+  /** The ticks of all members since the last matched line. */
+  readonly silentTicks: number;
+  readonly previous: { readonly node: MatchNode; readonly action: Action } | null;
+}
+
+export interface MatchLimits {
+  readonly maxStates: number;
+  readonly isTimeUp: () => boolean;
+}
+
+export interface MatchOutcome {
+  /** The execution that matches the most lines. */
+  readonly best: MatchNode;
+  readonly states: number;
+  /** Why the search gave up, or null if `best` matches every line. */
+  readonly stopReason: "states" | "time" | "exhausted" | null;
+}
+
+/** The search counts deviations itself, so the model's budgets must never run out. */
+const unlimited = 1_000_000;
+
+/** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
+export const searchNetwork: Regime = overrideConfig(lanRegime, { delay: "async", skew: "async", loss: unlimited, capacity: 256 });
+
+/** Without a leader, a member logs a campaign within two election timeouts. */
+const maxSilentTimeouts = 4;
+
+/** A successor that is computed only when the search reaches it. */
+type PendingNode = () => MatchNode | null;
+
+export class GuidedSearch {
+  private readonly episode: LogEpisode;
+  private readonly timing: EpisodeTiming;
+  private readonly scenario: Scenario;
+  private readonly cluster: Cluster;
+  /** The highest index that a line mentions for each term. Client writes are tried up to it. */
+  private readonly lastIndexByTerm = new Map<number, number>();
+  /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
+  private readonly queue: PendingNode[][][] = [];
+
+  constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
+    this.episode = episode;
+    this.timing = timing;
+    const transfers = episodeLines(episode).filter(({ kind }) => kind === "startedElectionForTransfer").length;
+    this.scenario = {
+      ...scenario,
+      targets: episode.members.map(({ node }) => node),
+      budgets: { ...noFaults, crashes: unlimited, partitions: unlimited, heals: unlimited, proposals: unlimited, transfers },
+    };
+    const rules = { ...variant.rules, ...settingsOf(scenario) };
+    this.cluster = wholeCluster(variant.name, rules, this.scenario, searchNetwork);
+    for (const { term, last } of loggedLogEnds(episode)) {
+      this.lastIndexByTerm.set(term, Math.max(last, this.lastIndexByTerm.get(term) ?? 0));
+    }
+  }
+
+  run({ maxStates, isTimeUp }: MatchLimits): MatchOutcome {
+    const totalLines = episodeLines(this.episode).length;
+    const memberKey = memoizedByObject(this.cluster.partName);
+    const visited = new Map<string, Zone[]>();
+    let best = this.createRoot(this.scenario, 0);
+    let states = 0;
+    this.enqueueRoots();
+    for (let deviations = 0; deviations < this.queue.length; deviations += 1) {
+      const stacks = this.queue[deviations] ?? [];
+      while (stacks.length > 0) {
+        const pending = stacks.at(-1)?.pop();
+        if (pending === undefined) stacks.pop();
+        const node = pending?.() ?? null;
+        if (node === null) continue;
+
+        const key = `${node.state.parts.map(memberKey).join("|")}|${node.ticks.join()}|${node.cursors.join()}`;
+        const zones = visited.get(key) ?? [];
+        if (zones.some((zone) => zone.includes(node.zone))) continue;
+        visited.set(key, [...zones.filter((zone) => !node.zone.includes(zone)), node.zone]);
+
+        states += 1;
+        if (node.matchedLines > best.matchedLines) best = node;
+        if (node.matchedLines === totalLines) return { best, states, stopReason: null };
+        if (states >= maxStates) return { best, states, stopReason: "states" };
+        if (isTimeUp()) return { best, states, stopReason: "time" };
+        this.expand(node, deviations);
+      }
+    }
+    return { best, states, stopReason: "exhausted" };
+  }
+
+  private enqueue(deviations: number, matchedLines: number, pending: PendingNode): void {
+    ((this.queue[deviations] ??= [])[matchedLines] ??= []).push(pending);
+  }
+
+  private enqueueRoots(): void {
+    const { scenario } = this;
+    const isRejoin = restartedMember(this.episode) !== undefined;
+    // The logs do not show when the leader last checked its quorum, so every phase is tried.
+    for (let electionElapsed = scenario.electionTick - 1; electionElapsed >= 0; electionElapsed -= 1) {
+      const cluster = (scenario.cluster ?? []).map((member) =>
+        member.role === "leader" ? { ...member, electionElapsed } : member,
+      );
+      this.enqueue(0, 0, () => this.createRoot({ ...scenario, cluster }, 0));
+      // A server with a large database starts ticking well after Raft has logged its restart.
+      if (isRejoin) this.enqueue(2, 0, () => this.createRoot({ ...scenario, cluster }, Infinity));
+    }
+  }
+
+  private createRoot(scenario: Scenario, startupMs: number): MatchNode {
+    const zeros = this.episode.members.map(() => 0);
+    return {
+      scenario,
+      state: initialState(this.cluster.rules, scenario, searchNetwork),
+      zone: this.timing.initialZone(startupMs),
+      ticks: zeros, cursors: zeros, matchedLines: 0, silentTicks: 0, previous: null,
+    };
+  }
+
+  private expand(node: MatchNode, deviations: number): void {
+    for (const [i, member] of node.state.parts.entries()) {
+      const consider = (move: MemberMove, cost: number | null): void => {
+        const printed = cost === null ? null : this.countMatches(node, i, move);
+        if (cost === null || printed === null) return;
+        this.enqueue(deviations + cost, node.matchedLines + printed, () => this.take(node, i, move, printed));
+      };
+      for (const move of this.cluster.moves(i, member).moves) consider(move, this.countDeviations(node, i, move));
+      for (const move of this.reorderedDeliveries(i, member)) consider(move, 1);
+    }
+  }
+
+  /** Returns the deliveries in which a message overtakes others. etcd has several streams per peer. */
+  private reorderedDeliveries(i: number, member: Member): MemberMove[] {
+    const { inbox } = member;
+    return inbox.flatMap((envelope, position) => {
+      const { from, type } = envelope.message;
+      const head = inbox.findIndex(({ message }) => message.from === from);
+      if (inbox[head]?.message.type === type) return [];
+      const reordered = { ...member, inbox: inbox.toSpliced(position, 1).toSpliced(head, 0, envelope) };
+      const { moves } = this.cluster.moves(i, reordered);
+      return moves.filter(({ action }) => action.kind === "deliver" && action.message === envelope.message);
+    });
+  }
+
+  /** Returns by how much a move deviates from a healthy synchronous cluster, or null to skip it. */
+  private countDeviations(node: MatchNode, i: number, { kind }: MemberMove): number | null {
+    const { parts } = node.state;
+    const member = parts[i]!;
+    const { lines, followedBy } = this.episode.members[i]!;
+    const isIdle = parts.every(({ inbox }) => inbox.length === 0);
+    const isStart = node.ticks.every((ticks) => ticks === 0);
+    switch (kind) {
+      case "tick": {
+        if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length) return null;
+        const isAhead = parts.some(({ up }, other) => up && node.ticks[other]! < node.ticks[i]!);
+        const awaitsPeers = member.owedTicks > 0 && !member.cut;
+        return isIdle && !isAhead && !awaitsPeers ? 0 : 1;
+      }
+      case "lose":
+        return 2;
+      case "isolate":
+        return isStart ? 1 : null;
+      case "heal":
+        return isIdle && !isStart ? 0 : null;
+      case "crash": {
+        const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
+        return hasLoggedAll && (isStart || node.cursors[i]! > 0) ? 1 : null;
+      }
+      case "propose": {
+        const { role, term, log } = member.node;
+        return role === "leader" && lastIndex(log) < (this.lastIndexByTerm.get(term) ?? 0) ? 0 : null;
+      }
+      default:
+        return 0;
+    }
+  }
+
+  /** Returns how many of its member's next lines a move prints, or null if it prints anything else. */
+  private countMatches(node: MatchNode, i: number, move: MemberMove): number | null {
+    const { members } = this.episode;
+    const { lines, followedBy } = members[i]!;
+    if (move.part.panic !== null) return null;
+    if (lines === null) return 0;
+    const events = move.events.filter(({ kind }) => electionLineKinds.has(kind));
+    // Before 3.4, etcd sends vote requests in the random order of a Go map.
+    const requests = events.filter(({ kind }) => kind === "sentVoteRequest");
+    for (const [count, event] of events.entries()) {
+      const line = lines[node.cursors[i]! + count];
+      // A log may end in the middle of a step.
+      if (line === undefined) return count > 0 && followedBy !== "lines" ? count : null;
+      const candidates = event.kind === "sentVoteRequest" ? requests : [event];
+      const found = candidates.findIndex((candidate) => matchesLine(candidate, line, members));
+      if (found === -1) return null;
+      candidates.splice(found, 1);
+    }
+    return events.length;
+  }
+
+  private take(node: MatchNode, i: number, move: MemberMove, printed: number): MatchNode | null {
+    const ticked = move.kind === "tick" ? 1 : 0;
+    const ticks = node.ticks.with(i, node.ticks[i]! + ticked);
+    const cursors = node.cursors.with(i, node.cursors[i]! + printed);
+    const zone = this.timing.step(node.zone, node, { ticks, cursors }, (member) => node.state.parts[member]!.up);
+    if (zone === null) return null;
+    const [step] = stepsOf(this.cluster, node.state, i, move, []);
+    if (step === undefined) return null;
+    return {
+      scenario: node.scenario, state: step.after, zone, ticks, cursors,
+      matchedLines: node.matchedLines + printed,
+      silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
+      previous: { node, action: move.action },
+    };
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * Derives the cluster's state at the start of an episode from the logs. Whatever the logs do not
+ * show is taken from a healthy cluster: the member follows the leader and has the leader's log.
+ * A wrong guess can make the search fail, but never makes it accept a line that it did not print.
+ */
+
+import type { StartingMember } from "../../model/cluster/scenarios.ts";
+import { quorumOf } from "../../model/raft/node.ts";
+import { numberIn, textIn } from "../../traces/validate/lines.ts";
+import { episodeLines } from "./episodes.ts";
+import type { EpisodeMember, LogEpisode, LoggedState } from "./episodes.ts";
+
+/** The term and index of the last entry of a Raft log. */
+interface LogEnd {
+  readonly term: number;
+  readonly last: number;
+}
+
+export function deriveInitialState(episode: LogEpisode): StartingMember[] {
+  const { members } = episode;
+  const states = members.map((member) => ({ ...member.before, ...inferFromLaterLines(member) }));
+  const following = states.filter(({ lead = "0" }) => lead !== "0");
+  const latest = (following.length > 0 ? following : states).reduce((a, b) => ((b.term ?? 0) > (a.term ?? 0) ? b : a));
+  const leaderTerm = latest.term ?? 1;
+  const leaderId = latest.lead ?? "0";
+  const terms = states.map(({ term }) => term ?? leaderTerm);
+
+  // Entries of a term whose leader is elected during the episode do not exist yet.
+  const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
+  const logged = loggedLogEnds(episode).filter(({ term }) => term <= maxEntryTerm);
+  const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
+  const known = knownEnds.filter((end) => end !== undefined).sort((a, b) => a.term - b.term || a.last - b.last);
+  let newest: LogEnd = known.at(-1) ?? { term: leaderTerm, last: 1 };
+  if (leaderId !== "0" && newest.term < leaderTerm) newest = { term: leaderTerm, last: newest.last + 1 };
+
+  const logs = knownEnds.map((end) => buildLog(end ?? newest, known));
+  const newestLog = buildLog(newest, known);
+  const replicated = logs.map((log) => {
+    const end = log.at(-1);
+    return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
+  });
+  const committed = replicated.toSorted((a, b) => b - a)[quorumOf(members.length) - 1]!;
+  const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
+
+  return members.map((member, i) => {
+    const term = terms[i]!;
+    const healthy = term === leaderTerm ? leaderId : "0";
+    const { lead = healthy, vote = healthy } = states[i]!;
+    return {
+      name: member.name,
+      id: member.id,
+      condition: member.restartLines.length > 0 ? "restarted" : "up",
+      role: lead === member.id ? "leader" : "follower",
+      term,
+      vote: numberOf(vote),
+      lead: numberOf(lead),
+      commit: Math.min(committed, replicated[i]!),
+      log: logs[i]!,
+    };
+  });
+}
+
+/** Returns every end of a member's Raft log that a line of the episode mentions, in order. */
+export function loggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member: string })[] {
+  const fieldNames = [
+    ["node", "lastTerm", "lastIndex"],
+    ["node", "logTerm", "index"],
+    ["from", "messageLogTerm", "messageIndex"],
+  ] as const;
+  const lines = [...episode.members.flatMap(({ restartLines }) => restartLines), ...episodeLines(episode)];
+  return lines.flatMap((line) =>
+    fieldNames
+      .filter(([, term]) => term in line.fields)
+      .map(([member, term, last]) => ({
+        member: textIn(line, member), term: numberIn(line, term), last: numberIn(line, last),
+      })),
+  );
+}
+
+/** Builds a log that ends at `end` and shares as much as possible with the older logs in `sorted`. */
+function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
+  const runs = [{ term: end.term, last: end.last }];
+  for (const { term, last } of sorted.toReversed()) {
+    if (term >= runs[0]!.term) continue;
+    const newer = [end, ...sorted].filter((other) => other.term > term);
+    runs.unshift({ term, last: Math.min(last, runs[0]!.last - 1, ...newer.map((other) => other.last - 1)) });
+  }
+  return runs.filter(({ last }) => last > 0);
+}
+
+/** Fills the gaps in `member.before` from the first lines of the episode that reveal each field. */
+function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedState {
+  let { term, vote, lead } = before;
+  for (const line of lines ?? []) {
+    if ("term" in line.fields) term ??= numberIn(line, "term");
+    if ("vote" in line.fields && numberIn(line, "term") === term) vote ??= textIn(line, "vote");
+    if (line.kind === "electedLeader") lead ??= "0";
+    if (line.kind === "changedLeader") lead ??= textIn(line, "from");
+    if (line.kind === "lostLeader") lead ??= textIn(line, "lead");
+  }
+  return Object.fromEntries(Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined));
+}

@@ -1,0 +1,113 @@
+/** The text report of `quorate validate`. */
+
+import { wrapped } from "../../traces/explain/text.ts";
+import type { EpisodeMatch, Trace, Validation } from "../../traces/formats/document.ts";
+import { networkText } from "../check/network.ts";
+import type { Reproduction } from "./reproduce.ts";
+
+const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
+  `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
+
+/** Formats whether each member's log, taken on its own, conforms to the variant. */
+export function formatValidation(validation: Validation): string {
+  const { verdict, variant, lines, firstUnexplained, nearMisses, refutedBy, explainedBy } = validation;
+  const headlines = {
+    explained: `The logs conform to ${variant}`,
+    unexplained: `The logs do not conform to ${variant}`,
+    unknown: `Reached --max-seconds while checking the logs against ${variant}`,
+  };
+  const output = [`${headlines[verdict]}: ${lines.matched} of ${lines.raft} Raft lines match.`];
+  if (firstUnexplained !== null) {
+    const { member, file, line, text } = firstUnexplained;
+    output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
+    if (nearMisses.length > 0) output.push("Closest steps of the model, and why they do not match:");
+    for (const { action, guard } of nearMisses) output.push(`  ${action}: ${guard}.`);
+    output.push(
+      refutedBy === "others"
+        ? `The log of ${member} conforms on its own, but another member's log contradicts it.`
+        : `No sequence of messages makes ${member} print this line.`,
+    );
+  }
+  if (verdict !== "explained") {
+    output.push("Longest conforming prefix:");
+    for (const { member, lines: matched, of, last } of validation.longestPrefix) {
+      output.push(`  ${member}: ${matched} of ${of} lines${last === null ? "" : `, up to line ${last}`}`);
+    }
+  }
+  if (explainedBy.length > 0) {
+    const label = verdict === "explained" ? "They also conform to" : "They conform to";
+    output.push(...wrapped(`${label}: ${explainedBy.join(", ")}.`, "", "  ", 79));
+  }
+  for (const note of validation.notes ?? []) output.push(`Note: ${note}.`);
+  return output.join("\n");
+}
+
+const stopReasons: Record<NonNullable<EpisodeMatch["stopReason"]>, string> = {
+  states: "reached --max-states",
+  time: "reached --max-seconds",
+  exhausted: "found no way to continue from the derived initial state",
+};
+
+/**
+ * Formats the result of the search for one episode.
+ *
+ * @param timerSource - Where the heartbeat interval and the election timeout were taken from.
+ * @param files - The paths under which the trace was saved.
+ */
+export function formatReproduction(
+  title: string,
+  { match, trace }: Reproduction,
+  timerSource: string,
+  files: readonly string[],
+): string {
+  const { restarted, firstLine, blockingLine, stopReason, leader, tickMs, electionTick } = match;
+  const event = restarted === null ? "election" : `${restarted} rejoins`;
+  const output = [`${title}: ${event} (${firstLine.file}:${firstLine.line})`];
+  const indent = " ".repeat(12);
+  const add = (label: string, text: string): void => {
+    output.push(...wrapped(text, `  ${label.padEnd(10)}`, indent, 79));
+  };
+  const matched = `${match.matchedLines} of ${countOf(match.lines, "election line")}`;
+  const states = countOf(match.states, "state");
+  if (stopReason === null) {
+    add("Result", `reproduced ${matched} in ${countOf(trace.steps.length, "step")} (${states})`);
+    const end = leader === null ? "no leader" : `${leader.member} leads term ${leader.term}`;
+    const seconds = (match.durationMs / 1000).toFixed(1);
+    add("Outcome", `${end} after ${seconds} s and ${countOf(match.electionRounds, "election round")}`);
+    if (trace.kind === "counterexample") add("Violates", trace.property);
+  } else {
+    add("Result", `not reproduced: the search ${stopReasons[stopReason]} (${states})`);
+    add("Prefix", `the longest execution found prints ${matched}`);
+  }
+  if (blockingLine !== null) {
+    const { member, file, line, text } = blockingLine;
+    output.push(`  Blocked   ${member}, ${file}:${line}`, `${indent}${text}`);
+  }
+  add("Network", networkText(trace));
+  add("Assumed", describeAssumptions(trace));
+  add("Timers", `heartbeat ${tickMs} ms, election timeout ${tickMs * electionTick} ms (${timerSource})`);
+  add("Clocks", describeClocks(trace));
+  for (const [i, file] of files.entries()) output.push(`${i === 0 ? "  Trace     " : indent}${file}`);
+  return output.join("\n");
+}
+
+/** Lists the steps of a trace that the logs do not show but the match needs. */
+function describeAssumptions({ steps }: Trace): string {
+  const assumptions: string[] = [];
+  for (const { action, member } of steps) {
+    if (action.kind === "crash") assumptions.push(`${member} stops`);
+    if (action.kind === "isolate") assumptions.push(`${member} is partitioned`);
+    if (action.kind === "heal") assumptions.push(`${member} reconnects`);
+    if (action.kind === "lose") assumptions.push(`a ${action.message.type} to ${member} is lost`);
+  }
+  const writes = steps.filter(({ action }) => action.kind === "propose").length;
+  if (writes > 0) assumptions.push(countOf(writes, "client write"));
+  return assumptions.length === 0 ? "no further crash, partition, message loss or client write" : assumptions.join(", ");
+}
+
+function describeClocks({ history }: Trace): string {
+  const clocks = Object.values(history?.clockStartMs ?? {});
+  if (history === undefined || clocks.length === 0) return "no timestamps were compared";
+  const skewMs = Math.max(...clocks) - Math.min(...clocks);
+  return `timestamps match with ${skewMs} ms skew and up to ${history.toleranceMs} ms jitter`;
+}

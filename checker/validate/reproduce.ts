@@ -1,0 +1,182 @@
+/** Turns the episodes of a history into traces of the model that print the same log lines. */
+
+import type { Action } from "../../model/cluster/environment.ts";
+import { noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import type { Scenario } from "../../model/cluster/scenarios.ts";
+import type { Variant } from "../../model/cluster/variants.ts";
+import type { EpisodeMatch, Trace } from "../../traces/formats/document.ts";
+import { same } from "../../traces/formats/parse-json.ts";
+import { recordTrace } from "../../traces/trace/record.ts";
+import type { Machine, MachineStep } from "../../traces/trace/record.ts";
+import type { Awaited } from "../../traces/validate/lines.ts";
+import { machineOf, violationOf } from "../check/machine.ts";
+import { clusterOf } from "../check/setup.ts";
+import type { Setup } from "../check/setup.ts";
+import { propertyNamed } from "../properties/properties.ts";
+import { episodeLines, restartedMember } from "./episodes.ts";
+import type { LogEpisode } from "./episodes.ts";
+import { GuidedSearch, searchNetwork } from "./guided-search.ts";
+import type { MatchLimits, MatchNode } from "./guided-search.ts";
+import { deriveInitialState } from "./initial-state.ts";
+import { EpisodeTiming } from "./timing.ts";
+
+/** The cluster's heartbeat interval, and its election timeout in heartbeats. */
+export type TimerSettings = Pick<Scenario, "tickMs" | "electionTick">;
+
+/** The default limit on the states of one episode's search. */
+export const defaultMatchStates = 50_000;
+
+export interface Reproduction {
+  readonly match: Omit<EpisodeMatch, "trace">;
+  /** An execution that prints all lines of the episode, or else the longest prefix that was found. */
+  readonly trace: Trace;
+}
+
+/** Searches for an execution of `variant` that prints an episode's lines at their timestamps. */
+export function reproduceEpisode(
+  episode: LogEpisode,
+  variant: Variant,
+  timers: TimerSettings,
+  limits: MatchLimits,
+): Reproduction {
+  const timing = new EpisodeTiming(episode, timers.tickMs);
+  const search = new GuidedSearch(episode, variant, deriveScenario(episode, timers), timing);
+  const { best, states, stopReason } = search.run(limits);
+
+  const nodes = [best];
+  const actions: Action[] = [];
+  for (let link = best.previous; link !== null; link = link.node.previous) {
+    nodes.unshift(link.node);
+    actions.unshift(link.action);
+  }
+  const history = {
+    matchedLines: best.matchedLines,
+    toleranceMs: timing.toleranceMs,
+    ...timing.solve(best.zone, nodes),
+    lines: locateMatchedLines(episode, nodes),
+  };
+  const lines = episodeLines(episode);
+  const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
+  const electionRounds = path.filter(({ events }) => events.some(({ kind }) => kind === "becameCandidate")).length;
+  const summary = `it prints ${best.matchedLines} of the ${lines.length} election lines in the logs`;
+  const trace =
+    stopReason === null && electionRounds > 1
+      ? recordRoundsCounterexample(setup, actions, electionRounds)
+      : recordTrace({ ...setup, kind: "walk", property: "MatchesLogs", reason: summary }, machineOf(clusterOf(setup)), path);
+
+  const cite = ({ fields, line }: Awaited): EpisodeMatch["firstLine"] => ({
+    member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
+    ...line.place,
+    text: line.text,
+  });
+  const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
+  const blocking = lines.find((line) => pending.includes(line));
+  const restarted = restartedMember(episode);
+  const [leader] = best.state.parts
+    .map(({ node }) => node)
+    .filter(({ role }) => role === "leader")
+    .sort((a, b) => b.term - a.term);
+  return {
+    trace: { ...trace, history },
+    match: {
+      restarted: restarted?.name ?? null,
+      firstLine: cite(restarted?.restartLines[0] ?? lines[0]!),
+      lines: lines.length,
+      matchedLines: best.matchedLines,
+      blockingLine: blocking === undefined ? null : cite(blocking),
+      tickMs: timers.tickMs,
+      electionTick: timers.electionTick,
+      electionRounds,
+      durationMs: history.stepTimesMs.at(-1) ?? 0,
+      leader: leader === undefined ? null : { member: episode.members[leader.id - 1]!.name, term: leader.term },
+      states,
+      stopReason,
+    },
+  };
+}
+
+function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
+  const cluster = deriveInitialState(episode);
+  const restarted = restartedMember(episode);
+  const moment = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
+  return {
+    name: "rejoin",
+    own: "from-logs",
+    description: `The state ${moment}, derived from the logs.`,
+    members: cluster.length,
+    term: Math.max(...cluster.map(({ term }) => term)),
+    electionTick,
+    tickMs,
+    budgets: noFaults,
+    targets: [],
+    oneEntryPerAppend: false,
+    cluster,
+  };
+}
+
+function locateMatchedLines({ members }: LogEpisode, nodes: readonly MatchNode[]) {
+  return nodes.slice(1).flatMap(({ cursors }, step) =>
+    members
+      .flatMap(({ lines }, i) => lines?.slice(nodes[step]!.cursors[i], cursors[i]) ?? [])
+      .map(({ line }) => ({ step, ...line.place })),
+  );
+}
+
+/** Returns the smallest fault budgets and the most orderly network that allow a sequence of actions. */
+function findStrictestSetup(
+  variant: Variant,
+  searched: Scenario,
+  actions: readonly Action[],
+): { setup: Setup; path: MachineStep[] } {
+  const count = (kind: Action["kind"]): number => actions.filter((action) => action.kind === kind).length;
+  const faulty = actions.filter(({ kind }) => kind === "crash" || kind === "isolate").map(({ member }) => member);
+  const scenario = {
+    ...searched,
+    targets: [...new Set(faulty)],
+    budgets: {
+      ...noFaults,
+      crashes: count("crash"), partitions: count("isolate"), heals: count("heal"),
+      proposals: count("propose"), transfers: count("transfer"),
+    },
+  };
+  for (const skew of [1, 2, "async"] as const) {
+    for (const delay of ["sync", 0, 1, 2, 3, "async"] as const) {
+      for (const order of ["fifo", "any"] as const) {
+        const regime = overrideConfig(searchNetwork, { delay, order, skew, loss: count("lose") });
+        const setup = { variant, scenario, regime };
+        const path = takeActions(machineOf(clusterOf(setup)), actions);
+        if (path !== null) return { setup, path };
+      }
+    }
+  }
+  throw new Error("the execution that matches the logs cannot be replayed");
+}
+
+/** Returns the steps that take the actions from the initial state, or null if one is not enabled. */
+function takeActions(machine: Machine, actions: readonly Action[]): MachineStep[] | null {
+  const path: MachineStep[] = [];
+  for (const action of actions) {
+    const state = path.at(-1)?.after ?? machine.initial;
+    const step = machine.successors(state).find((successor) => same(successor.action, action));
+    if (step === undefined) return null;
+    path.push(step);
+  }
+  return path;
+}
+
+/** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
+function recordRoundsCounterexample(given: Setup, actions: readonly Action[], rounds: number): Trace {
+  // The model counts campaigns only where they are bounded.
+  const setup = { ...given, regime: overrideConfig(given.regime, { maxCampaigns: rounds }) };
+  const property = propertyNamed(`ElectionRounds:${rounds - 1}`)!;
+  const cluster = clusterOf(setup);
+  const machine = machineOf(cluster);
+  const path = takeActions(machine, actions) ?? [];
+  for (const [violatedAt, { after }] of path.entries()) {
+    const reason = violationOf(cluster, property, after, after);
+    if (reason === null) continue;
+    const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
+    return { ...recordTrace(header, machine, path), violatedAt };
+  }
+  throw new Error(`an execution with ${rounds} election rounds does not violate ${property.name}`);
+}

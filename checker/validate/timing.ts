@@ -1,0 +1,124 @@
+/**
+ * Relates the model's ticks to the timestamps of the logs.
+ *
+ * Each member ticks periodically with an unknown phase, and writes timestamps from a clock with an
+ * unknown constant offset. Every tick and every matched line bounds the difference between the
+ * current time and one of these unknowns. A zone holds all solutions, so nothing has to be guessed.
+ * All times are whole milliseconds.
+ */
+
+import type { Awaited } from "../../traces/validate/lines.ts";
+import type { LogEpisode } from "./episodes.ts";
+import { Zone } from "./zone.ts";
+
+/** The variable for the time at which the episode starts. */
+const start = 0;
+/** The variable for the time of the latest step. */
+const now = 1;
+/** The variable for the time of a member's first tick. */
+const firstTick = (member: number): number => 2 + 2 * member;
+/** The variable for the time at which a member's clock reads zero. */
+const clockZero = (member: number): number => 3 + 2 * member;
+
+/** How far an execution has advanced, by member index. */
+export interface MatchPosition {
+  /** The number of ticks so far. */
+  readonly ticks: readonly number[];
+  /** The number of lines matched so far. */
+  readonly cursors: readonly number[];
+}
+
+export class EpisodeTiming {
+  /** How late a busy server may process a tick or write a line. */
+  readonly toleranceMs: number;
+  private readonly members: LogEpisode["members"];
+  private readonly tickMs: number;
+
+  constructor({ members }: LogEpisode, tickMs: number) {
+    this.members = members;
+    this.tickMs = tickMs;
+    this.toleranceMs = Math.max(25, Math.round(tickMs / 6));
+  }
+
+  /** Returns the zone before the first step, at most `startupMs` after the restart, if there is one. */
+  initialZone(startupMs: number): Zone {
+    const zone = Zone.unconstrained(2 + 2 * this.members.length);
+    zone.constrain(now, start, 0, 0);
+    for (const [i, { clockOffset, restartLines }] of this.members.entries()) {
+      zone.constrain(firstTick(i), start, 0, this.tickMs);
+      for (const [j, other] of this.members.slice(0, i).entries()) {
+        const offsetMs = clockOffset.estimateMs - other.clockOffset.estimateMs;
+        const errorMs = clockOffset.errorMs + other.clockOffset.errorMs + this.toleranceMs;
+        zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
+      }
+      const [earliest, latest] = this.window(restartLines.at(-1));
+      zone.constrain(start, clockZero(i), earliest, latest + startupMs);
+    }
+    return zone;
+  }
+
+  /**
+   * Returns the zone after a step, or null if there is no time at which the step can happen.
+   *
+   * @param isRunning - Whether a member, given by index, was running before the step.
+   */
+  step(zone: Zone, before: MatchPosition, after: MatchPosition, isRunning: (member: number) => boolean): Zone | null {
+    const next = zone.clone();
+    next.advance(now);
+    for (const [i, { lines }] of this.members.entries()) {
+      // Time cannot pass the next tick or the next line of any member.
+      const dueMs = before.ticks[i]! * this.tickMs;
+      const minMs = after.ticks[i] === before.ticks[i] ? -Infinity : dueMs;
+      if (isRunning(i) && !next.constrain(now, firstTick(i), minMs, dueMs + this.toleranceMs)) return null;
+      for (let line = before.cursors[i]!; line <= after.cursors[i]!; line += 1) {
+        const [earliest, latest] = this.window(lines?.[line]);
+        const isPrinted = line < after.cursors[i]!;
+        if (!next.constrain(now, clockZero(i), isPrinted ? earliest : -Infinity, latest)) return null;
+      }
+    }
+    return next;
+  }
+
+  /**
+   * Picks one solution of an execution's final zone, with clocks close to their estimated offsets.
+   *
+   * @param positions - The initial position and the position after each step.
+   * @returns The time of each step since the start, and each timestamped member's clock at the start.
+   */
+  solve(finalZone: Zone, positions: readonly MatchPosition[]): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
+    const zone = finalZone.clone();
+    const middle = (variable: number): number =>
+      Math.round((zone.max(variable, start) - zone.max(start, variable)) / 2);
+
+    const clocks: [string, number][] = [];
+    let referenceZero: number | undefined;
+    for (const [i, { name, lines, clockOffset }] of this.members.entries()) {
+      if (!lines?.some(({ line }) => line.stamp !== null) || !Number.isFinite(middle(clockZero(i)))) continue;
+      referenceZero ??= middle(clockZero(i)) - clockOffset.estimateMs;
+      clocks.push([name, 0 - zone.fix(clockZero(i), start, referenceZero + clockOffset.estimateMs)]);
+    }
+    const phases = this.members.map((_, i) => zone.fix(firstTick(i), start, middle(firstTick(i))));
+
+    // With the unknowns fixed, taking every step as early as possible meets all deadlines.
+    let timeMs = 0;
+    const stepTimesMs = positions.slice(1).map((after, step) => {
+      const before = positions[step]!;
+      for (const [i, { lines }] of this.members.entries()) {
+        if (after.ticks[i] !== before.ticks[i]) timeMs = Math.max(timeMs, phases[i]! + before.ticks[i]! * this.tickMs);
+        for (const line of lines?.slice(before.cursors[i], after.cursors[i]) ?? []) {
+          timeMs = Math.max(timeMs, this.window(line)[0] - zone.max(start, clockZero(i)));
+        }
+      }
+      return timeMs;
+    });
+    return { stepTimesMs, clockStartMs: Object.fromEntries(clocks) };
+  }
+
+  /** Returns when the step that printed a line can have happened, on the member's own clock. */
+  private window(expected: Awaited | undefined): [earliest: number, latest: number] {
+    const timestamp = expected?.line.stamp ?? null;
+    if (timestamp === null) return [-Infinity, Infinity];
+    const ms = Math.floor(timestamp.ms);
+    return [ms - this.toleranceMs, ms + Math.ceil(timestamp.resolutionMs) - 1];
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * A set of assignments to a few time variables, represented by an upper bound on each pairwise
+ * difference. This is the difference bound matrix of timed automata (Dill, 1989). The bounds are
+ * always kept tight, so emptiness and inclusion can be read directly from them.
+ */
+export class Zone {
+  private readonly size: number;
+  /** Entry `a * size + b` is the maximum of variable `a` minus variable `b`. */
+  private readonly bounds: number[];
+
+  private constructor(size: number, bounds: number[]) {
+    this.size = size;
+    this.bounds = bounds;
+  }
+
+  /** Creates a zone of `size` variables that may take any values. */
+  static unconstrained(size: number): Zone {
+    const bounds = new Array<number>(size * size).fill(Infinity);
+    for (let i = 0; i < size; i += 1) bounds[i * size + i] = 0;
+    return new Zone(size, bounds);
+  }
+
+  clone(): Zone {
+    return new Zone(this.size, this.bounds.slice());
+  }
+
+  /** Returns the largest possible value of variable `a` minus variable `b`. */
+  max(a: number, b: number): number {
+    return this.bounds[a * this.size + b]!;
+  }
+
+  /**
+   * Requires `min <= a - b <= max`.
+   *
+   * @returns False, leaving the zone unchanged, if no assignment would remain.
+   */
+  constrain(a: number, b: number, min: number, max: number): boolean {
+    if (min > max || min > this.max(a, b) || -max > this.max(b, a)) return false;
+    this.tighten(a, b, max);
+    this.tighten(b, a, -min);
+    return true;
+  }
+
+  /** Fixes `a - b` at the possible value nearest to `preferred`, and returns that value. */
+  fix(a: number, b: number, preferred: number): number {
+    const value = Math.min(Math.max(preferred, 0 - this.max(b, a)), this.max(a, b));
+    this.constrain(a, b, value, value);
+    return value;
+  }
+
+  /** Lets variable `a` increase by any amount. */
+  advance(a: number): void {
+    for (let b = 0; b < this.size; b += 1) {
+      if (b !== a) this.bounds[a * this.size + b] = Infinity;
+    }
+  }
+
+  includes(other: Zone): boolean {
+    return this.bounds.every((bound, i) => bound >= other.bounds[i]!);
+  }
+
+  private tighten(a: number, b: number, max: number): void {
+    if (max >= this.max(a, b)) return;
+    for (let i = 0; i < this.size; i += 1) {
+      const toB = this.max(i, a) + max;
+      if (toB >= this.max(i, b)) continue;
+      for (let j = 0; j < this.size; j += 1) {
+        this.bounds[i * this.size + j] = Math.min(this.max(i, j), toB + this.max(b, j));
+      }
+    }
+  }
+}
