@@ -261,7 +261,7 @@ test("what PreVote gains is computed for the cluster's own timing, and can be le
 
 test("a campaign that the others are seen to refuse is not called unanswered", async () => {
   const { out } = await quorate("explain", incident, "--quiet", "--full", "--no-model");
-  assert.match(out, /rejects mn-1's request of term 156/);
+  assert.match(out, /rejects mn-1's vote request for term 156/);
   assert.doesNotMatch(out, /got no answer/);
 });
 

@@ -73,7 +73,7 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
       assert.ok(replayed.ok, JSON.stringify(replayed));
       const lines = exportLog(read.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
-      assert.ok(exportMarkdown(read.value).startsWith("# A walk under "));
+      assert.ok(exportMarkdown(read.value).startsWith("# Execution of "));
     }),
     { numRuns: isDeep ? 40 : 12 },
   );

@@ -10,7 +10,7 @@ import { readHistory } from "../../traces/history/read-history.ts";
 import { loggedRun } from "../../traces/trace/logged-run.ts";
 import type { FactKind, Story } from "../../traces/trace/story.ts";
 import { storyOfLog } from "../../traces/trace/tell.ts";
-import { timeScale } from "../../traces/viewer/time-scale.ts";
+import { timeScale, timeText } from "../../traces/viewer/time-scale.ts";
 import { incident } from "./incident.ts";
 
 function told(history: History): Story {
@@ -27,10 +27,11 @@ function momentOf(story: Story, says: RegExp): Story["moments"][number] {
 
 test("mn-1 comes back before the deposition that its answer causes", async () => {
   const story = told(await incident());
-  const back = momentOf(story, /^mn-1 starts again, at term 152/);
+  const back = momentOf(story, /^mn-1 restarts at term 152/);
   const deposed = momentOf(story, /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/);
   const answer = story.arrows.find(({ endsAt }) => endsAt === deposed.at);
-  assert.deepEqual([answer?.from, answer?.sentAt], ["mn-1", back.at]);
+  assert.ok(answer !== undefined && answer.sentAt > back.at);
+  assert.deepEqual([answer.from, answer.isSendInferred], ["mn-1", true]);
 });
 
 test("no message arrives before it is sent, and no time goes back on the axis", async () => {
@@ -79,4 +80,38 @@ test("a leader without a log of its own is known by those that follow it", async
   assert.ok(read.ok);
   const leader = told(read.value).moments.at(-1)?.after.get("2a2b3c4d5e6f7081");
   assert.deepEqual([leader?.role, leader?.term], ["leader", 6]);
+});
+
+test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
+  const timeline = told(await incident());
+  const { marks, breaks } = timeScale(timeline, 10);
+  const positions = marks.map(({ position }) => position).filter((position) => position > (breaks[0]?.to ?? 0));
+  const distances = positions.slice(1).map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
+  assert.ok(distances.length > 3);
+  assert.equal(new Set(distances).size, 1);
+  const labels = timeline.moments.map(({ at }) => timeText(timeline, at));
+  for (const [i, label] of labels.entries()) assert.ok(timeline.moments[i]?.lines[0]?.place?.stamp?.includes(label));
+  const shown = labels.filter((label) => label !== "");
+  assert.deepEqual(shown, shown.toSorted());
+  assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
+});
+
+test("a pre-vote response follows its request when all timestamps are equal", async () => {
+  const [a, b] = ["1a2b3c4d5e6f7081", "2a2b3c4d5e6f7081"];
+  const toLog = (...lines: string[]): string => lines.map((line) => `raft2024/05/01 10:00:00 INFO: ${line}\n`).join("");
+  const candidate = toLog(
+    `${a} is starting a new election at term 4`,
+    `${a} became pre-candidate at term 4`,
+    `${a} [logterm: 4, index: 9] sent MsgPreVote request to ${b} at term 4`,
+    `${a} received MsgPreVoteResp from ${b} at term 4`,
+  );
+  const voter = toLog(`${b} [logterm: 4, index: 9, vote: 0] cast MsgPreVote for ${a} [logterm: 4, index: 9] at term 4`);
+  for (const texts of [[candidate, voter], [voter, candidate]]) {
+    const history = await readHistory(texts.map((text, i) => ({ name: `m${i}.log`, text })));
+    assert.ok(history.ok);
+    const timeline = told(history.value);
+    const arrows = timeline.arrows.map(({ type, sentAt, endsAt }) => [type, sentAt, endsAt]);
+    assert.deepEqual(arrows, [["MsgPreVote", 0, 1], ["MsgPreVoteResp", 1, 2]]);
+    assert.equal(momentOf(timeline, /grants .* pre-vote request/).at, 1);
+  }
 });

@@ -53,7 +53,7 @@ test("a log that is dropped has the answer, the drawing and the evidence of expl
   await drop(page, packed("incident.txt.gz", gzipSync(text)));
   await page.waitForSelector(".chart");
   assert.equal(await page.textContent("h1"), title);
-  await shows(page, ".row", /mn-1 starts again/);
+  await shows(page, ".row", /mn-1 restarts/);
   await shows(page, ".panel", /deposed the leader on its return/);
 });
 
@@ -82,9 +82,9 @@ test("a trace opens, and one that is torn is refused", { skip }, async () => {
   const { page } = await one();
   const trace = JSON.stringify(lassoTrace);
   await drop(page, packed("toy.trace.json", trace));
-  await shows(page, "h1", /EventuallyStableLeader: no end under toy/);
+  await shows(page, "h1", /Counterexample: .* in toy/);
   await drop(page, packed("torn.trace.json", trace.slice(0, trace.length / 2)));
-  await shows(page, "[role=alert]", /torn\.trace\.json: is no whole trace/);
+  await shows(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
 });
 
 test("100 MB are read while the page goes on living", { skip: skip || whenDeep }, async () => {
@@ -96,7 +96,7 @@ test("100 MB are read while the page goes on living", { skip: skip || whenDeep }
   // It answers: a frozen page would not.
   await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
   await page.waitForSelector(".chart", { timeout: 120_000 });
-  await shows(page, ".row", /mn-1 starts again/);
+  await shows(page, ".row", /mn-1 restarts/);
 });
 
 test("no script of it failed, and it asked for nothing", { skip }, async () => {

@@ -135,8 +135,8 @@ test("the drawing has the bands, signs and arrows of the trace", { skip }, async
 
 test("from a step of the trace the model goes on live, and back", { skip }, async () => {
   await on(await page, { hash: "#step=5" }, async ({ page }) => {
-    await page.click("#tab-Live");
-    await page.click("text=Begin after step 5");
+    await page.click("#tab-Explore");
+    await page.click("text=Branch after step 5");
     await page.waitForSelector(".choice");
     const first = await page.textContent(".choices");
     await page.click(".choice");
@@ -224,7 +224,7 @@ test(`axe finds nothing wrong with any page, ${schemes.join(" or ")}`, { skip },
   for (const scheme of schemes) {
     await on(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
       await assertAccessible(page, scheme);
-      await page.click("#tab-Live");
+      await page.click("#tab-Explore");
       await assertAccessible(page, scheme);
     });
   }

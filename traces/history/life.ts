@@ -33,6 +33,7 @@ export type RaftFact = { readonly member: string } & (
       readonly term: number | null;
       /** For a rejection: does the candidate's log end before the voter's? */
       readonly isBehind: boolean;
+      readonly isPreVote: boolean;
     }
   | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
   /** Before 3.3: follows a member that nobody elected. */
@@ -238,20 +239,21 @@ const nearMax = 20;
 
 /** The answer to a vote request, and what befalls a log; null: the line is about something else. */
 function answerOf(line: ParsedLine, member: string): RaftFact | null {
+  const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
   switch (line.kind) {
     case "castVote":
     case "rejectedVote": {
-      const { from: candidate, term, type } = line.fields;
+      const { from: candidate, term } = line.fields;
       const kind = line.kind === "castVote" ? "granted" : "rejected";
       const hasOldLog = kind === "rejected" && isBehind(line.fields);
       // The line of a pre-vote has the voter's term.
-      return { kind, member, candidate, term: type === "MsgPreVote" ? null : term, isBehind: hasOldLog };
+      return { kind, member, candidate, term: isPreVote ? null : term, isBehind: hasOldLog, isPreVote };
     }
     case "leaseNotExpired":
-      return { kind: "heldLease", member, candidate: line.fields.from, term: null, isBehind: false };
+      return { kind: "heldLease", member, candidate: line.fields.from, term: null, isBehind: false, isPreVote };
     case "lowerTerm": {
       const { type, from: candidate, messageTerm: term } = line.fields;
-      return /Vote$/.test(type) ? { kind: "wasAhead", member, candidate, term, isBehind: false } : null;
+      return /Vote$/.test(type) ? { kind: "wasAhead", member, candidate, term, isBehind: false, isPreVote } : null;
     }
     case "restoredSnapshot":
       return { kind: "note", member, says: `takes a snapshot up to index ${line.fields.index} for its log` };

@@ -1,4 +1,4 @@
-/** The steps that logs show. Lines that one step of raft printed stand together. */
+/** Reconstructs steps from logs by grouping the lines that one Raft step printed. */
 
 import type { ParsedLine } from "../etcd-lines/log-lines.ts";
 import type { ServerEvent } from "../history/history.ts";
@@ -8,46 +8,35 @@ import { stampText } from "../history/timestamps.ts";
 import type { LogStory } from "../history/views.ts";
 import { named } from "../history/life.ts";
 import type { Fields } from "../history/life.ts";
+import { orderSteps } from "./logged-messages.ts";
+import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
 import { duration } from "./narrate.ts";
 import type { Fact, Place, StoryLine } from "./story.ts";
 
-/** Plain data, so that a page can hold it as JSON. */
+/** The steps of a set of logs, as plain data that an HTML report can embed. */
 export interface LoggedRun {
   readonly members: readonly { readonly name: string; readonly id: string }[];
-  /** By name: a member's state before its first line, as far as lines show it. */
+  /** Each member's state before its first line, by name, as far as the logs reveal it. */
   readonly initial: Readonly<Record<string, Fields>>;
   readonly steps: readonly LoggedStep[];
 }
 
 export interface LoggedStep {
   readonly member: string;
-  /** On one clock for all members, in the middle of its uncertainty; null: no line has a time. */
+  /** The skew-corrected time, which never decreases between steps, or null without timestamps. */
   readonly atMs: number | null;
   readonly facts: readonly Fact[];
   readonly lines: readonly (StoryLine & { readonly place: Place })[];
-  /** By member: what the step changes. */
+  /** The fields that the step changes, by member name. */
   readonly fields: Readonly<Record<string, Fields>>;
   readonly received: ReceivedMessage | null;
 }
 
-/** The message with which a step begins. */
-export interface ReceivedMessage {
-  readonly from: string;
-  readonly type: string;
-  /** null: not in the line. */
-  readonly term: number | null;
-  readonly isIgnored: boolean;
-  /** The step that sends it; null: no line shows it. */
-  readonly sentIn: number | null;
-}
-
-/** The lines of one step. */
-type Group = readonly [Moment, ...Moment[]];
 type Line = Moment["line"];
-/** By a member's id. */
+/** Maps a member ID to its name. */
 type NameOf = (id: string) => string;
 
-/** `moments`: some of the story's, in order. */
+/** Groups history events, which must be in causal order, into steps with member names for IDs. */
 export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRun {
   const members = [...story.history.members, ...story.history.absent].map(({ id, name }) => ({
     name: name ?? id,
@@ -55,13 +44,15 @@ export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRu
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const groups = groupsOf(moments.filter(isShown));
-  const senderOf = sendersIn(groups, story);
+  const ordered = orderSteps(groupsOf(moments.filter(isShown)), story.moments.sentBy);
   const ends = endsIn(moments);
   const known = initialOf(moments, story);
   const initial = Object.fromEntries([...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]));
-  const steps = groups.map((group): LoggedStep => {
-    const [{ member: { id }, ms: atMs }] = group;
+  let atMs: number | null = null;
+  const steps = ordered.map(({ group, received }): LoggedStep => {
+    const [{ member: { id }, ms }] = group;
+    // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
+    if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
     const own = fieldsAfter(group, story, ends);
     const read = group.flatMap(({ line }) => story.readings.get(line)?.fact ?? []);
     const news = [...leadersIn(read, known), [id, own] as const];
@@ -71,7 +62,7 @@ export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRu
       ...read.filter((fact) => !isOfStart(fact, group)),
     ];
     return {
-      member: nameOf(id), atMs, received: receivedIn(group, nameOf, senderOf),
+      member: nameOf(id), atMs, received: received && { ...received, from: nameOf(received.from) },
       facts: named(facts, nameOf),
       fields: Object.fromEntries(news.map(([whose, fields]) => [nameOf(whose), named(fields, nameOf)])),
       lines: group.map(({ line: { text, place, stamp } }) => ({
@@ -83,11 +74,11 @@ export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRu
   return { members, initial, steps };
 }
 
-/** What the server did. */
-function serverFacts(group: Group, term: number | undefined, nameOf: NameOf): readonly Fact[] {
+/** Returns the events logged by the server rather than by the Raft library. */
+function serverFacts(group: LineGroup, term: number | undefined, nameOf: NameOf): readonly Fact[] {
   const member = group[0].member.id;
-  const again = group[0].line.process > 0 ? " again" : "";
-  const says = `starts${again}${term === undefined ? "" : `, at term ${term}`}`;
+  const verb = group[0].line.process > 0 ? "restarts" : "starts";
+  const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
   const [event] = group.flatMap(({ line }) => ("event" in line ? [line.event] : []));
   const note = event === undefined ? null : noteOf(event, nameOf);
   return [
@@ -96,16 +87,16 @@ function serverFacts(group: Group, term: number | undefined, nameOf: NameOf): re
   ];
 }
 
-/** A start finds a configuration: that is no change. */
-const isOfStart = ({ kind }: Fact, group: Group): boolean =>
+/** Detects the configuration that is loaded at startup, which is not a membership change. */
+const isOfStart = ({ kind }: Fact, group: LineGroup): boolean =>
   kind === "reconfigured" &&
   (isStart(group) || group.some(({ line }) => "said" in line && line.said.kind === "newRaft"));
 
-/** Leaves out lines of the server that say nothing here, except that a peer is back. */
+/** Selects Raft lines, process starts, and the server lines that matter for elections. */
 const isShown = (moment: Moment): boolean =>
   isOfRaft(moment) || isStart([moment]) || hasNote(moment.line);
 
-/** The last line of each process that has ended, as the log shows. */
+/** Returns the last line of each process that is known to have exited. */
 function endsIn(moments: readonly Moment[]): ReadonlySet<Line> {
   const last = new Map<string, Moment>();
   for (const moment of moments) last.set(`${moment.member.id} ${moment.line.process}`, moment);
@@ -115,8 +106,8 @@ function endsIn(moments: readonly Moment[]): ReadonlySet<Line> {
   return new Set(ended.map(({ line }) => line));
 }
 
-/** In the order of their first lines. */
-function groupsOf(moments: readonly Moment[]): readonly Group[] {
+/** Groups lines into steps, ordered by their first lines. */
+function groupsOf(moments: readonly Moment[]): readonly LineGroup[] {
   const groups: [Moment, ...Moment[]][] = [];
   const latest = new Map<string, [Moment, ...Moment[]]>();
   for (const moment of moments) {
@@ -135,7 +126,7 @@ function groupsOf(moments: readonly Moment[]): readonly Group[] {
 type Kind = ParsedLine["kind"];
 const campaigning: readonly Kind[] = ["becamePreCandidate", "becameCandidate"];
 
-/** Lines that may continue a step, with the lines that may stand before them. */
+/** For each kind of line that can continue a step, the kinds that can directly precede it. */
 const sequels: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
   startingElection: ["startedElectionForTransfer"],
   becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
@@ -153,8 +144,8 @@ const sequels: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
   rejectedVote: ["higherTerm", "becameFollower"],
 };
 
-/** Does the line belong to the member's latest step? */
-function goesOn(group: Group, moment: Moment): boolean {
+/** Returns true if the line continues the member's latest step. */
+function goesOn(group: LineGroup, moment: Moment): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== moment.line.process) return false;
@@ -175,24 +166,26 @@ function goesOn(group: Group, moment: Moment): boolean {
   }
 }
 
-/** The first lines of raft in a process belong to its start, whatever the server logged before. */
+/** The first Raft lines of a process belong to its startup step. */
 const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "becameFollower";
 
-/** Did a message of this member bring the higher term of this step? */
-const isOfSender = (group: Group, id: string): boolean =>
+/**
+ * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
+ */
+const isOfSender = (group: LineGroup, id: string): boolean =>
   group.some(
     ({ line }) => "said" in line && line.said.kind === "higherTerm" && line.said.fields.from === id,
   ) && !group.some(({ line }) => "said" in line && /Vote$/.test(line.said.kind));
 
-/** Does a process start with these lines? */
-function isStart([{ member, line }]: Group): boolean {
+/** Returns true if these are the first lines of a process. */
+function isStart([{ member, line }]: LineGroup): boolean {
   const process = member.processes[line.process];
   const isFirst = process?.first.file === line.place.file && process.first.line === line.place.line;
   return isFirst && process.begins;
 }
 
-/** The member's state after these lines. */
-function fieldsAfter(group: Group, { readings }: LogStory, ends: ReadonlySet<Line>): Fields {
+/** Returns the fields of the member's state that these lines set. */
+function fieldsAfter(group: LineGroup, { readings }: LogStory, ends: ReadonlySet<Line>): Fields {
   const start: Fields = isStart(group) ? { up: true, role: "follower", lead: null } : {};
   const news = group.map(({ line }) => readings.get(line)?.news);
   const end: Fields = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
@@ -203,7 +196,7 @@ const leading = (lead: string, term: number | undefined): Fields => ({
   role: "leader", lead, ...(term === undefined ? {} : { term }),
 });
 
-/** A leader without a log is known from its followers' lines. */
+/** Infers a leader's state from its followers' lines, because its own log may be missing. */
 const leadersIn = (
   facts: readonly Fact[],
   known: ReadonlyMap<string, Fields>,
@@ -214,7 +207,7 @@ const leadersIn = (
     return isNews ? [[fact.lead, leading(fact.lead, fact.term)] as const] : [];
   });
 
-/** Each member's state before its first line, by id, as far as lines show it. */
+/** Infers each member's state before its first line, keyed by member ID. */
 function initialOf(moments: readonly Moment[], { readings }: LogStory): Map<string, Fields> {
   const initial = new Map<string, Fields>();
   for (const moment of moments) {
@@ -227,75 +220,26 @@ function initialOf(moments: readonly Moment[], { readings }: LogStory): Map<stri
   return initial;
 }
 
-type SenderOf = (moment: Moment) => number | null;
-
-/** Finds the step that sent the message of a line. */
-function sendersIn(groups: readonly Group[], { moments }: LogStory): SenderOf {
-  const stepOf = new Map<Line, number>();
-  for (const [at, group] of groups.entries()) {
-    for (const { line } of group) stepOf.set(line, at);
-  }
-  return ({ line }) => {
-    const sender = moments.sentBy.get(line);
-    return sender === undefined ? null : (stepOf.get(sender) ?? null);
-  };
-}
-
-/** The first message that the lines of a step show. */
-function receivedIn(group: Group, nameOf: NameOf, senderOf: SenderOf): ReceivedMessage | null {
-  for (const moment of group.filter(isOfRaft)) {
-    const message = messageIn(moment.line.said);
-    if (message === null || message.from === moment.member.id) continue;
-    return { ...message, from: nameOf(message.from), sentIn: senderOf(moment) };
-  }
-  return null;
-}
-
-function messageIn({ kind, fields }: ParsedLine): Omit<ReceivedMessage, "sentIn"> | null {
-  switch (kind) {
-    case "higherTerm":
-    case "lowerTerm": {
-      const { from, type, messageTerm: term } = fields;
-      return { from, type, term, isIgnored: kind === "lowerTerm" };
-    }
-    case "leaseNotExpired":
-      return { from: fields.from, type: fields.type, term: null, isIgnored: true };
-    case "castVote":
-    case "rejectedVote":
-    case "receivedVote":
-    case "receivedVoteRejection":
-      return { from: fields.from, type: fields.type, term: fields.term, isIgnored: false };
-    case "startedElectionForTransfer":
-      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
-    // The first message of a new leader.
-    case "electedLeader":
-    case "changedLeader":
-      return { from: fields.lead, type: "MsgApp", term: fields.term, isIgnored: false };
-    default:
-      return null;
-  }
-}
-
 const hasNote = (line: Line): boolean =>
   "event" in line && (line.event.kind === "peerActive" || noteOf(line.event, (id) => id) !== null);
 
-/** What the server did, to stand after its member's name; null: nothing worth saying. */
+/** Describes a server event as a predicate, or returns null if the event is not shown. */
 function noteOf(event: ServerEvent, name: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
-      return `has lost ${name(event.peer)}`;
+      return `loses its connection to ${name(event.peer)}`;
     case "clusterIdMismatch":
-      return "is refused: the cluster ids differ";
+      return "reports a cluster ID mismatch";
     case "diskSlow":
       return `waits ${event.tookMs === null ? "too long" : duration(event.tookMs)} for its disk to sync`;
     case "heartbeatLate":
       return "sends its heartbeats too late";
     case "stopping":
-      return "is told to stop";
+      return "begins to shut down";
     case "panic":
       return `panics: ${event.why.slice(0, 120)}`;
     case "failure":
-      return `tells of a failure: ${event.why.slice(0, 120)}`;
+      return `reports a failure: ${event.why.slice(0, 120)}`;
     default:
       return null;
   }

@@ -1,9 +1,9 @@
-/** A trace as a story in Markdown, in the form of the incident's analysis, and as etcd's log lines. */
+/** Exports a trace as a Markdown narrative or as etcd log lines. */
 
 import type { Trace, TraceKind } from "../formats/document.ts";
 import { narrate, quietText } from "./narrate.ts";
 import type { Passage } from "./narrate.ts";
-import { storyOfTrace, titleOf } from "./tell.ts";
+import { describeModel, storyOfTrace, titleOf } from "./tell.ts";
 import type { Fields } from "../history/life.ts";
 import type { MembersAt, Story } from "./story.ts";
 
@@ -27,38 +27,34 @@ export function exportMarkdown(trace: Trace): string {
     settings(trace),
     `## ${findings[trace.kind]}`,
     plain(trace.reason),
-    "## Start",
-    `Record: ${plain(recordBetween(new Map(), initial))}`,
-    loop === null ? "## Events" : "## Stem: how the cycle is reached",
-    ...(moments.length === 0 ? ["Nothing happens."] : told),
+    "## Initial state",
+    `State: ${plain(recordBetween(new Map(), initial))}`,
+    loop === null ? "## Events" : "## Prefix",
+    ...(moments.length === 0 ? ["The trace has no steps."] : told),
   ];
   return `${sections.join("\n\n")}\n`;
 }
 
 const findings: Readonly<Record<TraceKind, string>> = {
-  counterexample: "Why it is violated",
-  lasso: "What the lasso shows",
-  witness: "What the witness shows",
-  walk: "What the walk shows",
+  counterexample: "Violation",
+  lasso: "Violation",
+  witness: "Worst case",
+  walk: "Summary",
 };
 
-function settings({ scenario, scenarioSettings, network, members, steps }: Trace): string {
-  const { electionTick, tickMs } = scenarioSettings;
-  return [
-    `- scenario: ${plain(scenario)}; election timeout ${electionTick} ticks of ${tickMs} ms`,
-    `- regime: ${network.delay === "sync" ? "prompt" : `delay ${network.delay}`}, order ${network.order}, loss ${network.loss}, ` +
-      `dup ${network.dup}, skew ${network.skew}`,
-    `- members: ${members.map(({ name, id }) => `${plain(name)} ${plain(id)}`).join(", ")}`,
-    `- steps: ${steps.length}`,
-  ].join("\n");
+function settings(trace: Trace): string {
+  const members = trace.members.map(({ name, id }) => `${name} ${id}`).join(", ");
+  return Object.entries({ ...describeModel(trace), members, steps: String(trace.steps.length) })
+    .map(([name, value]) => `- ${name}: ${plain(value)}`)
+    .join("\n");
 }
 
 function headingAt(story: Story, at: number): readonly string[] {
   const { from, lap } = story.loop ?? { from: -1, lap: 0 };
-  if (at === from + lap) return ["### Lap 2"];
+  if (at === from + lap) return ["### Iteration 2"];
   if (at !== from) return [];
-  const repeated = `${lapText(story) ?? ""} Here it goes round twice.`;
-  return ["## Loop: what then repeats for ever", repeated, "### Lap 1"];
+  const repeated = `${lapText(story) ?? ""} Two iterations are shown.`;
+  return ["## Cycle", repeated, "### Iteration 1"];
 }
 
 function eventText(
@@ -81,28 +77,28 @@ function eventText(
     `${heading} ${plain(says)}`,
     ...(log.length === 0 ? [] : [codeBlock(log)]),
     ...(meanwhile === "" ? [] : [`Meanwhile: ${plain(meanwhile)}`]),
-    `Record: ${plain(record)}`,
+    `State: ${plain(record)}`,
   ];
 }
 
-/** Where timers are free, ticks tell no time. */
+/** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
 function timeText({ network, scenarioSettings }: Trace, { moments }: Story, at: number): string {
   const tick = moments[at]?.tick ?? 0;
   const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
   return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
 }
 
-/** Fenced by more backticks than any row contains. */
+/** Wraps lines in a code fence that is longer than any run of backticks in them. */
 function codeBlock(lines: readonly string[]): string {
   const runs = lines.flatMap((line) => line.match(/`+/g) ?? []);
   const fence = "`".repeat(Math.max(3, ...runs.map((run) => run.length + 1)));
   return [fence + "text", ...lines, fence].join("\n");
 }
 
-/** Text that Markdown shows unchanged. */
+/** Escapes Markdown syntax. */
 const plain = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
-/** The "Record" lines of the incident's analysis: only what has changed. */
+/** Lists each member's changes of term, last log entry and leader. */
 function recordBetween(before: MembersAt, after: MembersAt): string {
   const recordOf = ({ up, term, logTerm, index, lead }: Fields): readonly string[] =>
     Object.entries({ term, logterm: logTerm, index, lead: up === false ? "down" : lead }).map(
@@ -114,10 +110,10 @@ function recordBetween(before: MembersAt, after: MembersAt): string {
     const news = recordOf(fields).filter((one) => !old.includes(one));
     return news.length === 0 ? [] : [`${name} (${news.join(", ")})`];
   });
-  return changed.length === 0 ? "nothing changes" : changed.join(", ");
+  return changed.length === 0 ? "unchanged" : changed.join(", ");
 }
 
-/** For a lasso: what comes back, and what differs each time; null: there is no cycle. */
+/** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
 function lapText({ loop, moments, initial }: Story): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MembersAt => moments[count - 1]?.after ?? initial;
@@ -125,11 +121,14 @@ function lapText({ loop, moments, initial }: Story): string | null {
   const shifts = [...ends].map(([name, { term = 0 }]) => term - (begins.get(name)?.term ?? 0));
   const [shift = 0, ...others] = new Set(shifts);
   const isHigher = others.length > 0 ? "terms are higher" : `every term is ${shift} higher`;
-  const terms = shift === 0 && others.length === 0 ? "" : `, except that ${isHigher}`;
-  return `After each lap of ${loop.lap} steps the cluster is where the lap began${terms}.`;
+  const terms = shift === 0 && others.length === 0 ? "" : `, in which ${isHigher}`;
+  return `Each iteration of ${loop.lap} steps returns the cluster to an equivalent state${terms}.`;
 }
 
-/** Like `tick 12 mn-0: 4bc7141c11bf71da became leader at term 152`; each line ends in a newline. */
+/**
+ * Exports newline-terminated lines such as `tick 12 mn-0: 4bc7141c11bf71da became leader at term
+ * 152`.
+ */
 export const exportLog = (trace: Trace): string =>
   storyOfTrace(trace)
     .moments.flatMap(({ tick, member, lines }) =>

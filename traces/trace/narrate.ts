@@ -1,20 +1,20 @@
-/** A story in sentences: events, each with its cause first, and the quiet times between them. */
+/** Describes a timeline in sentences: election events and the routine activity between them. */
 
 import type { Message } from "../../model/raft/message.ts";
 import type { TraceStep } from "../formats/document.ts";
 import type { Fields } from "../history/life.ts";
 import type { Fact, FactKind, Story, StoryMoment } from "./story.ts";
 
-/** The steps `at` to `to` in one sentence. Every step of a story is in one passage. */
+/** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
 export interface Passage {
-  /** "quiet": nothing that matters for the election. */
+  /** A quiet passage contains nothing that affects the election. */
   readonly kind: "event" | "quiet";
   readonly at: number;
   readonly to: number;
   readonly says: string;
 }
 
-/** A passage never crosses the start of a cycle or of its second lap. */
+/** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
 export function narrate(story: Story): readonly Passage[] {
   const { moments, loop } = story;
   const loopIterations = loop === null ? [] : [loop.from, loop.from + loop.lap];
@@ -27,7 +27,7 @@ export function narrate(story: Story): readonly Passage[] {
       const at = last === undefined ? start : last.to + 1;
       const says = quietText(story, at, to);
       if (says === "" && last !== undefined) told[told.length - 1] = { ...last, to };
-      else if (at <= to) told.push({ kind: "quiet", at, to, says: says || "Nothing happens." });
+      else if (at <= to) told.push({ kind: "quiet", at, to, says: says || "No election events." });
     };
     for (const { at, to, facts } of eventsIn(
       moments.slice(start, end),
@@ -42,10 +42,10 @@ export function narrate(story: Story): readonly Passage[] {
   });
 }
 
-/** In logs, what follows from an event comes within this time. */
+/** In logs, steps further apart than this are never treated as cause and effect. */
 const logPauseMs = 1000;
 
-/** Does the step print a line, or mean something that no line shows? */
+/** Returns true if the step has a log line or an event. */
 export const isTold = ({ lines, facts }: StoryMoment): boolean => lines.length + facts.length > 0;
 
 interface Event {
@@ -61,7 +61,7 @@ function eventsIn(moments: readonly StoryMoment[], pauseMs: number): readonly Ev
     const { at, facts } = moment;
     const current = events.at(-1);
     const atMs = moment.atMs ?? 0;
-    // Only with long delays do messages outlive a tick, and their effects then have a distant cause.
+    // A message that was delayed by more than a tick starts an event of its own.
     if (current === undefined || atMs > current.endsMs + pauseMs || begins(facts, current.facts)) {
       events.push({ at, to: at, endsMs: atMs, facts: [...facts] });
     } else {
@@ -73,14 +73,14 @@ function eventsIn(moments: readonly StoryMoment[], pauseMs: number): readonly Ev
   return events;
 }
 
-/** These always begin a new event. */
+/** Event kinds that always start a new passage. */
 const causes: ReadonlySet<FactKind> = new Set<FactKind>([
   "campaign", "preCampaign", "deposed", "lostQuorum", "panicked", "restarted",
   "asked", "crash", "cut", "heal", "peersConnect", "stall", "resume",
   "starts", "stops", "read",
 ]);
 
-/** Do these facts begin a new event, or follow from the current one? */
+/** Returns true if a step's events start a new passage instead of continuing the current one. */
 function begins([cause]: readonly Fact[], current: readonly Fact[]): boolean {
   if (cause === undefined) return false;
   const hasCampaigned = current.some(
@@ -91,7 +91,7 @@ function begins([cause]: readonly Fact[], current: readonly Fact[]): boolean {
   return cause.kind === "elected" ? !hasCampaigned : causes.has(cause.kind);
 }
 
-/** The facts of an event in one sentence, the cause first. */
+/** Summarizes related events in one sentence that starts with their cause. */
 export function headline(facts: readonly Fact[]): string {
   const [cause, ...rest] = facts.filter((fact) => !isReplaced(fact, facts));
   if (cause === undefined) return "";
@@ -106,12 +106,12 @@ export function headline(facts: readonly Fact[]): string {
   return `${[...new Set([first, ...gathered(others)])].join("; ")}.`;
 }
 
-/** Of several changes of membership the last one counts. */
+/** Detects a membership change that a later one by the same member supersedes. */
 const isReplaced = (fact: Fact, facts: readonly Fact[]): boolean =>
   fact.kind === "reconfigured" &&
   facts.findLast(({ kind, member }) => kind === fact.kind && member === fact.member) !== fact;
 
-/** The clause of an election already says who voted for the leader and follows it. */
+/** Detects votes and followers that the clause about an election already covers. */
 function isImplied(fact: Fact, facts: readonly Fact[]): boolean {
   const elected = facts.filter(({ kind }) => kind === "elected").map(({ member }) => member);
   return (
@@ -138,7 +138,7 @@ function withVotes(voters: readonly string[] | null): string {
   return voters.length === 1 ? ` with ${first}'s vote` : ` with the votes of ${listed(voters)}`;
 }
 
-/** The other clauses. Equal answers of several members share one. */
+/** Returns one clause per event, merging identical responses from several members. */
 function gathered(facts: readonly Fact[]): readonly string[] {
   const groups = new Map<string, { readonly fact: Fact; readonly members: Set<string> }>();
   for (const fact of facts) {
@@ -151,7 +151,7 @@ function gathered(facts: readonly Fact[]): readonly string[] {
   return [...groups.values()].map(({ fact, members }) => clause(fact, [...members]));
 }
 
-/** `members`: the subject. */
+/** Describes an event with `members` as the grammatical subject. */
 function clause(fact: Fact, members: readonly string[]): string {
   const who = listed(members);
   const s = members.length === 1 ? "s" : "";
@@ -160,25 +160,25 @@ function clause(fact: Fact, members: readonly string[]): string {
     case "campaign":
       return `${who} ${beginnings[fact.by]} election at term ${fact.term}`;
     case "preCampaign":
-      return `${who} asks for pre-votes for term ${fact.term}`;
+      return `${who} requests pre-votes for term ${fact.term}`;
     case "elected":
       return `${who} becomes leader at term ${fact.term}${withVotes(fact.voters)}`;
     case "gaveUp":
-      return `${who} gives up its campaign at term ${fact.term}`;
+      return `${who} loses the election at term ${fact.term}`;
     case "deposed":
       return `${who} steps down as leader of term ${fact.term}${depositionText(fact)}`;
     case "lostQuorum":
-      return `${who} steps down as leader of term ${fact.term}, as its quorum is not active`;
+      return `${who} steps down as leader of term ${fact.term}, because CheckQuorum failed`;
     case "follows":
       return fact.lead === null
-        ? `${who} know${s} no leader at term ${fact.term}`
+        ? `${who} ${members.length === 1 ? "has" : "have"} no leader at term ${fact.term}`
         : `${who} follow${s} ${fact.lead} at term ${fact.term}`;
     case "falseLead":
-      return `${who} follows ${fact.lead} at term ${fact.term}, though nobody elected it`;
+      return `${who} wrongly treats ${fact.lead} as leader of term ${fact.term}`;
     case "asked":
       return `${who} is asked to transfer its leadership to ${fact.to}`;
     case "reconfigured":
-      return `${who} applies a change of membership: ${membersText(fact)}`;
+      return `${who} applies a membership change: ${membersText(fact)}`;
     case "panicked":
       return `${who} panics: ${fact.text}`;
     case "restarted":
@@ -202,27 +202,25 @@ function clause(fact: Fact, members: readonly string[]): string {
 }
 
 function membersText({ voters, learners }: Extract<Fact, { readonly kind: "reconfigured" }>): string {
-  const vote = `${voters.join(", ")} vote${voters.length === 1 ? "s" : ""}`;
-  const learn = `; ${learners.join(", ")} learn${learners.length === 1 ? "s" : ""}`;
-  return `${vote}${learners.length === 0 ? "" : learn}`;
+  return `voters ${voters.join(", ")}${learners.length === 0 ? "" : `; learners ${learners.join(", ")}`}`;
 }
 
 const beginnings = {
   timeout: "starts a new",
   wonPreVotes: "wins its pre-votes and starts an",
-  transfer: "is told to take over and starts an",
+  transfer: "receives MsgTimeoutNow and starts an",
 } as const;
 
 function linkText({ kind, to }: Extract<Fact, { readonly kind: "cut" | "heal" }>): string {
-  const link = `its link${to === null ? "" : ` to ${to}`}`;
-  return kind === "cut" ? `loses ${link}` : `gets ${link} back`;
+  if (to === null) return kind === "cut" ? "is partitioned" : "is reconnected";
+  return `${kind === "cut" ? "loses" : "regains"} its link to ${to}`;
 }
 
 const happens = {
   crash: "crashes",
-  stall: "stands still",
-  resume: "goes on as if no time had passed",
-  peersConnect: "hears its peers, so its server begins to advance its election timer",
+  stall: "is paused",
+  resume: "resumes",
+  peersConnect: "connects to its peers, so its server begins to advance its election timer",
 } as const;
 
 const advanced = (ticks: number): string =>
@@ -235,36 +233,38 @@ function depositionText({ by, term, newTerm }: Extract<Fact, { readonly kind: "d
 
 type Answer = Extract<Fact, { readonly candidate: string }>;
 
-function answerText({ kind, candidate, term, isBehind }: Answer, isOne: boolean): string {
+function answerText({ kind, candidate, term, isBehind, isPreVote }: Answer, isOne: boolean): string {
   const s = isOne ? "s" : "";
-  const request = `${candidate}'s request${term === null ? " for a vote" : ` of term ${term}`}`;
+  const request = `${candidate}'s ${isPreVote ? "pre-vote" : "vote"} request${term === null ? "" : ` for term ${term}`}`;
   switch (kind) {
     case "granted":
       return `grant${s} ${request}`;
     case "rejected":
       return `reject${s} ${request}${isBehind ? `, because ${candidate}'s log is behind` : ""}`;
     case "heldLease":
-      return `ignore${s} ${request}, because ${isOne ? "its lease is" : "their leases are"} not expired`;
+      return `ignore${s} ${request}, because ${isOne ? "its lease has" : "their leases have"} not expired`;
     case "wasAhead":
       return `ignore${s} ${request}, because ${isOne ? "its" : "their"} own term is higher`;
   }
 }
 
-/** `a, b and c`. */
+/** Formats a list as "a, b and c". A long list ends with "and N others". */
 export function listed(all: readonly string[]): string {
   const left = all.length - namedMax;
   const names = left < 2 ? all : [...all.slice(0, namedMax), `${left} others`];
   return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
-/** As many members as a large cluster has. */
+/** Enough to name every member of a large cluster. */
 const namedMax = 9;
 
-/** `1 tick`, `3 ticks`. */
+/** Formats a count with a regular noun: "1 tick", "3 ticks". */
 export const times = (count: number, noun: string): string =>
   `${count} ${noun}${count === 1 ? "" : "s"}`;
 
-/** 85 ms, 1.4 s, 95 s, 10 min, 12 h, 3 days. */
+/**
+ * Formats milliseconds in a suitable unit: "85 ms", "1.4 s", "95 s", "10 min", "12 h", "3 days".
+ */
 export function duration(ms: number): string {
   if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
@@ -273,34 +273,34 @@ export function duration(ms: number): string {
   return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
 }
 
-/** A step of a trace without facts. `is`: its member after the step. */
+/** Describes the action of a trace step, given the state of its member after the step. */
 export function actionText(
   { action, member, sent }: TraceStep,
   is: Fields,
   nameOf: (node: number) => string,
 ): string {
-  if (action.kind === "propose") return `${member} is given a proposal`;
-  if (action.kind === "stall") return `${member} stands still and misses a tick`;
+  if (action.kind === "propose") return `${member} receives a proposal`;
+  if (action.kind === "stall") return `${member} is paused and misses a tick`;
   if (!("message" in action)) {
-    const what = action.kind === "tick" ? "ticks" : "is given a tick by its server";
+    const what = action.kind === "tick" ? "ticks" : "is advanced by one tick";
     if (is.role === "leader") return `${member} ${what} and sends heartbeats`;
-    return `${member} ${what}: ${is.electionElapsed ?? 0} since it last heard of a leader`;
+    return `${member} ${what} (election timer: ${is.electionElapsed ?? 0})`;
   }
   const { type, from, term } = action.message;
   const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` of term ${term}`}`;
   if (action.kind === "lose") return `${message} to ${member} is lost`;
-  const copy = action.kind === "duplicate" ? ", and a copy stays under way" : "";
+  const copy = action.kind === "duplicate" ? ", and a duplicate stays in flight" : "";
   if (!isOfOldLeader(action.message, is)) return `${message} reaches ${member}${copy}`;
   return sent.length > 0
-    ? `${member} answers ${message} at its own term ${is.term}${copy}`
+    ? `${member} responds to ${message} with its own term ${is.term}${copy}`
     : `${member} ignores ${message}${copy}`;
 }
 
-/** The answer to such a message deposes its leader, and no line shows it. */
+/** Detects a message from a stale leader. The response deposes that leader but is not logged. */
 const isOfOldLeader = ({ type, term }: Pick<Message, "type" | "term">, is: Fields): boolean =>
   (type === "MsgApp" || type === "MsgHeartbeat") && term < (is.term ?? 0);
 
-/** What happens in quiet steps, like "3 ticks pass; 4 heartbeats arrive."; "": nothing. */
+/** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
 export function quietText({ moments }: Story, at: number, to: number): string {
   const quiet = moments.slice(at, to + 1).filter((moment) => !isTold(moment));
   const arrived: string[] = [];
@@ -332,14 +332,14 @@ export function quietText({ moments }: Story, at: number, to: number): string {
 
 const nouns: Readonly<Record<string, string>> = {
   MsgHeartbeat: "heartbeat",
-  MsgHeartbeatResp: "heartbeat answer",
+  MsgHeartbeatResp: "heartbeat response",
   MsgApp: "append",
-  MsgAppResp: "append answer",
+  MsgAppResp: "append response",
   MsgVoteResp: "vote",
   MsgPreVoteResp: "pre-vote",
 };
 
-/** Ticks of the cluster if all members keep step; otherwise of each member by name. */
+/** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
 function ticksText(quiet: readonly StoryMoment[], all: readonly StoryMoment[]): readonly string[] {
   const ticks = quiet.filter(({ step }) => step?.action.kind === "tick");
   const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>

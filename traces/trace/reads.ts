@@ -1,10 +1,10 @@
-/** What a step of a trace means for clients that read. */
+/** Describes the steps of a trace that belong to client reads (the ReadIndex protocol). */
 
 import type { Trace, TraceStep } from "../formats/document.ts";
 import type { Fields } from "../history/life.ts";
 import type { Fact } from "./story.ts";
 
-/** Reads as a trace names them: each request by a letter, in the order in which they were asked. */
+/** Maps the context of each read request to a letter, in the order of the requests. */
 export type Requests = ReadonlyMap<string, string>;
 
 export function requestsIn({ steps }: Trace): Requests {
@@ -12,7 +12,7 @@ export function requestsIn({ steps }: Trace): Requests {
   return new Map([...new Set(asked)].map((id, at) => [id, String.fromCharCode(65 + (at % 26))]));
 }
 
-/** The fact of a step that is about a read; null: it is about none. */
+/** Returns the read event of a step, or null if the step is not part of a read. */
 export function readFact(
   { action, member, sent }: TraceStep,
   [was, is]: readonly [Fields, Fields],
@@ -21,44 +21,44 @@ export function readFact(
 ): Fact | null {
   const wasWaiting = action.kind === "read" || (was.reading?.waiting.length ?? 0) > 0;
   const isAnswered = wasWaiting && is.reading?.waiting.length === 0;
-  const goesOn = isAnswered && was.lead === is.lead ? `${followUp(sent)}, and answers its client` : followUp(sent);
+  const goesOn = isAnswered && was.lead === is.lead ? `${followUp(sent)}, and responds to the client` : followUp(sent);
   const fact = (says: string): Fact => ({ kind: "read", member, says: says + goesOn });
   if (action.kind === "read" || action.kind === "readAgain") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
     const isOld = was.reading?.waiting.includes(action.context) === true;
-    const again = `has waited too long for its leader: it sends ${isOld ? `${request} again` : `${request} too`}`;
-    return fact(action.kind === "read" ? `is asked by a client to read (${request})` : again);
+    const again = `times out waiting for a read index and ${isOld ? "resends" : "sends"} ${request}`;
+    return fact(action.kind === "read" ? `receives a client read (${request})` : again);
   }
   if (action.kind !== "deliver" || action.message.context === "") return null;
   const { type, from, context } = action.message;
-  const request = requests.has(context) ? `request ${requests.get(context) ?? ""}` : "its reads so far";
+  const request = requests.has(context) ? `request ${requests.get(context) ?? ""}` : "its pending reads";
   const sender = nameOf(from);
   switch (type) {
     case "MsgReadIndex":
-      return fact(`gets ${request} from ${sender}`);
+      return fact(`receives ${request} from ${sender}`);
     case "MsgReadIndexResp":
-      return fact(`gets ${sender}'s answer to ${request}`);
+      return fact(`receives ${sender}'s response to ${request}`);
     case "MsgHeartbeat":
-      return fact(`gets ${sender}'s heartbeat for ${request}`);
+      return fact(`receives ${sender}'s heartbeat for ${request}`);
     case "MsgHeartbeatResp":
-      return fact(`gets ${sender}'s confirmation for ${request}`);
+      return fact(`receives ${sender}'s heartbeat response for ${request}`);
     default:
       return null;
   }
 }
 
-/** What the member then sends for a read. */
+/** Describes the read message that the step sends, as a trailing clause, or returns "". */
 function followUp(sent: TraceStep["sent"]): string {
   const [first] = sent.filter(({ type, context }) => context !== undefined || type === "MsgReadIndex");
   switch (first?.type) {
     case "MsgReadIndex":
-      return `, and asks its leader ${first.to}`;
+      return `, and forwards it to leader ${first.to}`;
     case "MsgReadIndexResp":
-      return `, and answers ${first.to}`;
+      return `, and responds to ${first.to}`;
     case "MsgHeartbeat":
-      return ", and asks the others whether it still leads";
+      return ", and sends heartbeats to confirm its leadership";
     case "MsgHeartbeatResp":
-      return ", and confirms it";
+      return ", and acknowledges it";
     default:
       return "";
   }

@@ -1,43 +1,46 @@
-/** A story: a run as steps, each with its meaning, made from a trace or from logs. */
+/** The timeline: an execution as a sequence of annotated steps, built from a trace or from logs. */
 
 import type { TraceStep } from "../formats/document.ts";
 import type { Fields, RaftFact } from "../history/life.ts";
 
 export interface Story {
   readonly members: readonly { readonly name: string; readonly id: string }[];
-  /** null: unknown. */
+  /** The election timeout in ticks, or null if it is unknown. */
   readonly electionTick: number | null;
-  /** null: the story is from logs, whose lines have times; otherwise time counts from the start. */
+  /** The length of a tick, or null if the timeline was built from logs. */
   readonly tickMs: number | null;
-  /** Do voters with a lease ignore requests (check-quorum)? */
+  /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
   readonly hasLeases: boolean;
   readonly initial: MembersAt;
   readonly moments: readonly StoryMoment[];
   readonly arrows: readonly Arrow[];
-  /** Who has led, like "152 mn-0" for a term. Following anyone else means a false lead. */
+  /** Every known leader as "TERM NAME", such as "152 mn-0". Used to detect false leaders. */
   readonly led: ReadonlySet<string>;
-  /** A lasso's cycle: its first step and its length. The story holds it twice. */
+  /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
   readonly loop: { readonly from: number; readonly lap: number } | null;
 }
 
-/** By name, in the order of the story's members. */
+/** Member states by name, in the order of the timeline's members. */
 export type MembersAt = ReadonlyMap<string, Fields>;
 
-/** One step. */
+/** One step of one member. */
 export interface StoryMoment {
   readonly at: number;
   readonly member: string;
-  /** Ticks of the member that has ticked most, this step included; 0 in logs. */
+  /** The highest tick count of any member after this step. Always 0 for logs. */
   readonly tick: number;
-  /** Since the start, or since 1970 in logs; null: no line has a time. */
+  /**
+   * Milliseconds since the start of a trace, or the skew-corrected timestamp of a log line. It
+   * never decreases from one step to the next, and is null if there is no timestamp.
+   */
   readonly atMs: number | null;
   readonly facts: readonly Fact[];
-  /** One sentence. */
+  /** Describes the step in one sentence. */
   readonly says: string;
   readonly lines: readonly StoryLine[];
   readonly before: MembersAt;
   readonly after: MembersAt;
-  /** null: the story is from logs. */
+  /** The underlying trace step, or null for logs. */
   readonly step: TraceStep | null;
 }
 
@@ -50,42 +53,46 @@ export interface StoryLine {
 export interface Place {
   readonly file: string;
   readonly line: number;
-  /** As written in the log. */
+  /** The line's own timestamp, not corrected for clock skew. */
   readonly stamp: string | null;
 }
 
-/** A message. */
+/** A message in the sequence diagram. */
 export interface Arrow {
   readonly from: string;
   readonly to: string;
   readonly type: string;
-  /** 0: unknown, or none. */
+  /** The message's term, or 0 if it is unknown or the message has none. */
   readonly term: number;
   readonly reject: boolean;
-  /** The moment that sends it; -1: sent before the first. */
+  /** The index of the sending step, or -1 if the message is in flight in the initial state. */
   readonly sentAt: number;
-  /** The moment in which it arrives or is lost; null: still in flight at the end. */
+  /** True if no log line records the send, so that `sentAt` is an estimate. */
+  readonly isSendInferred: boolean;
+  /**
+   * The index of the step that delivers or loses it, or null if it is still in flight at the end.
+   */
   readonly endsAt: number | null;
   readonly fate: "delivered" | "ignored" | "lost" | "gone" | "underWay";
-  /** A heartbeat, an append or an answer to one that changed nothing in the election. */
+  /** True for a heartbeat, append or response that does not affect the election. */
   readonly isRoutine: boolean;
 }
 
-/** What a step means for an election. */
+/** An event that is relevant to leader election. */
 export type Fact =
   | RaftFact
   | ({ readonly member: string } & (
-    /** In traces only: what no line shows. */
+    /** These events occur only in traces, because servers do not log them. */
     | { readonly kind: "panicked"; readonly text: string }
     | { readonly kind: "restarted"; readonly advance: number }
     | { readonly kind: "crash" | "peersConnect" | "stall" | "resume" }
-    /** `to`: one link only; null: all links. */
+    /** `to` is the peer of a single link, or null for all links of the member. */
     | { readonly kind: "cut" | "heal"; readonly to: string | null }
-    /** The last step of a counterexample. */
+    /** Marks the violating step of a counterexample. */
     | { readonly kind: "violated"; readonly property: string }
-    /** Only where clients read; `says` as below. */
+    /** Progress of a client read. The text is a predicate whose subject is the member. */
     | { readonly kind: "read"; readonly says: string }
-    /** In logs only; `says` continues after the member's name. */
+    /** Occurs only in logs. The text is a predicate whose subject is the member. */
     | { readonly kind: "starts" | "stops"; readonly says: string }
   ));
 

@@ -1,4 +1,4 @@
-/** Makes a story from a trace or from logs. */
+/** Builds a timeline from a trace or from logs. */
 
 import { parseLogLine } from "../etcd-lines/log-lines.ts";
 import type { Trace, TraceStep } from "../formats/document.ts";
@@ -6,35 +6,33 @@ import type { SentMessage } from "../formats/model-schema.ts";
 import { named, readingOf } from "../history/life.ts";
 import type { Fields } from "../history/life.ts";
 import type { LoggedRun } from "./logged-run.ts";
-import { actionText, headline } from "./narrate.ts";
+import { actionText, headline, times } from "./narrate.ts";
 import { readFact, requestsIn } from "./reads.ts";
 import { sentMessage } from "./record.ts";
 import type { Arrow, Fact, MembersAt, Story, StoryMoment } from "./story.ts";
 
+/** Builds the timeline of logs, accumulating the state that their lines reveal. */
 export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
   let before: MembersAt = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
-  let latest: number | null = null;
   const moments = steps.map((step, at): StoryMoment => {
-    const { member, facts, lines } = step;
+    const { member, atMs, facts, lines } = step;
     const after = new Map(before);
     for (const [name, fields] of Object.entries(step.fields)) {
       after.set(name, { ...after.get(name), ...fields });
     }
-    // Clocks may be uncertain, but time never goes back.
-    const atMs = step.atMs === null ? latest : Math.max(step.atMs, latest ?? step.atMs);
     const says =
       facts.length > 0 ? headline(facts) : `${withNames(lines[0]?.text ?? member, members)}.`;
     const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
-    [before, latest] = [after, atMs];
+    before = after;
     return moment;
   });
   const arrows = steps.flatMap(({ member, received }, at): readonly Arrow[] => {
     if (received === null) return [];
-    const { from, type, term, isIgnored, sentIn } = received;
+    const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
     const fate = isIgnored ? "ignored" : "delivered";
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, fate, sentAt: sentIn ?? at, endsAt: at }];
+    return [{ ...message, fate, isSendInferred, sentAt: sentIn ?? at, endsAt: at }];
   });
   const unknown = {
     electionTick: null,
@@ -46,11 +44,14 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
   return { members, moments, initial: start, arrows, ...unknown };
 }
 
-/** Names in place of ids, which nobody can tell apart by eye. */
+/** Replaces hexadecimal member IDs in `text` with member names. */
 const withNames = (text: string, members: Story["members"]): string =>
   text.replaceAll(/\b[0-9a-f]{4,16}\b/g, (id) => members.find((one) => one.id === id)?.name ?? id);
 
-/** `since`: a story that these steps continue; absent: they start like the trace. */
+/**
+ * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
+ * timeline instead of from the trace's initial state.
+ */
 export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
   const { members, steps, loop, rules, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
@@ -80,7 +81,9 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
     ];
     const says = facts.length > 0 ? headline(facts) : `${actionText(step, is, nameOf)}.`;
     const lines = log.map((text) => ({ text, place: null }));
-    const moment = { at, member, tick, atMs: tick * tickMs, facts, says, lines, before, after, step };
+    // With free timers, ticks do not measure time.
+    const atMs = trace.network.timers === "free" ? null : tick * tickMs;
+    const moment = { at, member, tick, atMs, facts, says, lines, before, after, step };
     before = after;
     return moment;
   });
@@ -91,7 +94,7 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
   };
 }
 
-/** By its number. */
+/** Returns a function that maps a member's number to its name. */
 export const namesIn =
   (members: Trace["members"]) =>
   (node: number): string =>
@@ -114,7 +117,9 @@ function membersAfter(before: MembersAt, { changes }: Pick<TraceStep, "changes">
   return after;
 }
 
-/** Facts that no line shows; otherwise those that the lines show. */
+/**
+ * Derives a step's events from its action (faults, operator requests) or else from its log lines.
+ */
 function factsOfStep(
   { members }: Trace,
   { action, member, log }: TraceStep,
@@ -161,7 +166,7 @@ function factsOfStep(
 
 type Draft = { -readonly [Field in keyof Arrow]: Arrow[Field] };
 
-/** Each message, from the step that sends it to the step that ends it; of equal ones the first goes first. */
+/** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
 function arrowsOf(
   moments: readonly StoryMoment[],
   nameOf: (node: number) => string,
@@ -179,6 +184,7 @@ function arrowsOf(
       reject,
       sentAt,
       isRoutine,
+      isSendInferred: false,
       endsAt: null,
       fate: "underWay",
     };
@@ -205,7 +211,7 @@ function arrowsOf(
       if (waits > waited) underWay = [...underWay, one];
       else Object.assign(one.arrow, { endsAt: at, fate: "gone" });
     }
-    // A member that crashes or is cut off loses the messages in flight to it.
+    // A member that crashes or is partitioned loses the messages in flight to it.
     if (after.get(member)?.inbox !== 0) continue;
     const lost = underWay.filter(({ arrow }) => arrow.to === member);
     for (const { arrow } of lost) Object.assign(arrow, { endsAt: at, fate: "lost" });
@@ -232,16 +238,37 @@ function endOf(
   };
 }
 
-/** What a trace shows, as a title. */
-export function titleOf({ kind, property, variant }: Trace): string {
+/** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
+export function titleOf({ kind, property, variant, steps, loop }: Trace): string {
   switch (kind) {
     case "counterexample":
-      return `${property} is violated by ${variant}`;
-    case "lasso":
-      return `${property}: no end under ${variant}`;
+      return `Counterexample: ${variant} violates ${property}`;
+    case "lasso": {
+      const hasElections = steps.slice(loop).some(({ sent }) => sent.some(({ type }) => /^Msg(Pre)?Vote$/.test(type)));
+      return `Counterexample: ${hasElections ? "election livelock" : "no progress"} in ${variant} (${property})`;
+    }
     case "witness":
-      return `${property}: the worst case under ${variant}`;
+      return `Worst case: ${property} in ${variant}`;
     case "walk":
-      return `A walk under ${variant}`;
+      return `Execution of ${variant}`;
   }
+}
+
+/** Describes the configuration that produced a trace, as labelled values for a report. */
+export function describeModel({ variant, scenario, scenarioSettings, network }: Trace) {
+  const { delay, order, loss, dup, skew } = network;
+  const timing =
+    typeof delay === "number"
+      ? `bounded delay (${times(delay, "tick")})`
+      : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
+  const formatLimit = (limit: number, noun: string): string => (limit === 0 ? "none" : `up to ${times(limit, noun)}`);
+  return {
+    variant,
+    scenario,
+    network: `${timing}, ${order === "fifo" ? "FIFO" : "with reordering"}`,
+    "election timeout": `${scenarioSettings.electionTick} ticks of ${scenarioSettings.tickMs} ms`,
+    "message loss": formatLimit(loss, "message"),
+    duplication: formatLimit(dup, "message"),
+    "clock skew": typeof skew === "number" ? formatLimit(skew, "tick") : "unbounded",
+  };
 }

@@ -1,24 +1,29 @@
-/** Lanes and messages beside the rows, as an SVG. The rows say the same in words. */
+/**
+ * The sequence diagram: one lane per member and one arrow per message, drawn beside the step list.
+ */
 
 import { same } from "../formats/parse-json.ts";
 import type { Fields } from "../history/life.ts";
 import type { Arrow, Story } from "../trace/story.ts";
+import { placeLabels } from "./label-layout.ts";
+import type { Box, Label } from "./label-layout.ts";
+import { visible } from "./page-data.ts";
 import { SignShape, signsOf, termClass } from "./signs.tsx";
 
-/** px. */
+/** Dimensions of the diagram, in pixels. */
 export interface Geometry {
-  /** Left of the lanes, for times and the bracket of a cycle. */
+  /** The space left of the lanes, for time labels and the cycle bracket. */
   readonly gutter: number;
-  /** Between the middles of two lanes. */
+  /** The distance between the centres of adjacent lanes. */
   readonly lane: number;
   readonly band: number;
   readonly isNarrow: boolean;
 }
 
 export function geometryFor(isNarrow: boolean, members: number): Geometry {
-  const room = isNarrow ? 150 : 430;
-  const lane = Math.max(28, Math.min(isNarrow ? 46 : 92, room / Math.max(1, members)));
-  return { lane, isNarrow, gutter: isNarrow ? 26 : 76, band: isNarrow ? 18 : 26 };
+  const room = isNarrow ? 180 : 520;
+  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, room / Math.max(1, members)));
+  return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
 }
 
 export const lanesWidth = ({ gutter, lane }: Geometry, members: number): number =>
@@ -28,12 +33,12 @@ interface DrawingProps {
   readonly story: Story;
   readonly lanes: readonly Lane[];
   readonly geometry: Geometry;
-  /** The moments to draw: `from` up to, not including, `to`. */
+  /** The steps to draw: `from` inclusive, `to` exclusive. */
   readonly from: number;
   readonly to: number;
   readonly selected: number;
   readonly height: number;
-  /** px from the top; moments outside are at an edge. */
+  /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
   readonly y: (at: number) => number;
   readonly times: readonly { readonly at: number; readonly label: string }[];
 }
@@ -41,6 +46,20 @@ interface DrawingProps {
 export function Drawing(props: DrawingProps) {
   const { story, lanes, geometry, from, to, height, y } = props;
   const isShown = (run: Stretch<unknown>): boolean => run.to >= from && run.from < to;
+  const arrows = story.arrows
+    .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
+    .flatMap((arrow) => routeArrow(arrow, props) ?? []);
+  // The row beside the diagram lists all events of a step; the lane shows the most important one.
+  const icons = story.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
+    const [kind] = signsOf(facts);
+    const lane = lanes.findIndex(({ name }) => name === member);
+    return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
+  });
+  const labels = placeLabels(
+    [...labelTerms(props), ...labelArrows(arrows, geometry)],
+    icons.map((icon): Box => ({ ...icon, width: 23, height: 23 })),
+    lanesWidth(geometry, lanes.length),
+  );
   return (
     <svg
       class="drawing"
@@ -65,27 +84,27 @@ export function Drawing(props: DrawingProps) {
           ))}
         </g>
       ))}
-      {story.arrows.map((arrow, at) => {
-        const isOutside = arrow.sentAt >= to || (arrow.endsAt ?? arrow.sentAt) < from;
-        return isOutside ? null : <ArrowShape key={at} arrow={arrow} {...props} />;
-      })}
-      {story.moments.slice(from, to).map(({ at, member, facts }) => {
-        const lane = lanes.findIndex(({ name }) => name === member);
-        return signsOf(facts).map((kind, which) => {
-          const x = laneX(geometry, lane) + 19 * which;
-          return <SignShape key={`${at} ${kind}`} kind={kind} x={x} y={y(at)} />;
-        });
-      })}
+      {arrows.map((route, i) => (
+        <ArrowShape key={i} {...route} />
+      ))}
+      {icons.map((icon, i) => (
+        <SignShape key={i} {...icon} />
+      ))}
+      {labels.map((label, i) => (
+        <text key={i} class={`label ${label.kind}`} x={label.x} y={label.y}>
+          {label.text}
+        </text>
+      ))}
     </svg>
   );
 }
 
-/** Of who campaigns. */
+/** The fill pattern of candidates and pre-candidates. */
 const stripes = {
   width: 7, height: 7, patternUnits: "userSpaceOnUse", patternTransform: "rotate(45)",
 } as const;
 
-/** A line wherever time has passed. */
+/** Draws a labelled horizontal line wherever the time changes. */
 function Times({ times, lanes, geometry, y }: DrawingProps) {
   const { gutter, isNarrow } = geometry;
   return times.map(({ at, label }) => (
@@ -102,10 +121,10 @@ function Times({ times, lanes, geometry, y }: DrawingProps) {
 
 export const laneX = ({ gutter, lane }: Geometry, at: number): number => gutter + lane * (at + 0.5);
 
-/** A bracket for each lap of a lasso's cycle. */
+/** Draws a bracket for each iteration of a lasso's cycle. */
 function Cycle({ story: { loop }, geometry, y, from, to }: DrawingProps) {
   if (loop === null) return null;
-  const x = geometry.isNarrow ? 3 : 8;
+  const x = geometry.isNarrow ? 3 : 4;
   return [loop.from, loop.from + loop.lap].map((start, lap) => {
     const end = start + loop.lap - 1;
     if (end < from || start >= to) return null;
@@ -114,7 +133,7 @@ function Cycle({ story: { loop }, geometry, y, from, to }: DrawingProps) {
       <g key={start} class="cycle" data-lap={lap + 1}>
         <path d={`M${x + 7} ${top}H${x}V${bottom}H${x + 7}`} />
         <text transform={`translate(${x + 4} ${top + 8}) rotate(90)`}>
-          {lap === 0 ? "↻ cycle" : "↻ again, without end"}
+          {lap === 0 ? "cycle" : "repeats"}
         </text>
       </g>
     );
@@ -123,10 +142,7 @@ function Cycle({ story: { loop }, geometry, y, from, to }: DrawingProps) {
 
 type OnLane<Value> = DrawingProps & { readonly run: Stretch<Value>; readonly x: number };
 
-/** px; a number stands below the sign with which its term begins. */
-const termHeight = 30;
-
-/** The term by colour and number, the role by shape. */
+/** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
 function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: OnLane<Band>) {
   const { term, role, isUp, isCut } = value;
   const [top, bottom] = [y(from), y(to)];
@@ -142,76 +158,97 @@ function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: OnLan
       {isCut ? (
         <path class="cut-off" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
       ) : null}
-      {term === null || height <= termHeight ? null : (
-        <text class={`term ${role ?? ""}`} x={x} y={top + termHeight - 4}>
-          {term}
-        </text>
-      )}
     </g>
   );
 }
 
-/** The leader that a member follows, beside its band. */
+/** Draws a line beside a lane while the member knows a leader. */
 function LeadShape({ run: { from, to, value }, x, geometry, y }: OnLane<Lead>) {
-  const { lead, isFalse, hasLease } = value;
+  const { isFalse, hasLease } = value;
   const [top, bottom] = [y(from) + 1, y(to) - 1];
   const side = x + geometry.band / 2 + 4;
-  return (
-    <g>
-      <path
-        class={`lead${isFalse ? " false" : hasLease ? " lease" : ""}`}
-        d={`M${side} ${top}V${bottom}`}
-      />
-      {!isFalse || bottom - top < 14 || geometry.isNarrow ? null : (
-        <text class="doubt" x={side + 5} y={top + 14}>{`${lead}?`}</text>
-      )}
-    </g>
-  );
+  const style = hasLease ? "lead lease" : "lead";
+  return <path class={isFalse ? "lead false" : style} d={`M${side} ${top}V${bottom}`} />;
 }
 
-/** How far the arrow reaches towards its receiver. */
+/** The fraction of the distance to the receiver that an arrow covers. */
 const shares: Readonly<Record<Arrow["fate"], number>> = {
   delivered: 1, ignored: 1, lost: 0.62, gone: 0.4, underWay: 0.4,
 };
 
-function ArrowShape({
-  arrow,
-  lanes,
-  geometry,
-  selected,
-  y,
-}: DrawingProps & { readonly arrow: Arrow }) {
-  const { fate, isRoutine, type, term, sentAt, endsAt } = arrow;
-  const [from, to] = [arrow.from, arrow.to].map((name) =>
-    lanes.findIndex((lane) => lane.name === name),
-  );
-  if (from === undefined || to === undefined || from < 0 || to < 0 || from === to) return null;
+/** A message with its end points, in pixels. */
+interface ArrowRoute {
+  readonly arrow: Arrow;
+  readonly isSelected: boolean;
+  readonly x1: number;
+  readonly y1: number;
+  readonly x2: number;
+  readonly y2: number;
+}
+
+/** Computes the end points of a message, or returns null if it does not connect two lanes. */
+function routeArrow(arrow: Arrow, { lanes, geometry, selected, y }: DrawingProps): ArrowRoute | null {
+  const { fate, sentAt, endsAt } = arrow;
+  const from = lanes.findIndex(({ name }) => name === arrow.from);
+  const to = lanes.findIndex(({ name }) => name === arrow.to);
+  if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
   const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
   const x2 = x1 + (laneX(geometry, to) - side - x1) * shares[fate];
-  const y2 = y1 + (endsAt === null || endsAt === sentAt ? 12 : (y(endsAt) - y1) * shares[fate]);
-  const length = Math.hypot(x2 - x1, y2 - y1);
-  const [along, across] = [(x2 - x1) / length, (y2 - y1) / length];
-  const tip = (sign: number): string =>
-    `${x2 - 8 * along + sign * 4.5 * across} ${y2 - 8 * across - sign * 4.5 * along}`;
-  const isCrossed = fate === "lost" || fate === "gone";
-  const end = isCrossed
-    ? `M${x2 - 5} ${y2 - 5}l10 10m0 -10l-10 10`
-    : `M${tip(1)}L${x2} ${y2}L${tip(-1)}`;
-  const isSelected = sentAt === selected || endsAt === selected;
-  const classes = `arrow ${fate} ${termClass(term)}${isRoutine ? " routine" : ""}${isSelected ? " selected" : ""}`;
-  const isNamed = isSelected || (!isRoutine && !geometry.isNarrow);
+  const y2 = y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * shares[fate]);
+  return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
+}
+
+function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
+  const { from, to, fate, isRoutine, isSendInferred, type, term } = arrow;
+  const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
+  const tip = fate === "lost" || fate === "gone" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
+  const classes = ["arrow", fate, termClass(term === 0 ? null : term)];
+  if (isRoutine) classes.push("routine");
+  if (isSelected) classes.push("selected");
   return (
-    <g class={classes}>
+    <g class={classes.join(" ")}>
       <path d={`M${x1} ${y1}L${x2} ${y2}`} />
-      <path class="tip" d={end} />
-      {isNamed ? (
-        <text x={(x1 + x2) / 2} y={(y1 + y2) / 2 - 4}>
-          {type.replace(/^Msg/, "")}
-        </text>
-      ) : null}
+      <path class="tip" d={tip} transform={`translate(${x2} ${y2}) rotate(${degrees})`} />
+      {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
+      <title>{visible(`${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`)}</title>
     </g>
   );
+}
+
+/** Requests a term number near the top of each band that is tall enough. */
+function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
+  return lanes.flatMap(({ bands }, lane) =>
+    bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
+      if (term === null || !isUp) return [];
+      const candidates = [9, 20, 44]
+        .map((offset) => ({ x: laneX(geometry, lane), y: y(from) + offset }))
+        .filter((point) => point.y + 6 <= y(to));
+      return [{ text: String(term), kind: `term ${role ?? ""} ${termClass(term)}`, candidates }];
+    }),
+  );
+}
+
+/**
+ * Requests a label on each selected or non-routine message, selected ones first. Positions are tried
+ * from the receiver's end, where the arrows of a broadcast are furthest apart.
+ */
+function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): readonly Label[] {
+  return routes
+    .filter(({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.fate !== "gone"))
+    .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
+    .map(({ arrow, x1, y1, x2, y2 }) => {
+      const width = Math.abs(x2 - x1);
+      const gapCentres: number[] = [];
+      for (let offset = (lane - band) / 2; offset < width; offset += lane) gapCentres.unshift(offset);
+      const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
+        gapCentres.map((offset) => {
+          const fraction = (offset + shift) / width;
+          return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction };
+        }),
+      );
+      return { text: visible(arrow.type.replace(/^Msg/, "")), kind: "message", candidates };
+    });
 }
 
 export interface Lane {
@@ -220,7 +257,7 @@ export interface Lane {
   readonly leads: readonly Stretch<Lead>[];
 }
 
-/** From the end of moment `from` (-1: the start) to the end of moment `to`. */
+/** A value that holds from step `from` (-1 for the initial state) until step `to` changes it. */
 export interface Stretch<Value> {
   readonly from: number;
   readonly to: number;
@@ -235,11 +272,11 @@ export interface Band {
 }
 
 export interface Lead {
-  /** The member that it follows. */
+  /** The member that is believed to be the leader. */
   readonly lead: string;
-  /** Nobody has elected that member in this term. */
+  /** True if that member was not elected in this term. */
   readonly isFalse: boolean;
-  /** It ignores vote requests, as its lease has not expired. */
+  /** True while the follower ignores vote requests because of the leader's lease. */
   readonly hasLease: boolean;
 }
 
@@ -275,7 +312,7 @@ function leadOf(fields: Fields, story: Story, falseLeads: ReadonlySet<string>): 
   };
 }
 
-/** A member's state over time, as one run for each value. */
+/** Splits a member's history into maximal spans in which `valueOf` is constant. */
 export function runsOf<Value>(
   { initial, moments }: Story,
   name: string,

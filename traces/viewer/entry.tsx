@@ -1,4 +1,4 @@
-/** Shows a page's view with the page's own data. */
+/** The browser entry point. It hydrates the pre-rendered page from the embedded data. */
 
 import { hydrate } from "preact";
 
@@ -9,7 +9,7 @@ import type { PageData } from "./open-view.tsx";
 async function main(): Promise<void> {
   const place = document.getElementById("page");
   const text = await blockOf("data");
-  if (place === null || text === null) throw new Error("the page holds no data");
+  if (place === null || text === null) throw new Error("the page has no embedded data");
   hydrate(<PageView data={JSON.parse(text) as PageData} />, place);
   document.documentElement.dataset["ready"] = "yes";
 }

@@ -1,4 +1,4 @@
-/** The explanation beside the steps: what happened, which lines show it, and what helps. */
+/** The summary tab for logs: episodes, their causes with evidence, and recommended actions. */
 
 import type { Cause, ExplainedEpisode, Explanation, ModelOdds } from "../explain/explanation.ts";
 import { worstFirst } from "../explain/text.ts";
@@ -31,7 +31,7 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
     <>
       {answer.actions.length < 3 ? null : (
         <>
-          <h2>What to do</h2>
+          <h2>Actions</h2>
           <ol>
             {answer.actions.map(({ kind, message }) => (
               <li key={kind}>{visible(message)}</li>
@@ -44,16 +44,16 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
       ))}
       {rest.length === 0 ? null : (
         <details>
-          <summary>{times(rest.length, "lesser episode")}</summary>
+          <summary>{times(rest.length, "other episode")}</summary>
           {rest.map(({ number, began, message }) => (
             <Evidence key={number} message={message} place={began} steps={steps} />
           ))}
         </details>
       )}
       <h2>Safety</h2>
-      {broken.length === 0 ? <p>Every check of the history holds.</p> : null}
+      {broken.length === 0 ? <p>The logs show no safety violation.</p> : null}
       {broken.map(({ name, description }) => (
-        <p key={name} class="warning">{`${name} does not hold: ${description}`}</p>
+        <p key={name} class="warning">{`${name} is violated: ${description}`}</p>
       ))}
       <h2>Settings</h2>
       <Facts facts={settingsOf(explanation)} />
@@ -69,16 +69,16 @@ function settingsOf({ settings, members }: Explanation): Readonly<Record<string,
     ...Object.fromEntries(
       members.map(({ name, id, version }) => [
         name,
-        `${id}, ${version === null ? "of an unknown version" : `version ${version}`}`,
+        `${id}, ${version === null ? "version unknown" : `version ${version}`}`,
       ]),
     ),
     heartbeat: ms(heartbeatMs),
     "election timeout": ms(electionMs),
-    "pre-vote": preVote === null ? "unknown" : preVote ? "on" : "off",
+    PreVote: preVote === null ? "unknown" : preVote ? "on" : "off",
   };
 }
 
-/** The step of a log line, by the line's place. */
+/** Maps "FILE:LINE" to the index of the step that contains the line. */
 type Steps = ReadonlyMap<string, number>;
 
 interface EpisodeProps {
@@ -91,8 +91,8 @@ function Episode({ episode, steps }: EpisodeProps) {
   return (
     <section class="episode">
       <h2>{visible(message)}</h2>
-      <Evidence message={`It began: ${began.message}`} place={began} steps={steps} />
-      {causes.length === 0 ? null : <h3>Why</h3>}
+      <Evidence message={`Trigger: ${began.message}`} place={began} steps={steps} />
+      {causes.length === 0 ? null : <h3>Causes</h3>}
       {causes.map((cause, at) => (
         <CauseText key={at} cause={cause} steps={steps} />
       ))}
@@ -100,7 +100,7 @@ function Episode({ episode, steps }: EpisodeProps) {
         model === null ? null : (
           <p key={remedy}>
             {visible(
-              `${remedy} By the model: ${oddsText(model.now)} as it was, ${oddsText(model.then)} then.`,
+              `${remedy} Recovery time in the model: ${oddsText(model.now)} before, ${oddsText(model.then)} after.`,
             )}
           </p>
         ),
@@ -112,10 +112,10 @@ function Episode({ episode, steps }: EpisodeProps) {
 function oddsText({ meanMs, p99Ms }: ModelOdds): string {
   const seconds = (ms: number | null): string =>
     ms === null ? "?" : `${(ms / 1000).toFixed(1)} s`;
-  return `${seconds(meanMs)} on average (99 %: ${seconds(p99Ms)})`;
+  return `mean ${seconds(meanMs)} (p99 ${seconds(p99Ms)})`;
 }
 
-/** Further ones are folded. */
+/** Longer lists of evidence start collapsed. */
 const evidenceShown = 3;
 
 function CauseText({
@@ -144,7 +144,7 @@ interface EvidenceProps {
   readonly steps: Steps;
 }
 
-/** With its place in the log, as a link to its step if there is one. */
+/** Shows a piece of evidence with its location, linked to its step if that is displayed. */
 function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
   const at = steps.get(`${file}:${line}`);
   const link = at === undefined ? {} : { href: stepAddress(at) };

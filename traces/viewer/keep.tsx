@@ -1,4 +1,4 @@
-/** Takes an explanation out of its page: as a page of its own, or as a text for an issue. */
+/** Buttons that export a report as standalone HTML or as Markdown. */
 
 import { useState } from "preact/hooks";
 
@@ -8,7 +8,7 @@ import type { RunData } from "./page-data.ts";
 import { headOf } from "./page-data.ts";
 import { Tool } from "./shell.tsx";
 
-/** The answer and the trouble that it names: an issue has no room for everything. */
+/** Formats the summary and the main episode only, which is short enough for a bug report. */
 function issueText(explanation: Explanation): string {
   const { episodes, finding } = explanation;
   const own = episodes.filter(({ number }) => number === finding?.episode);
@@ -16,27 +16,31 @@ function issueText(explanation: Explanation): string {
 }
 
 export function CopyTool({ explanation }: { readonly explanation: Explanation }) {
-  const [says, setSays] = useState("Copy for an issue");
+  const [says, setSays] = useState("Copy as Markdown");
   const copy = (): void => {
     const told = (result: string) => () => setSays(result);
-    navigator.clipboard.writeText(issueText(explanation)).then(told("Copied"), told("The browser forbids it"));
+    navigator.clipboard.writeText(issueText(explanation)).then(told("Copied"), told("Clipboard access denied"));
   };
-  return <Tool title="As Markdown" onClick={copy}>{says}</Tool>;
+  return <Tool title="Copy the summary for a bug report" onClick={copy}>{says}</Tool>;
+}
+
+/** Makes the browser save `content` as a file. */
+export function download(fileName: string, content: Blob): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = fileName;
+  link.click();
+  URL.revokeObjectURL(link.href);
 }
 
 export function SaveTool({ data }: { readonly data: RunData }) {
   const save = async (): Promise<void> => {
-    const address = URL.createObjectURL(new Blob([await pageWith(data)], { type: "text/html" }));
-    const link = document.createElement("a");
-    link.href = address;
-    link.download = "etcd.html";
-    link.click();
-    URL.revokeObjectURL(address);
+    download("etcd.html", new Blob([await pageWith(data)], { type: "text/html" }));
   };
-  return <Tool title="As a page of its own, to keep or to send" onClick={() => void save()}>Save</Tool>;
+  return <Tool title="Save as a standalone HTML report" onClick={() => void save()}>Save</Tool>;
 }
 
-/** This page, with a run instead of the reader of files: its script draws whatever data it holds. */
+/** Returns a copy of this page that shows `data` instead of the file picker. */
 async function pageWith(data: RunData): Promise<string> {
   const page = document.documentElement.cloneNode(true) as HTMLElement;
   delete page.dataset["ready"];
@@ -49,7 +53,7 @@ async function pageWith(data: RunData): Promise<string> {
   return `<!doctype html>${page.outerHTML}\n`;
 }
 
-/** As `blockOf` reads it. */
+/** Encodes text as an embedded block: raw deflate, then base64. */
 async function deflated(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream("deflate-raw"));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());

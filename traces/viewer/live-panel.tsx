@@ -1,4 +1,4 @@
-/** Steps through a run live: what can happen now, what follows, and back again. */
+/** Interactive exploration: the user branches off a trace and chooses each following step. */
 
 import { useEffect, useRef, useState } from "preact/hooks";
 
@@ -9,24 +9,24 @@ import type { Story } from "../trace/story.ts";
 import { Tool, numberOf, workerOf } from "./shell.tsx";
 import { visible } from "./page-data.ts";
 
-/** A question to the model (checker/browser/live.ts). */
+/** A request to the model, which runs in a worker (checker/browser/live.ts). */
 export interface LiveQuestion {
   readonly trace: Trace;
-  /** How many steps of the trace come first. */
+  /** The number of trace steps before the branch. */
   readonly after: number;
-  /** From there on messages, members and links may fail, whatever the trace's regime says. */
+  /** If true, faults are enabled after the branch regardless of the trace's bounds. */
   readonly mayFail: boolean;
-  /** For each step taken instead, its number among those that were possible. */
+  /** For each step after the branch, its index among the enabled steps. */
   readonly chosen: readonly number[];
 }
 
-/** What can happen there. */
+/** The model's response. */
 export interface Here {
-  /** The steps taken instead of the trace's. */
+  /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
-  /** Each step that is possible now. */
+  /** The steps that are enabled in the resulting state. */
   readonly choices: readonly TraceStep[];
-  /** The bounds that refuse steps here. */
+  /** The bounds that disable further steps in that state. */
   readonly refused: readonly string[];
 }
 
@@ -34,7 +34,7 @@ interface LiveProps {
   readonly live: Live;
   readonly trace: Trace;
   readonly story: Story;
-  /** The step that is shown. */
+  /** The index of the selected step. */
   readonly selected: number;
 }
 
@@ -48,7 +48,7 @@ export function LivePanel({ live, trace, story, selected }: LiveProps) {
     storyOfTrace({ ...withoutLoop(trace), steps: [step] }, story).moments[0]?.says ?? "";
   return (
     <>
-      <h2>Live</h2>
+      <h2>Explore</h2>
       <p>{`${times(taken.length, "step")} taken since ${since}.`}</p>
       <div class="buttons">
         <Tool disabled={taken.length === 0} onClick={() => ask({ ...asked, chosen: chosen.slice(0, -1) })}>
@@ -56,7 +56,7 @@ export function LivePanel({ live, trace, story, selected }: LiveProps) {
         </Tool>
         <Tool onClick={end}>Back to the trace</Tool>
       </div>
-      <h3>What can happen now</h3>
+      <h3>Enabled steps</h3>
       <ol class="choices">
         {choices.map((choice, at) => (
           <li key={choice.hash}>
@@ -68,13 +68,13 @@ export function LivePanel({ live, trace, story, selected }: LiveProps) {
         ))}
       </ol>
       {refused.length === 0 ? null : (
-        <p class="soft">{`Bounds that refuse steps here: ${[...new Set(refused)].join(", ")}.`}</p>
+        <p class="soft">{`Further steps are disabled by these bounds: ${[...new Set(refused)].join(", ")}.`}</p>
       )}
     </>
   );
 }
 
-/** The consequences of a step, in one line. */
+/** Summarizes a step's state changes and sent messages in one line. */
 function consequences({ member, changes, sent }: TraceStep): string {
   const own = changes.members[member] ?? {};
   const changed = (["role", "term", "lead", "commit"] as const).flatMap((field) => {
@@ -92,10 +92,9 @@ function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
   const begin = (after: number) => () => live.ask({ trace, after, mayFail, chosen: [] });
   return (
     <>
-      <h2>Step through it live</h2>
+      <h2>Explore other executions</h2>
       <p>
-        The model is in this page. Leave the trace at any step, choose what happens next, and take it
-        back.
+        The model runs in this page. Branch off the trace at any step and choose what happens next.
       </p>
       <label class="choice-box">
         <input
@@ -103,11 +102,11 @@ function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
           checked={mayFail}
           onChange={({ currentTarget }) => setMayFail(currentTarget.checked)}
         />
-        Let messages be lost, members crash, links fail, and clients propose
+        Allow message loss, crashes, partitions and client writes
       </label>
       <div class="buttons">
-        <Tool class="tool strong" onClick={begin(selected + 1)}>{`Begin after step ${numberOf(selected)}`}</Tool>
-        <Tool onClick={begin(0)}>Begin at the start</Tool>
+        <Tool class="tool strong" onClick={begin(selected + 1)}>{`Branch after step ${numberOf(selected)}`}</Tool>
+        <Tool onClick={begin(0)}>Branch from the initial state</Tool>
       </div>
       <p role="status">{visible(live.failure)}</p>
     </>
@@ -115,16 +114,16 @@ function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
 }
 
 export interface Live {
-  /** null: the trace is shown unchanged. */
+  /** The current branch, or null while the original trace is shown. */
   readonly state: (Here & { readonly asked: LiveQuestion }) | null;
-  /** "": none. */
+  /** The latest error message, or "". */
   readonly failure: string;
   readonly ask: (asked: LiveQuestion) => void;
-  /** Goes back to the trace. */
+  /** Discards the branch and stops the worker. */
   readonly end: () => void;
 }
 
-/** The model in a worker, made from the page's own data. */
+/** Runs the embedded model in a worker, which starts on the first request. */
 export function useLive(): Live {
   const [state, setState] = useState<Live["state"]>(null);
   const [failure, setFailure] = useState("");
@@ -152,7 +151,7 @@ export function useLive(): Live {
   return { state, failure, ask, end };
 }
 
-/** The trace as far as it was followed, and then the steps taken instead. */
+/** Returns the trace up to the branch, followed by the steps that the user chose. */
 export const livedTrace = (trace: Trace, { asked, taken }: NonNullable<Live["state"]>): Trace => ({
   ...withoutLoop(trace),
   steps: [...trace.steps.slice(0, asked.after), ...taken],

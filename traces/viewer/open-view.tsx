@@ -1,4 +1,4 @@
-/** The page that opens logs and traces. Dropped files are read here and go nowhere. */
+/** The page that opens logs and traces. Files are processed locally and never uploaded. */
 
 import { useEffect, useState } from "preact/hooks";
 
@@ -9,7 +9,7 @@ import type { Head, RunData } from "./page-data.ts";
 import { RunView } from "./run-view.tsx";
 import { SaveTool } from "./keep.tsx";
 
-/** A run to show, or `example`: a log for users who have none. */
+/** The data embedded in a page: an execution to show, or the file picker with its example log. */
 export type PageData = RunData | OpenData;
 interface OpenData {
   readonly kind: "open";
@@ -19,23 +19,23 @@ interface OpenData {
 export const PageView = ({ data }: { readonly data: PageData }) =>
   data.kind === "open" ? <OpenView {...data} /> : <RunView data={data} />;
 
-/** The page's text before it has read anything. */
+/** The header of the file picker. */
 export const opening: Head = {
-  title: "What happened to etcd?",
+  title: "Analyze etcd logs",
   says: [
     {
       label: "",
-      text: "Drop the logs of its members here: who leads, what went wrong, and what to do.",
+      text: "Drop the members' logs here to see the current leader, the cause of an outage and the recommended action.",
     },
   ],
-  about: "They are read in this page and sent nowhere. It works without a network.",
+  about: "Files are processed in your browser and never uploaded. This page works offline.",
 };
 
 type Reading =
   | { readonly kind: "waiting" }
   | { readonly kind: "reading"; readonly share: number }
   | { readonly kind: "failed"; readonly why: string }
-  /** `number`: counts the openings, so that nothing is kept from the one before. */
+  /** The counter serves as a key, which resets the viewer's state for each set of files. */
   | { readonly kind: "read"; readonly data: RunData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
@@ -47,7 +47,7 @@ function OpenView({ example: { name, text } }: OpenData) {
     const tools = (
       <>
         <SaveTool data={data} />
-        <Tool onClick={close}>Open others</Tool>
+        <Tool onClick={close}>Open other files</Tool>
       </>
     );
     return <RunView key={number} data={data} tools={tools} />;
@@ -64,9 +64,9 @@ function OpenView({ example: { name, text } }: OpenData) {
             <Tool onClick={openExample}>Show an example</Tool>
           </p>
         </div>
-        <h2>Where the logs are</h2>
+        <h2>Collecting logs</h2>
         <Facts facts={places} />
-        <p>Every member's log helps; one is enough to begin. A trace of quorate opens too.</p>
+        <p>One log is enough, but logs from all members give the best result. You can also open a trace file.</p>
       </main>
     </Shell>
   );
@@ -103,7 +103,7 @@ function State({ reading }: { readonly reading: Reading }) {
     case "reading":
       return (
         <p role="status">
-          <progress value={reading.share} max={1} aria-label="Read" /> Reading…
+          <progress value={reading.share} max={1} aria-label="Progress" /> Reading…
         </p>
       );
     case "failed":
@@ -141,7 +141,7 @@ function Choice({ says, isFolder = false, onFiles }: ChoiceProps) {
   );
 }
 
-/** Anywhere on the page. */
+/** Handles files that are dropped anywhere on the page. */
 function useDrop(onDrop: (dropped: DataTransfer) => void, onOver: (isOver: boolean) => void): void {
   useEffect(() => {
     const drag = (event: DragEvent): void => {
@@ -155,7 +155,7 @@ function useDrop(onDrop: (dropped: DataTransfer) => void, onOver: (isOver: boole
   }, []);
 }
 
-/** Named by its path in the dropped or chosen folder. */
+/** A file with its path relative to the dropped or chosen folder. */
 export interface NamedFile {
   readonly name: string;
   readonly file: File;
@@ -164,7 +164,7 @@ export interface NamedFile {
 const filesChosen = (files: FileList): readonly NamedFile[] =>
   [...files].map((file) => ({ name: file.webkitRelativePath || file.name, file })).toSorted(byName);
 
-/** Entries must be read before any await: the browser forgets them. */
+/** Lists dropped files recursively. The browser invalidates `items` at the first await. */
 async function filesDropped({ items, files }: DataTransfer): Promise<readonly NamedFile[]> {
   const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? []);
   if (entries.length === 0) return filesChosen(files);
@@ -182,7 +182,7 @@ async function filesIn(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
   }
   const reader = (entry as FileSystemDirectoryEntry).createReader();
   const found: FileSystemEntry[] = [];
-  // A folder's entries come in parts; an empty part ends them.
+  // readEntries returns batches, and an empty batch at the end.
   for (;;) {
     const part = await new Promise<FileSystemEntry[]>((done, failed) =>
       reader.readEntries(done, failed),
@@ -193,12 +193,12 @@ async function filesIn(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
   return (await Promise.all(found.map(filesIn))).flat();
 }
 
-/** Messages from the worker: how much it has read, and then what it has found. */
+/** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
 export type ReaderTold =
   | { readonly kind: "progress"; readonly share: number }
   | { readonly kind: "read"; readonly read: Read<RunData> };
 
-/** In a worker, so that the page stays responsive. */
+/** Parses the files in a worker, so that the page stays responsive. */
 async function readFiles(
   files: readonly NamedFile[],
   onProgress: (share: number) => void,

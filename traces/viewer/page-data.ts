@@ -1,4 +1,4 @@
-/** The data of a page, to show a run step by step, and the text at its top: the answer first. */
+/** The data that an HTML report embeds, and the header derived from it. */
 
 import type { Explanation } from "../explain/explanation.ts";
 import { sentencesOf } from "../explain/text.ts";
@@ -9,14 +9,15 @@ import { storyOf } from "../history/views.ts";
 import type { LogStory } from "../history/views.ts";
 import { loggedRun } from "../trace/logged-run.ts";
 import type { LoggedRun } from "../trace/logged-run.ts";
+import { times } from "../trace/narrate.ts";
 import type { Story } from "../trace/story.ts";
-import { titleOf } from "../trace/tell.ts";
+import { describeModel, titleOf } from "../trace/tell.ts";
 
 export type RunData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: Frame }
   | { readonly kind: "logs"; readonly explanation: Explanation; readonly run: LoggedRun; readonly frame?: Frame };
 
-/** What a page among others says of its trace, and the way to the others. */
+/** Optional context for a page that is part of a larger report. */
 export interface Frame {
   readonly title?: string;
   readonly says?: string;
@@ -30,17 +31,17 @@ export interface PageLink {
   readonly href: string;
 }
 
-/** For logs: their explanation, and the steps of its episodes. */
+/** Builds the page data for logs: their diagnosis and their steps. */
 export function explainedRun(history: History, explanation: Explanation): Extract<RunData, { kind: "logs" }> {
   const story = storyOf(history);
   return { kind: "logs", explanation, run: loggedRun(story, shownOf(story)) };
 }
 
-/** Lines; a drawing of more would be unreadable. */
+/** The maximum number of log lines in a report. */
 const linesMax = 10_000;
 const around = 20;
 
-/** All lines, or those around elections, from the first on, as many as fit. */
+/** Selects all lines or, if there are too many, those around the earliest election events. */
 function shownOf({ moments: { all }, facts }: LogStory): readonly Moment[] {
   if (all.length <= linesMax) return all;
   const shown = new Set<Moment>();
@@ -53,7 +54,7 @@ function shownOf({ moments: { all }, facts }: LogStory): readonly Moment[] {
   return all.filter((moment) => shown.has(moment));
 }
 
-/** The step of a log line; of a line that is not shown, the last step before it in its file. */
+/** Returns the step that contains a log line, or else the nearest earlier line of the same file. */
 export function stepAt({ moments }: Story, file: string, line: number): number {
   let [found, nearest] = [0, -1];
   for (const { at, lines } of moments) {
@@ -67,9 +68,9 @@ export function stepAt({ moments }: Story, file: string, line: number): number {
 
 export interface Head {
   readonly title: string;
-  /** The other sentences, each with a label; "": none. */
+  /** The paragraphs below the title. A label may be empty. */
   readonly says: readonly { readonly label: string; readonly text: string }[];
-  /** What the page is about. */
+  /** Names the source of the data. */
   readonly about: string;
   readonly links?: readonly PageLink[];
 }
@@ -92,7 +93,11 @@ function ofLogs(explanation: Explanation): Head {
 
 function ofTrace(trace: Trace, frame?: Frame): Head {
   const { scenario, steps, reason, property, members } = trace;
-  const network = trace.network.delay === "sync" ? "prompt network" : `delay ${trace.network.delay ?? "without limit"}`;
+  const { loop } = trace;
+  const length =
+    loop === undefined
+      ? times(steps.length, "step")
+      : `${times(loop, "step")}, then a cycle of ${times((steps.length - loop) / 2, "step")}`;
   const why = reason.replace(`${property}: `, "");
   const isNamed = members.some(({ name }) => why.startsWith(name));
   const finding = `${isNamed ? why.charAt(0) : why.charAt(0).toUpperCase()}${why.slice(1)}.`;
@@ -101,11 +106,11 @@ function ofTrace(trace: Trace, frame?: Frame): Head {
     title: frame?.title ?? titleOf(trace),
     says: texts.map((text) => ({ label: "", text })),
     links: frame?.links ?? [],
-    about: `${scenario}, ${network}, ${steps.length} steps`,
+    about: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeModel(trace).network}. ${length}.`,
   };
 }
 
-/** Invisible characters, and those that turn or break a line, are shown by their code. */
+/** Replaces control, invisible and bidirectional characters with their code points. */
 export const visible = (text: string): string =>
   text.replaceAll(
     // eslint-disable-next-line no-control-regex -- these are the characters that are meant

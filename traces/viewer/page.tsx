@@ -1,4 +1,4 @@
-/** Each page is one file, which needs no network and allows none. */
+/** Renders HTML reports. Each is one self-contained file whose policy forbids network access. */
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
@@ -24,10 +24,11 @@ import { explainedRun, headOf } from "./page-data.ts";
 import type { Frame } from "./page-data.ts";
 import { paletteCss } from "./signs.tsx";
 
-/** The page of a trace, to step through and to continue live. */
+/** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
 export const tracePage = (trace: Trace, frame?: Frame): Promise<string> =>
   livePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
 
+/** Renders the HTML report of logs and their diagnosis. */
 export const explanationPage = (history: History, explanation: Explanation): Promise<string> =>
   livePage(explainedRun(history, explanation), []);
 
@@ -55,13 +56,15 @@ export async function writeIncidentReport(folder: string, report: IncidentReport
   return writeWhole(folder, "index.html", await pageOf(report.title, body, "", []));
 }
 
-/** quorate.html: opens logs and traces, and sends nothing. `example`: a log for users who have none. */
+/** Renders quorate.html, which opens logs and traces locally and offers `example` as a demo. */
 export const openPage = (example: {
   readonly name: string;
   readonly text: string;
 }): Promise<string> => livePage({ kind: "open", example }, ["reader", "engine"]);
 
-/** Also drawn here, so that there is something to read before the script runs, and without it. */
+/**
+ * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
+ */
 async function livePage(data: PageData, workers: readonly WorkerName[]): Promise<string> {
   const { title } = data.kind === "open" ? opening : headOf(data);
   const embedded = await Promise.all(workers.map(async (name) => block(name, await bundled(name))));
@@ -70,16 +73,16 @@ async function livePage(data: PageData, workers: readonly WorkerName[]): Promise
 }
 
 const noScript =
-  '<noscript><p class="noscript">Without scripts this page shows how it begins. With scripts it can ' +
-  "be stepped through.</p></noscript>";
+  '<noscript><p class="noscript">Enable JavaScript to see the sequence diagram and ' +
+  "step through the execution.</p></noscript>";
 
-/** Deflated, in base64, so that nothing in it can count as markup. */
+/** Embeds text as deflated base64, which cannot be interpreted as markup. */
 const block = (id: string, text: string): string =>
   `<script type="text/plain" id="${id}">${deflateRawSync(text, { level: 9 }).toString("base64")}</script>`;
 
 async function pageOf(
   title: string,
-  /** In HTML. */
+  /** Trusted HTML. */
   body: string,
   script: string,
   blocks: readonly string[],
@@ -98,7 +101,7 @@ async function pageOf(
   ].join("\n");
 }
 
-/** Allows this script and its own workers, and nothing from elsewhere. */
+/** Returns a Content Security Policy that allows only this script and its workers. */
 function policyFor(script: string): string {
   const hash = createHash("sha256").update(script, "utf8").digest("base64");
   return [
@@ -112,43 +115,42 @@ function policyFor(script: string): string {
   ].join("; ");
 }
 
-/* The museum's first page. */
+/* Index of known bugs. */
 
 export interface ExhibitOnPage {
-  /** Its name, which is also the address of its section. */
+  /** The bug's name, which is also the anchor of its section. */
   readonly name: string;
   readonly title: string;
   readonly says: string;
   readonly source: string;
-  /** The rules that were searched, and what was found, in a few words. */
+  /** The variant that was checked. */
   readonly rules: string;
   readonly found: string;
   readonly isFound: boolean;
-  /** What is known of the cure; null: nothing, or there is none. */
+  /** The result of checking the fix, or null if no fix was checked. */
   readonly cured: string | null;
   readonly cureSays: string;
-  /** The page of the bug; null: there is none. */
+  /** The URL of the counterexample, or null if there is none. */
   readonly link: string | null;
-  /** The page of the cure. */
+  /** The URL of the trace with the fix, or null if there is none. */
   readonly cureLink: string | null;
 }
 
 interface MuseumProps {
   readonly exhibits: readonly ExhibitOnPage[];
-  /** Titles of exhibits that were not looked at. */
+  /** The titles of bugs that were not checked. */
   readonly missing: readonly string[];
 }
 
-/** Needs no script. Every exhibit has its story, and links to pages that show the bug and its cure. */
+/** Lists each bug with links to its counterexample and its fix. */
 const MuseumView = ({ exhibits, missing }: MuseumProps) => (
-  <main class="museum">
-    <h1>Elections that never end</h1>
+  <main class="known-bugs">
+    <h1>Known Raft bugs</h1>
     <p>
-      Public bugs of Raft and of its implementations. Each has a page to step through, on which you can also
-      choose what happens next.
+      Published bugs in Raft and its implementations. Each counterexample links to an interactive trace.
     </p>
     {missing.length === 0 ? null : (
-      <p class="warning">{`Stopped early. Not looked at: ${missing.join(", ")}.`}</p>
+      <p class="warning">{`Stopped early. Not checked: ${missing.join(", ")}.`}</p>
     )}
     {exhibits.map(({ name, title, says, source, rules, found, isFound, cured, cureSays, link, cureLink }) => (
       <section key={name} id={name}>
@@ -159,7 +161,7 @@ const MuseumView = ({ exhibits, missing }: MuseumProps) => (
           {link === null ? found : <a href={link}>{found}</a>}.
         </p>
         <p class="good">
-          {cured === null ? "Cure: " : "With the cure: "}
+          {cured === null ? "Fix: " : "With the fix: "}
           {cureLink === null ? cured : <a href={cureLink}>{cured}</a>}
           {`${cured === null ? "" : ". "}${cureSays}`}
         </p>
@@ -170,7 +172,7 @@ const MuseumView = ({ exhibits, missing }: MuseumProps) => (
 );
 
 export const museumPage = (museum: MuseumProps): Promise<string> =>
-  pageOf("Elections that never end", renderToString(<MuseumView {...museum} />), "", []);
+  pageOf("Known Raft bugs", renderToString(<MuseumView {...museum} />), "", []);
 
 /* A first page for some traces. */
 
@@ -197,7 +199,7 @@ export const linksPage = (title: string, links: readonly LinkOnPage[]): Promise<
     </section>
   ));
   const view = (
-    <main class="museum">
+    <main class="known-bugs">
       <h1>{title}</h1>
       {sections}
     </main>
@@ -207,7 +209,7 @@ export const linksPage = (title: string, links: readonly LinkOnPage[]): Promise<
 
 /* Scripts and style. */
 
-/** The scripts and the style of pages, by their source, from the root. */
+/** The entry point of each bundle, relative to the repository root. */
 const sources = {
   page: "traces/viewer/entry.tsx",
   reader: "traces/viewer/reader.ts",
@@ -222,7 +224,7 @@ const root = join(here, "../..");
 
 const known = new Map<BundleName, Promise<string>>();
 
-/** Read from the package if it is there; otherwise built from the sources, once. */
+/** Returns a bundle: prebuilt in the published package, otherwise built on first use. */
 function bundled(name: BundleName): Promise<string> {
   const prebuilt = join(here, "bundles", `${name}.txt`);
   const text = known.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
@@ -230,7 +232,7 @@ function bundled(name: BundleName): Promise<string> {
   return text;
 }
 
-/** For the package: writes every bundle to the place where `bundled` finds it. */
+/** Prebuilds all bundles for the published package. */
 export async function writeBundles(compiledViewer: string): Promise<void> {
   const folder = join(compiledViewer, "bundles");
   mkdirSync(folder, { recursive: true });
@@ -251,13 +253,13 @@ async function build(name: BundleName): Promise<string> {
     plugins: name === "style" ? [] : [forBrowsers],
   });
   const [file] = outputFiles;
-  if (file === undefined) throw new Error(`esbuild made nothing of ${sources[name]}`);
+  if (file === undefined) throw new Error(`esbuild produced no output for ${sources[name]}`);
   return file.text.trim();
 }
 
 /**
- * Our own files have no side effects when imported, so unused code is left out, with what it needs from
- * Node. The rest of Node is empty, and fails when called.
+ * Marks project files as free of side effects, so that esbuild drops unused code, and replaces
+ * Node's built-in modules with empty ones.
  */
 const forBrowsers: Plugin = {
   name: "for-browsers",

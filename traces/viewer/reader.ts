@@ -1,4 +1,4 @@
-/** Reads files in a page's worker: logs, with their explanation, or a trace. */
+/** The web worker that parses dropped files: either logs, which it diagnoses, or one trace. */
 
 import { explain } from "../explain/explain.ts";
 import type { Trace } from "../formats/document.ts";
@@ -39,14 +39,16 @@ async function* piecesOf(file: File, onBytes: (count: number) => void): AsyncGen
 const isTrace = async (file: File): Promise<boolean> =>
   /^\s*\{\s*"format":\s*"quorate-trace"/.test(await file.slice(0, 200).text());
 
-/** No schema is checked here; whatever cannot be shown is refused. */
+/**
+ * Parses a trace. The page has no schema validator, so it accepts any trace that it can display.
+ */
 async function traceIn({ name, file }: NamedFile): Promise<Read<RunData>> {
   try {
     const trace = JSON.parse(await file.text()) as Trace;
     storyOfTrace(trace);
     return { ok: true, value: { kind: "trace", trace } };
   } catch {
-    return refused(`${name}: is no whole trace. "quorate replay ${name}" tells what is wrong.`);
+    return refused(`${name}: invalid or truncated trace. Run "quorate replay ${name}" for details.`);
   }
 }
 

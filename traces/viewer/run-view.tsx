@@ -1,4 +1,4 @@
-/** The page of a run: the answer, the run at a glance, the steps, and the details of one. */
+/** The viewer for a trace or logs: summary, overview chart, step list and side panel. */
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -40,7 +40,7 @@ export function RunView({ data, tools }: ViewProps) {
     if (tab === "Step") return <StepPanel story={story} at={row.at} to={row.to} />;
     if (data.kind === "logs")
       return <ExplanationPanel explanation={data.explanation} story={story} />;
-    if (tab === "Why") return <TracePanel trace={data.trace} story={story} />;
+    if (tab === "Summary") return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} story={story} />;
     return <LivePanel live={live} trace={data.trace} story={story} selected={selected} />;
   };
   return (
@@ -54,7 +54,7 @@ export function RunView({ data, tools }: ViewProps) {
           </section>
           <Tabs
             place={place}
-            tabs={data.kind === "trace" ? ["Why", "Step", "Live"] : ["Why", "Step"]}
+            tabs={data.kind === "trace" ? ["Summary", "Step", "Explore"] : ["Summary", "Step"]}
           >
             {panel()}
           </Tabs>
@@ -64,23 +64,23 @@ export function RunView({ data, tools }: ViewProps) {
   );
 }
 
-type Tab = "Why" | "Step" | "Live";
+type Tab = "Summary" | "Step" | "Explore";
 type Place = ReturnType<typeof usePlace>;
 
-/** The reader's position in a story, which begins where the trouble does, and links to other steps. */
+/** Holds the selected step, the active tab and the search. Logs open at their main finding. */
 function usePlace(story: Story, finding: Explanation["finding"]) {
   const last = story.moments.length - 1;
   const first = useMemo(() => (finding === null ? 0 : stepAt(story, finding.file, finding.line)), [story]);
   const [selected, select] = useStepAddress(last + 1, first);
-  const [tab, setTab] = useState<Tab>("Why");
+  const [tab, setTab] = useState<Tab>("Summary");
   const [isWhole, setWhole] = useState(false);
   const [query, setQuery] = useState("");
   const rows = useMemo(() => rowsOf(story, isWhole), [story, isWhole]);
   const found = useMemo(() => momentsWith(story, query), [story, query]);
-  /** Goes to a step and shows it. */
+  /** Selects a step and opens its details. */
   const look = (at: number): void => {
     select(at);
-    if (tab === "Why") setTab("Step");
+    if (tab === "Summary") setTab("Step");
   };
   const current = rows.findIndex(({ to }) => selected <= to);
   const go = (rowsOn: number) => () => look(rows[current + rowsOn]?.at ?? selected);
@@ -101,7 +101,9 @@ function usePlace(story: Story, finding: Explanation["finding"]) {
   };
 }
 
-/** The moments whose sentence, lines, member or messages contain a text, ignoring case. */
+/**
+ * Returns the steps whose description, log lines, member or messages contain `text`, ignoring case.
+ */
 export function momentsWith({ moments }: Story, text: string): readonly number[] {
   const wanted = text.trim().toLowerCase();
   if (wanted === "") return [];
@@ -117,7 +119,7 @@ export function momentsWith({ moments }: Story, text: string): readonly number[]
 function Toolbar({ place }: { readonly place: Place }) {
   const { back, on, isWhole, turn, query, setQuery, found, selected, look, searchBox } = place;
   const which = found.indexOf(selected) + 1;
-  const count = found.length === 0 ? "none" : `${which === 0 ? "" : `${which} of `}${found.length}`;
+  const count = found.length === 0 ? "no match" : `${which === 0 ? "" : `${which} of `}${found.length}`;
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
     const next = shiftKey
@@ -126,9 +128,9 @@ function Toolbar({ place }: { readonly place: Place }) {
     if (key === "Enter" && next !== undefined) look(next);
   };
   return (
-    <div class="toolbar" role="toolbar" aria-label="Moving through the steps">
-      <Tool title="Back (k)" aria-label="Back" onClick={back}>←</Tool>
-      <Tool title="On (j)" aria-label="On" onClick={on}>→</Tool>
+    <div class="toolbar" role="toolbar" aria-label="Step navigation">
+      <Tool title="Previous (k)" aria-label="Previous" onClick={back}>←</Tool>
+      <Tool title="Next (j)" aria-label="Next" onClick={on}>→</Tool>
       <Tool title="Every step (e)" aria-pressed={isWhole} onClick={turn}>Every step</Tool>
       <input
         ref={searchBox}
@@ -150,11 +152,11 @@ interface TabsProps {
   readonly children: ComponentChildren;
 }
 
-/** The panel beside the steps: the whole story, one step, or live. */
+/** The tabbed side panel. */
 function Tabs({ place: { tab, setTab }, tabs, children }: TabsProps) {
   return (
-    <section class="panel" data-tab={tab} aria-label="About the run">
-      <div role="tablist" aria-label="About" class="tabs">
+    <section class="panel" data-tab={tab} aria-label="Details">
+      <div role="tablist" aria-label="Detail views" class="tabs">
         {tabs.map((one) => (
           <button
             key={one}

@@ -1,4 +1,4 @@
-/** The frame of every page, and its use of the browser: embedded data, address, keys, width. */
+/** The page layout, and browser helpers for embedded data, the URL, keys and window width. */
 
 import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -10,7 +10,7 @@ interface ShellProps extends Head {
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
-  /** The page fills the window and its parts scroll; otherwise the page scrolls. */
+  /** If true, the page fills the window and its panes scroll separately. */
   readonly isFitted?: boolean;
 }
 
@@ -44,17 +44,17 @@ export function Shell({ title, says, about, links = [], tools, children, isFitte
 
 export const Tool = (props: ComponentProps<"button">) => <button type="button" class="tool" {...props} />;
 
-/** Names with their descriptions. */
+/** Renders name-value pairs as a definition list. */
 export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (
   <dl class="facts">
     {Object.entries(facts).map(([name, says]) => [
       <dt key={name}>{visible(name)}</dt>,
-      <dd key={`${name} says`}>{visible(says)}</dd>,
+      <dd key={`${name} value`}>{visible(says)}</dd>,
     ])}
   </dl>
 );
 
-/** The text of an embedded block by its id; null: there is none. */
+/** Decompresses the embedded block with this element ID, or returns null if there is none. */
 export async function blockOf(id: string): Promise<string | null> {
   const block = document.getElementById(id)?.textContent ?? null;
   if (block === null) return null;
@@ -65,27 +65,27 @@ export async function blockOf(id: string): Promise<string | null> {
 
 export type WorkerName = "engine" | "reader";
 
-/** A worker from a script that the page contains. */
+/** Starts a web worker from a script that is embedded in the page. */
 export async function workerOf(name: WorkerName): Promise<Worker> {
   const code = await blockOf(name);
-  if (code === null) throw new Error(`this page holds no ${name}`);
+  if (code === null) throw new Error(`the page has no embedded ${name} script`);
   const address = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
   const worker = new Worker(address);
   URL.revokeObjectURL(address);
   return worker;
 }
 
-/** Readers count steps from 1, in texts and addresses. */
+/** Converts a step index to the 1-based number used in text and URLs. */
 export const numberOf = (at: number): number => at + 1;
 export const stepAddress = (at: number): string => `#step=${numberOf(at)}`;
 
-/** The step in the page's address, after #; null: none. */
+/** Returns the index of the step in the URL fragment, or null if there is none. */
 export const addressedStep = (): number | null => {
   const [, digits] = /^#step=(\d{1,9})$/.exec(location.hash) ?? [];
   return digits === undefined ? null : Number(digits) - 1;
 };
 
-/** The step in the address or else `first`, and how to go to another one; follows links and Back. */
+/** Keeps the selected step, initially `first`, in sync with the URL fragment. */
 export function useStepAddress(
   count: number,
   first: number,
@@ -105,7 +105,7 @@ export function useStepAddress(
   return [bounded(step), go];
 }
 
-/** By `KeyboardEvent`'s names, except while the user types. */
+/** Binds actions to `KeyboardEvent.key` values. They are disabled while an input has the focus. */
 export function useKeys(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;
@@ -124,7 +124,7 @@ export function useKeys(actions: Readonly<Record<string, () => void>>): void {
   }, []);
 }
 
-/** Is the window as narrow as a phone's? page.css has the same limit. */
+/** Returns true on phone-sized windows. page.css uses the same breakpoint. */
 export function useIsNarrow(): boolean {
   const [isNarrow, setNarrow] = useState(false);
   useEffect(() => {

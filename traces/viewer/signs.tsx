@@ -1,4 +1,4 @@
-/** The parts of drawings: signs for events, the colours of terms, and what both mean. */
+/** Event icons, term colours and the legend that explains them. */
 
 import type { ComponentChildren } from "preact";
 
@@ -7,7 +7,9 @@ import { Facts } from "./shell.tsx";
 
 interface Sign {
   readonly word: string;
-  /** A shape around (0, 0), about 16 px wide. No meaning depends on colour alone. */
+  /**
+   * An SVG path centred on (0, 0), about 16 px wide, so that meaning never depends on colour alone.
+   */
   readonly path: string;
   readonly tone: "good" | "bad" | "plain";
 }
@@ -17,19 +19,19 @@ const [triangle, diamond] = ["M0 -9L9 8H-9Z", "M0 -9L9 0L0 9L-9 0Z"];
 const star = "M0 -9L2.6 -3.2L9 -2.6L4.2 1.6L5.7 8L0 4.6L-5.7 8L-4.2 1.6L-9 -2.6L-2.6 -3.2Z";
 const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
 
-/** The most important first. */
+/** Icons in descending order of importance. */
 const signs: Partial<Readonly<Record<FactKind, Sign>>> = {
-  violated: { word: "violated", path: triangle, tone: "bad" },
+  violated: { word: "violation", path: triangle, tone: "bad" },
   panicked: { word: "panic", path: triangle, tone: "bad" },
+  deposed: { word: "step-down", path: down, tone: "bad" },
+  lostQuorum: { word: "quorum lost", path: down, tone: "bad" },
   elected: { word: "elected", path: star, tone: "good" },
-  deposed: { word: "deposed", path: down, tone: "bad" },
-  falseLead: { word: "false lead", path: diamond, tone: "bad" },
-  lostQuorum: { word: "no quorum", path: down, tone: "bad" },
+  falseLead: { word: "false leader", path: diamond, tone: "bad" },
   crash: { word: "crash", path: cross, tone: "bad" },
-  cut: { word: "link lost", path: cross, tone: "bad" },
-  heal: { word: "link back", path: play, tone: "plain" },
-  stall: { word: "stall", path: "M-7 -7H7V7H-7Z", tone: "bad" },
-  resume: { word: "goes on", path: play, tone: "plain" },
+  cut: { word: "link cut", path: cross, tone: "bad" },
+  heal: { word: "link healed", path: play, tone: "plain" },
+  stall: { word: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
+  resume: { word: "resumed", path: play, tone: "plain" },
   restarted: { word: "start", path: play, tone: "plain" },
   starts: { word: "start", path: play, tone: "plain" },
   campaign: { word: "campaign", path: flag, tone: "plain" },
@@ -38,13 +40,13 @@ const signs: Partial<Readonly<Record<FactKind, Sign>>> = {
 
 export const signKinds = Object.keys(signs) as FactKind[];
 
-/** Each kind of sign once, in order. */
+/** Returns the distinct icons of these events, most important first. */
 export const signsOf = (facts: readonly Fact[]): readonly FactKind[] =>
   signKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
 
 export const wordOf = (kind: FactKind): string => signs[kind]?.word ?? "";
 
-/** Within a drawing. */
+/** Draws an icon inside an existing SVG element. */
 export function SignShape({ kind, x, y }: { kind: FactKind; x: number; y: number }) {
   const { path, tone } = signs[kind] ?? { path: "", tone: "plain" };
   return (
@@ -63,7 +65,7 @@ export function SignIcon({ kind }: { kind: FactKind }) {
   );
 }
 
-/** Beside a sentence. */
+/** Shows an icon with its label, for use in text. */
 export function Chip({ kind }: { kind: FactKind }) {
   return (
     <span class={`chip ${signs[kind]?.tone}`}>
@@ -74,8 +76,8 @@ export function Chip({ kind }: { kind: FactKind }) {
 }
 
 /**
- * One colour for each term, then again from the first; the number is always written too. Neighbours differ
- * for every kind of colour vision (tested).
+ * Terms cycle through these colours. A test checks that neighbours stay distinct under each colour
+ * vision deficiency.
  */
 export const termColours = [
   "#0072b2",
@@ -86,7 +88,7 @@ export const termColours = [
   "#56b4e9",
 ] as const;
 
-/** Percent of the colour in the band of a member that does not lead; the rest is the background. */
+/** The opacity of a non-leader's band, in percent. */
 export const bandShare = 55;
 
 export const termClass = (term: number | null | undefined): string =>
@@ -112,19 +114,21 @@ export function TermChip({
 }
 
 const drawn: readonly (readonly [means: string, shape: ComponentChildren])[] = [
-  ["a term, by colour and number", <rect class="band" x="9" width="14" height="18" />],
+  ["follower (the colour and number give the term)", <rect class="band" x="9" width="14" height="18" />],
   ["leader", <rect class="band leader" x="9" width="14" height="18" />],
-  ["in lease: it ignores requests for votes", <path class="lead lease" d="M16 0V18" />],
-  ["a false lead: nobody elected that leader", <path class="lead false" d="M16 0V18" />],
-  ["a message, in the colour of its term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
+  ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
+  ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],
+  ["follows a member that was not elected", <path class="lead false" d="M16 0V18" />],
+  ["message, coloured by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
   ["ignored", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
+  ["send time inferred, not logged", <circle class="inferred" cx="16" cy="9" r="3.5" />],
   ["lost", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
 ];
 
 const keys = {
-  "← →": "back and on",
-  e: "every step, or events",
-  "/": "search; Enter goes on",
+  "← →": "previous or next row",
+  e: "switch between events and every step",
+  "/": "search; Enter selects the next match",
 };
 
 const isFirstOfWord = (kind: FactKind, at: number): boolean =>
@@ -133,7 +137,7 @@ const isFirstOfWord = (kind: FactKind, at: number): boolean =>
 export function Legend() {
   return (
     <details>
-      <summary>How to read the drawing, and keys</summary>
+      <summary>Legend and keyboard shortcuts</summary>
       <ul class="legend">
         {drawn.map(([means, shape]) => (
           <li key={means}>

@@ -1,16 +1,16 @@
-/**
- * The details of a step: what happened, which messages were sent, each member's state; and what a trace is
- * about.
- */
+/** The side panel's tabs for the details of a step and for the summary of a trace. */
 
 import type { Trace } from "../formats/document.ts";
 import { times } from "../trace/narrate.ts";
 import type { Fields } from "../history/life.ts";
 import type { Arrow, Story, StoryMoment } from "../trace/story.ts";
+import { describeModel } from "../trace/tell.ts";
+import { download } from "./keep.tsx";
 import { visible } from "./page-data.ts";
-import { Facts, numberOf, stepAddress } from "./shell.tsx";
+import { Facts, Tool, numberOf, stepAddress } from "./shell.tsx";
 import { Legend, SignIcon, TermChip, signKinds, wordOf } from "./signs.tsx";
 import { PlaceText } from "./timeline.tsx";
+import { Topology } from "./topology.tsx";
 
 interface StepProps {
   readonly story: Story;
@@ -19,15 +19,15 @@ interface StepProps {
   readonly to: number;
 }
 
-/** Further steps have rows of their own. */
+/** The maximum number of steps described at once. "Every step" gives access to the rest. */
 const toldMax = 40;
 
 export function StepPanel({ story, at, to }: StepProps) {
   const moments = story.moments.slice(at, to + 1);
   const [first, last] = [moments[0], moments.at(-1)];
-  if (first === undefined || last === undefined) return <p>Nothing happens here.</p>;
+  if (first === undefined || last === undefined) return <InitialState story={story} />;
   const { tick, atMs } = first;
-  const when = story.tickMs === null ? "" : ` tick ${tick} (${((atMs ?? 0) / 1000).toFixed(1)} s)`;
+  const when = story.tickMs === null || atMs === null ? "" : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
   return (
     <div class="step-panel">
       <h2>
@@ -37,24 +37,25 @@ export function StepPanel({ story, at, to }: StepProps) {
       {moments.slice(0, toldMax).map((moment) => (
         <Told key={moment.at} moment={moment} />
       ))}
-      {moments.length > toldMax ? <p>{`… and ${moments.length - toldMax} steps more.`}</p> : null}
-      {at === to ? <Messages story={story} at={at} /> : null}
-      <h3>State afterwards</h3>
+      {moments.length > toldMax ? <p>{`… and ${moments.length - toldMax} more steps.`}</p> : null}
+      <Messages story={story} first={at} last={Math.min(to, at + toldMax - 1)} />
+      <h3>Resulting state</h3>
       <StateTable story={story} before={first.before} after={last.after} />
+      <Topology title="Network" members={last.after} />
     </div>
   );
 }
 
-/** What one member did, and the lines that show it. */
+/** Shows the description of a step and its log lines, with their original timestamps. */
 function Told({ moment: { says, lines } }: { readonly moment: StoryMoment }) {
   return (
     <>
-      <p class="says">{visible(says)}</p>
+      <p class="description">{visible(says)}</p>
       {lines.length === 0 ? null : (
-        <div class="exact">
+        <div class="log-lines">
           {lines.map(({ text, place }, at) => (
-            <p key={at} title={place?.stamp ?? ""}>
-              <PlaceText place={place} /> <code>{visible(text)}</code>
+            <p key={at}>
+              <span class="place">{place?.stamp}</span> <PlaceText place={place} /> <code>{visible(text)}</code>
             </p>
           ))}
         </div>
@@ -63,30 +64,46 @@ function Told({ moment: { says, lines } }: { readonly moment: StoryMoment }) {
   );
 }
 
-const fates: Readonly<Record<Arrow["fate"], string>> = {
-  delivered: "arrives in", ignored: "is ignored in", lost: "is lost in",
-  gone: "goes nowhere, as its receiver or its link is down",
-  underWay: "is under way at the end",
+const outcomeLabels: Readonly<Record<Arrow["fate"], string>> = {
+  delivered: "delivered in",
+  ignored: "ignored in",
+  lost: "lost in",
+  gone: "dropped because the receiver or the link is down",
+  underWay: "still in flight at the end",
 };
 
-/** The messages that the step sends or receives. */
-function Messages({ story, at }: { readonly story: Story; readonly at: number }) {
-  const own = story.arrows.filter(({ sentAt, endsAt }) => sentAt === at || endsAt === at);
-  if (own.length === 0) return null;
+/** Lists the messages that are sent or received in an inclusive range of steps. */
+function Messages({ story, first, last }: { readonly story: Story; readonly first: number; readonly last: number }) {
+  const isInRange = (step: number | null): boolean => step !== null && first <= step && step <= last;
+  const arrows = story.arrows.filter(({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt));
+  if (arrows.length === 0) return null;
+  return (
+    <details open={first === last}>
+      <summary>{times(arrows.length, "message")}</summary>
+      <ul class="messages">
+        {arrows.map((arrow, i) => {
+          const { from, to, type, term, reject, endsAt, fate } = arrow;
+          return (
+            <li key={i}>
+              {visible(`${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `)}
+              <SendTime {...arrow} />
+              {`, ${outcomeLabels[fate]} `}
+              {endsAt === null || fate === "gone" ? null : <StepLink at={endsAt} />}
+            </li>
+          );
+        })}
+      </ul>
+    </details>
+  );
+}
+
+function SendTime({ sentAt, endsAt, isSendInferred }: Arrow) {
+  if (sentAt < 0) return <>in flight in the initial state</>;
+  if (isSendInferred && sentAt === endsAt) return <>send time not logged</>;
   return (
     <>
-      <h3>Messages</h3>
-      <ul class="messages">
-        {own.map(({ from, to, type, term, reject, sentAt, endsAt, fate }, which) => (
-          <li key={which}>
-            {`${visible(from)} → ${visible(to)}: ${type}${term === 0 ? "" : ` of term ${term}`}`}
-            {`${reject ? " (rejection)" : ""}, sent ${sentAt < 0 ? "before the start" : "in "}`}
-            {sentAt < 0 ? null : <StepLink at={sentAt} />}
-            {`, ${fates[fate]} `}
-            {endsAt === null || fate === "gone" ? null : <StepLink at={endsAt} />}
-          </li>
-        ))}
-      </ul>
+      sent in <StepLink at={sentAt} />
+      {isSendInferred && " (inferred)"}
     </>
   );
 }
@@ -99,9 +116,9 @@ type Shown = (fields: Fields, story: Story) => string;
 
 const main: Readonly<Record<string, Shown>> = {
   role: ({ role = "?", up, cut }) =>
-    up === false ? "down" : `${role}${cut === true ? ", cut off" : ""}`,
+    up === false ? "down" : `${role}${cut === true ? ", partitioned" : ""}`,
   term: ({ term }) => plain(term),
-  follows: ({ lead }) => plain(lead),
+  leader: ({ lead }) => plain(lead),
   vote: ({ vote }) => plain(vote),
   "election timer": ({ electionElapsed, timeout, timeoutOpen, role }) =>
     electionElapsed === undefined || role === "leader"
@@ -110,7 +127,7 @@ const main: Readonly<Record<string, Shown>> = {
   lease: leaseText,
   "last entry": ({ logTerm, index }) => (index === undefined ? "?" : `${index} (term ${logTerm})`),
   commit: ({ commit }) => plain(commit),
-  "waiting messages": ({ inbox }) => plain(inbox),
+  "queued messages": ({ inbox }) => plain(inbox),
 };
 
 function leaseText(
@@ -131,7 +148,7 @@ function plain(value: unknown): string {
 
 type StateProps = Pick<StoryMoment, "before" | "after"> & { readonly story: Story };
 
-/** Changes are marked, with the value before. */
+/** Shows every member's state, highlighting changed fields with their previous values. */
 function StateTable({ story, before, after }: StateProps) {
   const isKnown = ([, of]: readonly [string, Shown]): boolean =>
     story.members.some(({ name }) => !/^[?–]$/.test(of(after.get(name) ?? {}, story)));
@@ -192,33 +209,49 @@ function Rows({ story, before, after, rows }: RowsProps) {
   );
 }
 
-/** What a trace shows, under which rules, and how to run it again. */
-export function TracePanel({ trace, story }: { readonly trace: Trace; readonly story: Story }) {
-  const { variant, scenario, scenarioSettings } = trace;
-  const { electionTick, tickMs } = scenarioSettings;
-  const network = trace.network.delay === "sync"
-    ? "prompt: nobody ticks while a message is under way"
-    : trace.network.delay === "async"
-      ? "messages may take any time"
-      : `a message arrives before its receiver has ticked more than ${trace.network.delay} times`;
-  const facts = {
-    variant,
-    scenario,
-    network: `${network}; ${trace.network.order === "fifo" ? "in order" : "in any order"}`,
-    "election timeout": `${electionTick} ticks of ${tickMs} ms`,
-    "losses, copies": `${trace.network.loss}, ${trace.network.dup}`,
-  };
+/** Summarizes a trace: its events, initial state, model configuration and replay command. */
+export function TracePanel({ trace, story, jsonPath }: ReplayProps & { readonly story: Story }) {
   return (
     <>
-      <h2>What happens</h2>
+      <h2>Events</h2>
       <Cycle story={story} />
       <Events story={story} />
-      <h3>Under which rules</h3>
-      <Facts facts={facts} />
+      <InitialState story={story} />
+      <h3>Model</h3>
+      <Facts facts={describeModel(trace)} />
+      <Replay {...{ trace, jsonPath }} />
       <Legend />
-      <p>
-        Run it again: <code>quorate replay TRACE.json</code>
-      </p>
+    </>
+  );
+}
+
+function InitialState({ story }: { readonly story: Story }) {
+  return (
+    <>
+      <Topology title="Initial network" members={story.initial} />
+      <h3>Initial state</h3>
+      <StateTable story={story} before={story.initial} after={story.initial} />
+    </>
+  );
+}
+
+interface ReplayProps {
+  readonly trace: Trace;
+  /** Where the trace was saved. If undefined, the command refers to the downloaded file. */
+  readonly jsonPath: string | undefined;
+}
+
+/** Shows the command that replays the trace, and offers the trace for download. */
+function Replay({ trace, jsonPath }: ReplayProps) {
+  const fileName = `${trace.variant}.${trace.property}.trace.json`.replaceAll(/^\W|[^\w.+-]/g, "_");
+  const path = jsonPath ?? fileName;
+  const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const save = (): void => download(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
+  return (
+    <>
+      <h3>Replay</h3>
+      <Tool onClick={save}>Download JSON</Tool>
+      <code class="command">{visible(`quorate replay ${argument}`)}</code>
     </>
   );
 }
@@ -229,13 +262,14 @@ function Cycle({ story: { loop } }: { readonly story: Story }) {
     <p>
       {`The cycle of ${loop.lap} steps begins at `}
       <StepLink at={loop.from} />
-      {". It is drawn twice, and can be repeated for ever."}
+      {". It can repeat forever; two iterations are shown."}
     </p>
   );
 }
 
-/** How often each sign occurs, and where first. */
+/** Counts each kind of event and links to its first occurrence. */
 function Events({ story }: { readonly story: Story }) {
+  if (story.moments.every(({ facts }) => facts.length === 0)) return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
       {signKinds.map((kind) => {

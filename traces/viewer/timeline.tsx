@@ -1,4 +1,4 @@
-/** The steps as rows, with a drawing beside them. */
+/** The step list, with the sequence diagram beside it. */
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
@@ -15,11 +15,11 @@ import { Chip, TermChip, signsOf } from "./signs.tsx";
 export interface Row extends Passage {
   readonly signs: readonly FactKind[];
   readonly place: Place | null;
-  /** In a log: how long nothing had happened before; 0: no pause. */
+  /** The length of the idle period before this row of a log, or 0 if there was none. */
   readonly pauseMs: number;
 }
 
-/** `isWhole`: a row for every step, not for every event. */
+/** Builds one row per passage, or one per step if `showsEveryStep` is set. */
 export function rowsOf(story: Story, isWhole: boolean): readonly Row[] {
   const passages = isWhole
     ? story.moments.map((moment): Passage => {
@@ -33,8 +33,8 @@ export function rowsOf(story: Story, isWhole: boolean): readonly Row[] {
     const ms = story.tickMs === null ? msBefore(story, at) : 0;
     return {
       ...passage,
-      // The sentence itself says who campaigns.
-      signs: signsOf(own.flatMap(({ facts }) => facts)).filter((kind) => !/ampaign$/.test(kind)),
+      // The sentence already names the campaign.
+      signs: signsOf(own.flatMap(({ facts }) => facts)).filter((kind) => kind !== "campaign" && kind !== "preCampaign"),
       place: own[0]?.lines[0]?.place ?? null,
       pauseMs: ms > pauseMsOf(story) ? ms : 0,
     };
@@ -50,7 +50,7 @@ interface TimelineProps {
   readonly onSelect: (at: number) => void;
 }
 
-/** More rows would make the page slow; a link leads to the rest. */
+/** The page size of the list. Rendering more rows at once makes navigation slow. */
 const rowsMax = 200;
 
 export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: TimelineProps) {
@@ -66,10 +66,10 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
   }, [selected, shown, height]);
   const from = shown[0]?.at ?? 0;
   const y = (at: number): number => (at < from ? 0 : (ys[at - from] ?? height));
-  const times = shown.flatMap(({ at }, row) => {
-    const label = timeText(story, at);
-    return label === timeText(story, shown[row - 1]?.at ?? -1) ? [] : [{ at, label }];
-  });
+  const times = shown
+    .map(({ at }) => ({ at, label: timeText(story, at) }))
+    .filter(({ label }) => label !== "")
+    .filter(({ label }, i, labelled) => label !== labelled[i - 1]?.label);
   const [before, after] = [rows[start - 1], rows[start + rowsMax]];
   return (
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
@@ -89,8 +89,9 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
           class="rows"
           style={{ marginLeft: `${lanesWidth(geometry, lanes.length)}px` }}
         >
+          {rows.length === 0 && <li class="initial-state">There are no steps. This is the initial state.</li>}
           {shown.map((row) => (
-            <RowItem key={`${row.at} ${row.to}`} {...{ row, selected, found, onSelect }} />
+            <RowItem key={`${row.at} ${row.to}`} time={isNarrow ? timeText(story, row.at) : ""} {...{ row, selected, found, onSelect }} />
           ))}
         </ol>
       </div>
@@ -103,7 +104,7 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
   );
 }
 
-/** When a page opens, only its steps move: the answer stays in sight. */
+/** Scrolls to a row. On load only the list scrolls, so that the summary stays visible. */
 function showRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
   if (row === null || steps == null) return;
@@ -111,10 +112,10 @@ function showRow(row: Element | null): void {
   else steps.scrollTop += row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headsHeight;
 }
 
-/** px */
+/** The height reserved for the sticky lane headers, in pixels. */
 const headsHeight = 60;
 
-/** px from the top of the rows, for each moment in them; moments of one event are spread out. */
+/** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
 function useHeights(list: { readonly current: HTMLOListElement | null }, shown: readonly Row[]) {
   const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
     ys: [],
@@ -142,19 +143,24 @@ function useHeights(list: { readonly current: HTMLOListElement | null }, shown: 
   return heights;
 }
 
-/** px from a row's edges to its first and last moment, and the least distance between two moments. */
+/** The distance from a row's edges to its first and last step. All four values are in pixels. */
 const inset = 13;
-const momentHeight = 17;
-const heightMax = 260;
+const momentHeight = 22;
+const heightMax = 340;
+const maxQuietHeight = 64;
 
-type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & { readonly row: Row };
+type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
+  readonly row: Row;
+  /** The time label, if the diagram is too narrow to show it; otherwise "". */
+  readonly time: string;
+};
 
-function RowItem({ row, selected, found, onSelect }: ItemProps) {
+function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
   const { kind, at, to, says, signs, place, pauseMs } = row;
   const isCurrent = at <= selected && selected <= to;
   const isFound = found.some((one) => at <= one && one <= to);
   const minHeight =
-    kind === "quiet" ? 0 : Math.min(heightMax, 2 * inset + (to - at) * momentHeight);
+    Math.min(kind === "quiet" ? maxQuietHeight : heightMax, 2 * inset + (to - at) * momentHeight);
   return (
     <li
       class={`row ${kind}${isFound ? " found" : ""}${signs.includes("violated") ? " wrong" : ""}`}
@@ -166,10 +172,11 @@ function RowItem({ row, selected, found, onSelect }: ItemProps) {
         style={{ minHeight: `${minHeight}px` }}
         {...(isCurrent ? { "aria-current": "step" } : {})}
       >
+        {time !== "" && kind === "event" && <span class="row-time">{`${time} `}</span>}
         {signs.map((sign) => (
           <Chip key={sign} kind={sign} />
         ))}
-        <span class="says">{visible(says)}</span> <PlaceText place={place} />
+        <span class="description">{visible(says)}</span> <PlaceText place={place} />
       </a>
     </li>
   );
@@ -187,7 +194,7 @@ interface HeadsProps {
   readonly selected: number;
 }
 
-/** The member of each lane, and its state at the selected step. */
+/** Shows the member of each lane, with its term at the selected step. */
 function LaneHeads({ story, geometry, selected }: HeadsProps) {
   const now = story.moments[selected]?.after ?? story.initial;
   return (

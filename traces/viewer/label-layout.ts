@@ -1,0 +1,52 @@
+/** Places the text labels of the sequence diagram without overlap. All lengths are in pixels. */
+
+interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+/** A rectangle, given by its centre. */
+export interface Box extends Point {
+  readonly width: number;
+  readonly height: number;
+}
+
+export interface Label {
+  readonly text: string;
+  /** CSS classes. */
+  readonly kind: string;
+  /** Possible centres, best first. */
+  readonly candidates: readonly Point[];
+}
+
+/** Upper bounds for the 10 px monospace font of `.label` in page.css. */
+const characterWidth = 6.2;
+const lineHeight = 14;
+
+/**
+ * Gives each label, in order, its first position that is inside the diagram and clear of obstacles and
+ * earlier labels. A label without such a position is omitted.
+ */
+export function placeLabels(
+  labels: readonly Label[],
+  obstacles: readonly Box[],
+  diagramWidth: number,
+): readonly (Label & Point)[] {
+  const occupied = [...obstacles];
+  const isFree = (box: Box): boolean =>
+    box.x >= box.width / 2 &&
+    box.x + box.width / 2 <= diagramWidth &&
+    !occupied.some((other) => overlaps(box, other));
+  const placed: (Label & Point)[] = [];
+  for (const label of labels) {
+    const size = { width: label.text.length * characterWidth + 3, height: lineHeight };
+    const box = label.candidates.map((centre) => ({ ...centre, ...size })).find(isFree);
+    if (box === undefined) continue;
+    occupied.push(box);
+    placed.push({ ...label, x: box.x, y: box.y });
+  }
+  return placed;
+}
+
+const overlaps = (a: Box, b: Box): boolean =>
+  2 * Math.abs(a.y - b.y) < a.height + b.height && 2 * Math.abs(a.x - b.x) < a.width + b.width;
