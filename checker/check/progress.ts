@@ -41,7 +41,7 @@ export function evaluateProgress(
   const notes = [
     ...(livenessNames.some((name) => name === property.finding) ? [`fairness assumed: ${fairness}`] : []),
     ...(verdict === "unknown" && limitingBounds.length > 0
-      ? [`not proved: the search reached its bounds (${limitingBounds.join(", ")}), and may have missed more`]
+      ? [`not verified: the search reached its bounds (${limitingBounds.join(", ")}), and may have missed more`]
       : []),
   ];
   const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
@@ -76,7 +76,7 @@ function findingFor(
   const noun = countedNouns[found.name];
   const counted = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
   if (worst === "unbounded") {
-    return { verdict: "violated", worst, reason: `there is no bound on ${noun}s`, shown };
+    return { verdict: "violated", worst, reason: `the number of ${noun}s is unbounded`, shown };
   }
   const seen = worst ?? atLeast ?? 0;
   if (max !== null && seen > max) {

@@ -35,7 +35,7 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
   const name = trace.property;
   if (trace.kind !== "counterexample") {
     const why = unshownIn(trace, system, found.states);
-    return why === null ? found : { ok: false, step: -1, why: `every step fits, but ${why}.` };
+    return why === null ? found : { ok: false, step: -1, why: `every step replays, but ${why}.` };
   }
   if (property === null) {
     return {
@@ -48,10 +48,10 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
   const reasons = states.map((after, at) => violationOf(system, property, states[at - 1] ?? after, after));
   const first = reasons.findIndex((reason) => reason !== null);
   const refused = (why: string): Replayed => ({ ok: false, step: Math.max(-1, first - 1), why });
-  if (first === -1) return refused(`every step fits, but none violates ${name}.`);
+  if (first === -1) return refused(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
   if (first - 1 !== violatedAt) {
-    return refused(`every step fits, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`);
+    return refused(`every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`);
   }
   const reason = inNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason ? found : refused(`its reason is not that of the model: ${reason}.`);

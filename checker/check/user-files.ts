@@ -269,7 +269,7 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
     }
     const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     throw new UsageError(
-      `${path}: cannot be imported (${why.split("\n").slice(0, 3).join(" ")}). Mend the file.`,
+      `${path}: cannot be imported (${why.split("\n").slice(0, 3).join(" ")}). Fix the file.`,
     );
   }
 }

@@ -29,8 +29,8 @@ interface Network {
 const timed = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } as const;
 
 const networks: readonly Network[] = [
-  { title: "instant messages", options: { ...timed, delay: "sync" } },
-  { title: "messages race with ticks", options: { ...timed, delay: 0 } },
+  { title: "sync network", options: { ...timed, delay: "sync" } },
+  { title: "bounded delay 0", options: { ...timed, delay: 0 } },
   { title: "leader cut off", options: { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] } },
   { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
 ];
@@ -73,8 +73,8 @@ export async function compareReads(
 }
 
 const legend = [
-  "fresh: proved, each read sees all that was committed when it was asked.",
-  "stale: a client may read old data.",
+  "fresh: verified, each read sees all that was committed when it was asked.",
+  "stale: a client may read stale data.",
   "quorum: the leader first asks the others whether it still leads, as in etcd's",
   "server. lease: it believes so for an election timeout.",
 ];

@@ -229,10 +229,10 @@ function summaryOf(found: readonly FoundRow[], elapsedMs: number, folder: string
       `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
       `    ${commandHint(safetyOf(job))}`,
     ]),
-    "Worst cases are over all executions; odds are for prompt messages.",
+    "Worst cases are over all executions; odds assume the sync network.",
     ...(folder === null
       ? []
-      : [`${traces} traces in ${folder}: ${commandHint("export TRACE.json --to md")} prints one as a story`]),
+      : [`${traces} traces in ${folder}: ${commandHint("export TRACE.json --to md")} prints one as text`]),
     `${seconds(elapsedMs)} s`,
   ];
 }

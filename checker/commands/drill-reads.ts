@@ -57,7 +57,7 @@ function told({ version }: Program, runs: number, stale: Histories): readonly st
     : "By the model this version cannot do so.";
   const [history = []] = stale;
   return [
-    `In ${stale.length} of ${runs} runs a linearizable read of etcd ${version} returned old data.`,
+    `In ${stale.length} of ${runs} runs a linearizable read of etcd ${version} returned stale data.`,
     model,
     ...(history.length === 0 ? [] : ["", ...history.map(lineOf)]),
   ];

@@ -59,7 +59,7 @@ const whileIdle = "Run it again while the machine is idle.";
 const readLines = ({ fault, variant, clients }: DrillRow): readonly string[] =>
   Object.entries(clients ?? {}).map(([kind, { reads, stale, behindMs }]) => {
     const by = stale === 0 ? "" : `, by up to ${(behindMs / 1000).toFixed(1)} s`;
-    return `${fault}, ${variant}: ${stale} of ${reads} ${kind} reads returned old data${by}.`;
+    return `${fault}, ${variant}: ${stale} of ${reads} ${kind} reads returned stale data${by}.`;
   });
 
 /* Many runs: their times beside the model's odds. */
@@ -104,10 +104,10 @@ export function measuredTable(runs: readonly DrillRun[], { ticks }: Agreement, o
         percent(ticks.filter((one) => one <= most).length / ticks.length),
         percent(within(most)),
       ]),
-      ["on average after", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
+      ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
       ["the longest", seconds(ticks.at(-1) ?? 0), longestIn(odds, ticks)],
-      ["campaigns, on average", expected(average(runs.map((run) => run.campaigns))), expected(expectedCampaigns)],
-      ["leaders deposed, on average", expected(average(runs.map((run) => run.stepDowns))),
+      ["campaigns, mean", expected(average(runs.map((run) => run.campaigns))), expected(expectedCampaigns)],
+      ["step-downs, mean", expected(average(runs.map((run) => run.stepDowns))),
         expected(expectedStepDowns)],
     ],
   };
@@ -126,7 +126,7 @@ function longestIn({ distribution }: Odds, ticks: readonly number[]): string {
 
 function bound(most: number | "unbounded" | null): string {
   if (most === null) return "unknown";
-  return most === "unbounded" ? "no bound" : most === 0 ? "none" : `at most ${most}`;
+  return most === "unbounded" ? "unbounded" : most === 0 ? "none" : `at most ${most}`;
 }
 
 export function drillTable(rows: readonly DrillRow[]): Table {
@@ -141,7 +141,7 @@ export function drillTable(rows: readonly DrillRow[]): Table {
       compared: `${comparableIn(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} (${fateIn(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
-      depositions: `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
+      "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
     };
   });

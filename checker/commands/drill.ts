@@ -85,7 +85,7 @@ async function readsDrilled(
 ): Promise<number> {
   const { runs, out: folder, format } = options;
   if (format !== "text") throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
-  const [setting] = settingsOf({ ...options, clients: true, preVote: "off" }, program, faults.stall);
+  const [setting] = settingsOf({ ...options, clients: true, preVote: "off" }, program, faults.pause);
   if (setting === undefined) throw new Error("a drill needs a setting");
   const progress = progressLine(options.quiet);
   const found = await whileStarted((started) =>

@@ -40,7 +40,7 @@ export async function replayTrace(
   }
   const { property: name, propertyFrom, reason, steps, loop, kind } = trace;
   const lap = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
-  out(`${path}: ${steps.length} steps replayed${lap}; every state, message and log line fits.`);
+  out(`${path}: ${steps.length} steps replayed${lap}; every state, message and log line matches.`);
   if (kind !== "counterexample") return 0;
   const unknown = `${name} is of ${propertyFrom}, and was not judged again: give it with --property ${propertyFrom}.`;
   out(property === null ? unknown : `${name} is broken at the end: ${reason}`);

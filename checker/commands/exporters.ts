@@ -14,7 +14,7 @@ export interface Exporter {
 export const exporters: readonly Exporter[] = [
   {
     name: "md",
-    description: "the story, in Markdown",
+    description: "the trace, in Markdown",
     write: async (trace) => (await import("../../traces/trace/markdown.ts")).exportMarkdown(trace),
   },
   {

@@ -193,7 +193,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     `${members} members, ${leading} leads, ${networkText(overrideConfig(lanRegime, instant))}, ${timingText({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
-      : [`In ${patterns.length - shown.length} of ${patterns.length} patterns the leader stays undisturbed. The others:`]),
+      : [`In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. The others:`]),
     "",
     isMarkdown ? markdownTable(cells) : terminalTable(cells),
     "",
@@ -228,7 +228,7 @@ function cellOf(row: LinksRow | undefined): string {
     case "settles": {
       const most = stopReason !== null ? "?" : worst === "unbounded" ? "∞" : `at most ${worst}`;
       const within = worst === "unbounded" && p99Ticks !== null ? [`99 % within ${p99Ticks}`] : [];
-      const average = meanTicks === null ? [] : [`${meanTicks.toFixed(1)} on average`];
+      const average = meanTicks === null ? [] : [`mean ${meanTicks.toFixed(1)}`];
       const numbers = [...within, ...average];
       if (isArgued === true) return ["settles in the end", ...numbers].join(", ");
       return `settles: ${[most, ...numbers].join(", ")}`;

@@ -1,4 +1,4 @@
-/** `quorate bugs`: public bugs of Raft implementations, each shown with its bug and with its cure. */
+/** `quorate bugs`: public bugs of Raft implementations, each shown with its bug and with its fix. */
 
 import { join } from "node:path";
 
@@ -34,7 +34,7 @@ export interface ShownExhibit {
   readonly result: Result;
   /** The worst case of ticks until there is a stable leader; null: not asked, or none. */
   readonly ticks: number | null;
-  /** The best trace for the result: a cycle if there is one, or a cure's longest way to a stable leader. */
+  /** The best trace for the result: a cycle if there is one, or a fix's longest way to a stable leader. */
   readonly trace: Trace | null;
   readonly explorations: readonly Exploration[];
 }
@@ -42,7 +42,7 @@ export interface ShownExhibit {
 const secondsMax = 120;
 
 /**
- * 0: every bug is shown and every cure proved, or the variant has none of the bugs; 1: not so; 3: a search
+ * 0: every bug is shown and every fix proved, or the variant has none of the bugs; 1: not so; 3: a search
  * was cut.
  */
 export async function museum(
@@ -71,17 +71,17 @@ export async function museum(
 function exhibitNamed(name: string): Exhibit {
   const found = exhibits.find((exhibit) => exhibit.name === name);
   if (found !== undefined) return found;
-  throw new UsageError(unknownName("exhibit", name, exhibits.map((exhibit) => exhibit.name)));
+  throw new UsageError(unknownName("known bug", name, exhibits.map((exhibit) => exhibit.name)));
 }
 
-const curedName = ({ name }: Exhibit): string => `${name}+cure`;
+const curedName = ({ name }: Exhibit): string => `${name}+fix`;
 
-/** The rules with the bug, then those with the cure, if there is one. */
+/** The rules with the bug, then those with the fix, if there is one. */
 export function variantsOf(exhibit: Exhibit): readonly Variant[] {
   const rules = { ...variantNamed(exhibit.extends).rules, ...exhibit.rules };
   const withBug = { name: exhibit.name, description: exhibit.description, rules: { ...rules, ...exhibit.bug } };
-  const cured = { name: curedName(exhibit), description: exhibit.cureSays, rules: { ...rules, ...exhibit.cure } };
-  return (exhibit.cure === null ? [withBug] : [withBug, cured]).map((one) => ({ ...one, caughtBy: null }));
+  const cured = { name: curedName(exhibit), description: exhibit.fixDescription, rules: { ...rules, ...exhibit.fix } };
+  return (exhibit.fix === null ? [withBug] : [withBug, cured]).map((one) => ({ ...one, caughtBy: null }));
 }
 
 function setupFor({ name, description, start, regime }: Exhibit, variant: Variant): Setup {
@@ -93,7 +93,7 @@ function setupFor({ name, description, start, regime }: Exhibit, variant: Varian
   });
 }
 
-/** Also asks for a cycle, which shows best that nothing can help, and for the time that a cure takes. */
+/** Also asks for a cycle, which shows best that nothing can help, and for the time that a fix takes. */
 export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): Promise<ShownExhibit> {
   const { property } = exhibit;
   const { progress } = propertiesNamed([property]);
@@ -134,7 +134,7 @@ async function writeAll(
   const { museumPage, tracePage } = await import("../../traces/viewer/page.tsx");
   const pairs = pairsOf(shown);
   for (const pair of pairs) {
-    for (const one of [pair.bug, pair.cure]) {
+    for (const one of [pair.bug, pair.fix]) {
       const page = one === null ? null : pageOf(one);
       if (one === null || one.trace === null || page === null) continue;
       valid(writeDocument(folder, traceFileName(one.trace), one.trace));
@@ -150,25 +150,25 @@ async function writeAll(
 }
 
 /** The story above a trace, the way back, and the way to the other trace of the exhibit. */
-function frameOf(one: ShownExhibit, { bug, cure }: Pair): Frame {
-  const { name, title, description, cureSays } = one.exhibit;
-  const back = { text: "← All exhibits", href: `index.html#${name}` };
-  if (one === cure) {
+function frameOf(one: ShownExhibit, { bug, fix }: Pair): Frame {
+  const { name, title, description, fixDescription } = one.exhibit;
+  const back = { text: "← All known bugs", href: `index.html#${name}` };
+  if (one === fix) {
     const toBug = pageOf(bug);
     const links = toBug === null ? [back] : [back, { text: "With the bug", href: toBug }];
-    return { title: `${title}: the cure`, says: cureSays, links };
+    return { title: `${title}: the fix`, says: fixDescription, links };
   }
-  const toCure = (cure === null ? null : pageOf(cure)) ?? `index.html#${name}`;
-  return { title, says: description, links: [back, { text: "The cure", href: toCure }] };
+  const toCure = (fix === null ? null : pageOf(fix)) ?? `index.html#${name}`;
+  return { title, says: description, links: [back, { text: "The fix", href: toCure }] };
 }
 
-function onPage({ bug, cure }: Pair, own: Variant | null): ExhibitOnPage {
-  const { name, title, description, source, cureSays } = bug.exhibit;
+function onPage({ bug, fix }: Pair, own: Variant | null): ExhibitOnPage {
+  const { name, title, description, source, fixDescription } = bug.exhibit;
   return {
     name, title, says: description, source, found: inWords(bug), isFound: bug.result.verdict === "violated",
     rules: own === null ? "With the bug" : own.name,
-    cured: cure === null ? null : inWords(cure),
-    cureSays, link: pageOf(bug), cureLink: cure === null ? null : pageOf(cure),
+    cured: fix === null ? null : inWords(fix),
+    cureSays: fixDescription, link: pageOf(bug), cureLink: fix === null ? null : pageOf(fix),
   };
 }
 
@@ -181,12 +181,12 @@ const reportOf = (shown: readonly ShownExhibit[]): Report => ({
 
 const isCure = ({ exhibit, result }: ShownExhibit): boolean => result.variant === curedName(exhibit);
 
-/** If Raft has no cure for a bug, a user's own rules are not to blame for it. */
+/** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
 function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
   if (shown.some(({ result }) => result.verdict === "unknown")) return 3;
   const isAsWanted = (one: ShownExhibit): boolean =>
     isOwn
-      ? one.result.verdict === "holds" || one.exhibit.cure === null
+      ? one.result.verdict === "holds" || one.exhibit.fix === null
       : one.result.verdict === (isCure(one) ? "holds" : "violated");
   return shown.every(isAsWanted) ? 0 : 1;
 }
@@ -205,23 +205,23 @@ function textOf(
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
   const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].exhibit), ""] : [];
   const pages = folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
-  const more = isWhole ? [] : ["", `One of them, with its story and source: ${commandHint("bugs NAME")}`];
+  const more = isWhole ? [] : ["", `One of them, with its trace and source: ${commandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
   const stopped = missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
 function labelOf(exhibit: Exhibit): readonly string[] {
-  const { title, description, source, cureSays } = exhibit;
+  const { title, description, source, fixDescription } = exhibit;
   const rules = { ...exhibit.rules, ...exhibit.bug };
   const changed = Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
-  const texts = [description, `Source: ${source}.`, `Rules: ${exhibit.extends}${changed}.`, `Cure: ${cureSays}`];
+  const texts = [description, `Source: ${source}.`, `Rules: ${exhibit.extends}${changed}.`, `Fix: ${fixDescription}`];
   return [title, ...texts.flatMap((text) => wrapped(text, "", ""))];
 }
 
 interface Pair {
   readonly bug: ShownExhibit;
-  readonly cure: ShownExhibit | null;
+  readonly fix: ShownExhibit | null;
 }
 
 const pairsOf = (shown: readonly ShownExhibit[]): readonly Pair[] =>
@@ -229,16 +229,16 @@ const pairsOf = (shown: readonly ShownExhibit[]): readonly Pair[] =>
     .filter((one) => !isCure(one))
     .map((bug) => ({
       bug,
-      cure: shown.find((one) => one.exhibit === bug.exhibit && isCure(one)) ?? null,
+      fix: shown.find((one) => one.exhibit === bug.exhibit && isCure(one)) ?? null,
     }));
 
 function sideBySide(shown: readonly ShownExhibit[]): readonly string[] {
-  const rows = pairsOf(shown).map(({ bug, cure }) => [
+  const rows = pairsOf(shown).map(({ bug, fix }) => [
     bug.exhibit.name,
     inWords(bug),
-    cure !== null ? inWords(cure) : bug.exhibit.cure === null ? "Raft has no cure" : "not looked at",
+    fix !== null ? inWords(fix) : bug.exhibit.fix === null ? "Raft has no fix" : "not looked at",
   ]);
-  return [terminalTable({ head: ["exhibit", "with the bug", "with the cure"], rows })];
+  return [terminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
 
 /** The exhibits in which a user's own rules fail, for whatever reason, with the cures; the others by name. */
@@ -251,14 +251,14 @@ function comparedWith(shown: readonly ShownExhibit[], { name }: Variant): readon
       ? []
       : ["", ...wrapped(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", "")];
   return [
-    `${name} fails in ${shared.length} of ${shown.length} exhibits${shared.length === 0 ? "." : ":"}`,
+    `${name} fails in ${shared.length} of ${shown.length} known bugs${shared.length === 0 ? "." : ":"}`,
     ...shared.flatMap((one) => [
       "",
       `${one.exhibit.name}: ${inWords(one)}`,
-      ...wrapped(`Cure there: ${one.exhibit.cureSays}`, "  ", "  "),
+      ...wrapped(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
     ]),
     ...named("Proved not to fail", by("holds")),
-    ...named("Not decided, as the search was cut", by("unknown")),
+    ...named("Unknown (search incomplete)", by("unknown")),
   ];
 }
 
@@ -268,11 +268,11 @@ function inWords({ result, ticks }: ShownExhibit): string {
   if (verdict === "unknown") return "stopped early: not all states were searched";
   if (verdict === "violated") {
     if (property === "StepDowns:0") return "a healthy leader is deposed";
-    if (property === "LinearizableReads") return "a client reads old data";
+    if (property === "LinearizableReads") return "a client reads stale data";
     if (worst === "unbounded") return `${nounOf(property)} without end`;
     if (property === "EventuallyFollowed") return "a member that never follows";
     if (property === "EventuallyCaughtUp") return "a member that never gets the log";
-    return property.endsWith("stable") ? "never a leader that stays" : `${property} breaks in ${depth} steps`;
+    return property === "EventuallyStableLeader" || property === "StableLeaderReachable" ? "no stable leader" : `${property} breaks in ${depth} steps`;
   }
   if (property === "StepDowns:0") return "the leader stays";
   if (property === "LinearizableReads") return "clients read fresh data";

@@ -107,7 +107,7 @@ function figures({
     row("", named.map(([name]) => name)),
     row("seconds", texts((ticks) => secondsText(ticks, tickMs))),
     row("ticks", texts(rounded)),
-    `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedStepDowns)} depositions`,
+    `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedStepDowns)} step-downs`,
   ];
 }
 

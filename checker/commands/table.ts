@@ -114,7 +114,7 @@ export const columns: readonly Column[] = [
   { title: "safety", cell: ({ safety }) => safety },
   { title: "rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
   { title: "elections", cell: worstCell("Elections", ({ elections }) => elections) },
-  { title: "depositions", cell: worstCell("StepDowns", ({ stepDowns }) => stepDowns) },
+  { title: "step-downs", cell: worstCell("StepDowns", ({ stepDowns }) => stepDowns) },
   { title: "by a stale member", cell: worstCell("Disruptions", ({ disruptions }) => disruptions) },
   { title: "seconds, worst", cell: secondsCell },
   { title: "EventuallyStableLeader", cell: ({ eventuallyStableLeader }) => eventuallyStableLeader },
@@ -185,9 +185,9 @@ export function tableOf(rows: readonly ComparisonRow[]): Table {
 export function hidingLines({ variant, limitingBounds, stopReason }: ComparisonRow): readonly string[] {
   const hits = Object.entries(limitingBounds).map(([name, count]) => `${name} ${count.toLocaleString("en")}`);
   return [
-    ...(hits.length === 0 ? [] : [`${variant}: not proved, as the search reached its bounds: ${hits.join(", ")}`]),
+    ...(hits.length === 0 ? [] : [`${variant}: not verified, as the search reached its bounds: ${hits.join(", ")}`]),
     ...(stopReason === null
       ? []
-      : [`${variant}: cut by ${stopReason}; what is violated or unbounded remains so`]),
+      : [`${variant}: search incomplete: stopped by ${stopReason}; what is violated or unbounded remains so`]),
   ];
 }

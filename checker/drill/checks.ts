@@ -106,14 +106,14 @@ export function checksOf(
     ...(electionsMin === 1 ? [check("the leader loses its place", ({ elections }) => elections > 0)] : []),
     ...atMost("elections", electionsMax, ({ elections }) => elections),
     ...atMost("campaigns", campaignsMax, ({ campaigns }) => campaigns),
-    ...atMost("depositions", maxStepDowns, ({ stepDowns }) => stepDowns),
+    ...atMost("step-downs", maxStepDowns, ({ stepDowns }) => stepDowns),
     ...(typeof ticksMax === "number"
       ? [check(`stable within ${ticksMax} ticks`, ({ timeToStableMs }) => timeToStableMs <= latestMs)]
       : []),
     ...(odds === null ? [] : withinOdds(comparable, odds)),
     ...(clients === undefined
       ? []
-      : [{ description: "no linearizable read returned old data", holds: clients.linearizable.stale === 0 }]),
+      : [{ description: "no linearizable read returned stale data", holds: clients.linearizable.stale === 0 }]),
   ];
 }
 

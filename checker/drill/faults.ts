@@ -17,7 +17,7 @@ export interface Fault {
   readonly start: (preVote: boolean, electionTick: number) => string | ScenarioFile;
 }
 
-export const faultNames = ["rejoin", "link", "flapping", "stall", "short-stall"] as const;
+export const faultNames = ["rejoin", "link", "flapping", "pause", "short-pause"] as const;
 export type FaultName = (typeof faultNames)[number];
 
 const header = { format: "quorate-scenario", version: 2, name: "drill", extends: "rejoin" } as const;
@@ -57,13 +57,13 @@ export const faults: Readonly<Record<FaultName, Fault>> = {
         ...(preVote ? {} : { term: 6, vote: "mn-1" }),
       }),
   },
-  stall: {
-    description: "the leader stands still for two election timeouts, as while its disk hangs",
+  pause: {
+    description: "the leader is paused for two election timeouts, as while its disk hangs",
     breaks: "leader", lasts: longStall, ends: "heals",
     start: (_preVote, electionTick) => stalled(longStall(electionTick)),
   },
-  "short-stall": {
-    description: "the leader stands still for half an election timeout",
+  "short-pause": {
+    description: "the leader is paused for half an election timeout",
     breaks: "leader", lasts: shortStall, ends: "heals",
     start: (_preVote, electionTick) => stalled(shortStall(electionTick)),
   },

@@ -1,6 +1,6 @@
 /**
  * The shortest way to a stale read that the model finds (etcd#20418), on real servers. Nothing is forged,
- * lost or reordered: what the followers send to the leader is late, and the leader stands still for a while.
+ * lost or reordered: what the followers send to the leader is late, and the leader is paused for a while.
  */
 
 import { recorderAt } from "./clients.ts";

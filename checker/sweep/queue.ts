@@ -170,7 +170,7 @@ async function bullmq(url: string): Promise<typeof BullMQ> {
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new UsageError(
-      `--queue ${protocol}//${host}: no Redis answers (${why}). Mend address or password, or start it.`,
+      `--queue ${protocol}//${host}: no Redis answers (${why}). Fix address or password, or start it.`,
     );
   } finally {
     await queue.disconnect().catch(() => undefined);

@@ -23,7 +23,7 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
   const cases = [
     [["check", "prevote3"], /no variant "prevote3"\. Known: etcd-3\.1\.4/],
     [["check", "etcd-3.4", "--scenario", "dawn"], /no scenario "dawn"\. Known: rejoin/],
-    [["check", "etcd-3.4", "--property", "Luck"], /no property "Luck"\. Known: safety, ElectionSafety/],
+    [["check", "etcd-3.4", "--property", "Luck"], /no property "Luck"\. Known: safety, liveness, ElectionSafety/],
     [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /give NAME=VERDICT/],
     [["list", "colours"], /no topic "colours"/],
@@ -99,7 +99,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   const path = join(out, name);
   const trace = readDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
-  assert.match((await quorate("replay", path)).out, /every state, message and log line fits/);
+  assert.match((await quorate("replay", path)).out, /every state, message and log line matches/);
   assert.match((await quorate("export", path, "--to", "md")).out, /is starting a new election at term 152/);
   assert.deepEqual(JSON.parse((await quorate("export", path, "--to", "json")).out), trace.value);
   assert.match((await quorate("export", path, "--to", "log")).out, /8296553e8d2c027d became candidate at term 153/);
@@ -189,7 +189,7 @@ test("compare does not search a looser network after the search of a stricter on
   const limits = ["--max-states", "500", "--jobs", "1"];
   const { code, out } = await quorate("compare", "etcd-3.4", "--network", "sync", "--delay", "0", ...limits, "--quiet");
   assert.equal(code, 3);
-  assert.match(out, /cut by states;/);
-  assert.match(out, /cut by states on a stricter network;/);
+  assert.match(out, /stopped by states;/);
+  assert.match(out, /stopped by states on a stricter network;/);
   assert.match(out, /Safety is not decided in 2 of 2 rows/);
 });

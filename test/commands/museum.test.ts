@@ -17,14 +17,14 @@ const long = [
 
 for (const exhibit of exhibits) {
   const isLeftOut = long.includes(exhibit.name) && skip !== false;
-  test(`${exhibit.title}: the bug shows, and the cure is one`, { skip: isLeftOut && skip }, async () => {
+  test(`${exhibit.title}: the bug shows, and the fix is one`, { skip: isLeftOut && skip }, async () => {
     const found = [];
     for (const variant of variantsOf(exhibit)) {
       const { result, trace } = await show(exhibit, variant, run);
       found.push(result.verdict);
       if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
     }
-    assert.deepEqual(found, exhibit.cure === null ? ["violated"] : ["violated", "holds"]);
+    assert.deepEqual(found, exhibit.fix === null ? ["violated"] : ["violated", "holds"]);
   });
 }
 
@@ -38,23 +38,23 @@ test("half a vote loses a committed entry, but elects no two leaders in one term
   assert.equal(await verdictOn("ElectionSafety"), "holds");
 });
 
-test("etcd 3.6 has only the bugs that no Raft has a cure for", { skip }, async () => {
+test("etcd 3.6 has only the bugs that no Raft has a fix for", { skip }, async () => {
   const shared = [];
   for (const exhibit of exhibits) {
     const { result } = await show(exhibit, variantNamed("etcd-3.6"), run);
     if (result.verdict !== "holds") shared.push(exhibit.name);
   }
-  assert.deepEqual(shared, exhibits.filter(({ cure }) => cure === null).map(({ name }) => name));
+  assert.deepEqual(shared, exhibits.filter(({ fix }) => fix === null).map(({ name }) => name));
 });
 
-test("rules of one's own are told where they fail; what has no cure is no fault of theirs", async () => {
+test("rules of one's own are told where they fail; what has no fix is no fault of theirs", async () => {
   const told = async (exhibit: string, variant: string) => {
     const lines: string[] = [];
     const options = { variant, format: "text", quiet: true } as const;
     const code = await museum(exhibit, options, (text) => lines.push(text));
     return `${code} ${lines.join("\n")}`;
   };
-  assert.match(await told("etcd-8129-lease-lockout", "etcd-3.6"), /^0 [^]*etcd-3.6 fails in 1 of 1 exhibits:[^]*Cure there: None/);
+  assert.match(await told("etcd-8129-lease-lockout", "etcd-3.6"), /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]*Fix there: None/);
   assert.match(await told("canonical-142-prevote-refused", "etcd-3.6"), /^0 [^]*not to fail: canonical-142-prevote-refused\.$/);
   assert.match(await told("etcd-10355-stale-leader-lease", "etcd-3.1.4+prevote"), /^1 [^]*fails in 1 of 1/);
 });

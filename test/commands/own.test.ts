@@ -102,7 +102,7 @@ test("a trace of one's own property replays, and is judged again where the prope
   assert.equal(replay(trace).ok, true);
   assert.equal(replay(trace, termsBelow153).ok, true);
   const other = replay(trace, own("TermsBelow153", () => false));
-  assert.deepEqual(other, { ok: false, step: -1, why: "every step fits, but none violates TermsBelow153." });
+  assert.deepEqual(other, { ok: false, step: -1, why: "every step replays, but none violates TermsBelow153." });
 });
 
 test("what goes wrong in a property is an error of the property, with the step", async () => {

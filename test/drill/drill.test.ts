@@ -113,7 +113,7 @@ test("what the model allows passes every check", () => {
 test("a run that the model does not allow fails the check that it should", () => {
   const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
     ["the leader loses its place", { elections: 0 }],
-    ["depositions: at most 1", { stepDowns: 2 }],
+    ["step-downs: at most 1", { stepDowns: 2 }],
     ["each time is one that the model has", { timeToStableMs: 650 }],
     ["each time is one that the model has", { timeToStableMs: 1250 }],
   ];
@@ -207,7 +207,7 @@ test("the model is asked what is done to the servers", async () => {
   };
   assert.deepEqual(await most("link", false), [0, 0, "unbounded"], "one is locked out, the leader stays");
   assert.deepEqual(await most("flapping", true), [0, 0, 0]);
-  assert.deepEqual(await most("short-stall", false), [0, 0, 0]);
+  assert.deepEqual(await most("short-pause", false), [0, 0, 0]);
 });
 
 const drill: Drill = {

@@ -25,8 +25,8 @@ const errorOfVariant = (changes: object): string =>
 
 test("a variant file as in the manual is read", () => {
   const rules = { preVote: true };
-  const read = readDocument("quorate-variant", JSON.stringify({ ...variant, says: "…", rules }));
-  assert.deepEqual(read, { ok: true, value: { ...variant, says: "…", rules } });
+  const read = readDocument("quorate-variant", JSON.stringify({ ...variant, description: "…", rules }));
+  assert.deepEqual(read, { ok: true, value: { ...variant, description: "…", rules } });
 });
 
 test("an error says where, what and how to mend it", () => {
@@ -35,7 +35,7 @@ test("an error says where, what and how to mend it", () => {
     [{ rules: { preVote: "yes" } }, 'rules.preVote: is "yes"; give a boolean.'],
     [{ rules: { tally: "most" } }, 'rules.tally: is "most"; give one of "exactly", "atLeast".'],
     [{ extends: undefined }, 'the document: lacks "extends"; add it.'],
-    [{ version: 2 }, "version: is 2; this quorate reads version 1 of quorate-variant."],
+    [{ version: 3 }, "version: is 3; this quorate reads version 2 of quorate-variant."],
     [
       { format: "quorate-report" },
       "format: this is a quorate-report, not a quorate-variant; give a quorate-variant.",

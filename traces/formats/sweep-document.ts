@@ -206,7 +206,7 @@ export type ReadsSeen = Document<typeof readsSeen>;
 /** One setting of the servers. */
 const drillRow = Type.Object({
   /** The fault (`quorate drill --help`). */
-  fault: word("rejoin", "link", "flapping", "stall", "short-stall"),
+  fault: word("rejoin", "link", "flapping", "pause", "short-pause"),
   variant: name,
   preVote: Type.Boolean(),
   tickAdvance: Type.Boolean(),
