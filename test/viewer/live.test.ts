@@ -21,10 +21,10 @@ test("what the trace does next is among the choices, at every step", async () =>
 
 test("steps taken instead make a trace that replays", async () => {
   const trace = await deposed;
-  const asked = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
-  const here = choicesAfter(asked);
+  const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
+  const here = choicesAfter(request);
   assert.equal(here.taken.length, 3);
-  const lived = livedTrace(trace, { ...here, asked });
+  const lived = livedTrace(trace, { ...here, request });
   assert.ok(replay(lived, machineOf(clusterIn(lived))).ok);
 });
 

@@ -37,34 +37,34 @@ type Line = Moment["line"];
 type NameOf = (id: string) => string;
 
 /** Groups history events, which must be in causal order, into steps with member names for IDs. */
-export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRun {
-  const members = [...story.history.members, ...story.history.absent].map(({ id, name }) => ({
+export function loggedRun(analysis: LogStory, moments: readonly Moment[]): LoggedRun {
+  const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const ordered = orderSteps(groupsOf(moments.filter(isShown)), story.moments.sentBy);
-  const ends = endsIn(moments);
-  const known = initialOf(moments, story);
+  const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.moments.sentBy);
+  const ends = findProcessEnds(moments);
+  const known = inferInitialStates(moments, analysis);
   const initial = Object.fromEntries([...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]));
   let atMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
     const [{ member: { id }, ms }] = group;
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
-    const own = fieldsAfter(group, story, ends);
-    const read = group.flatMap(({ line }) => story.readings.get(line)?.fact ?? []);
-    const news = [...leadersIn(read, known), [id, own] as const];
-    for (const [whose, fields] of news) known.set(whose, { ...known.get(whose), ...fields });
+    const ownDelta = fieldsAfter(group, analysis, ends);
+    const raftEvents = group.flatMap(({ line }) => analysis.readings.get(line)?.fact ?? []);
+    const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
+    for (const [memberId, fields] of stateDeltas) known.set(memberId, { ...known.get(memberId), ...fields });
     const facts = [
-      ...serverFacts(group, known.get(id)?.term, nameOf),
-      ...read.filter((fact) => !isOfStart(fact, group)),
+      ...extractServerEvents(group, known.get(id)?.term, nameOf),
+      ...raftEvents.filter((fact) => !isStartupConfiguration(fact, group)),
     ];
     return {
       member: nameOf(id), atMs, received: received && { ...received, from: nameOf(received.from) },
       facts: named(facts, nameOf),
-      fields: Object.fromEntries(news.map(([whose, fields]) => [nameOf(whose), named(fields, nameOf)])),
+      fields: Object.fromEntries(stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)])),
       lines: group.map(({ line: { text, place, stamp } }) => ({
         text,
         place: { ...place, stamp: stampText(stamp) },
@@ -75,12 +75,12 @@ export function loggedRun(story: LogStory, moments: readonly Moment[]): LoggedRu
 }
 
 /** Returns the events logged by the server rather than by the Raft library. */
-function serverFacts(group: LineGroup, term: number | undefined, nameOf: NameOf): readonly Fact[] {
+function extractServerEvents(group: LineGroup, term: number | undefined, nameOf: NameOf): readonly Fact[] {
   const member = group[0].member.id;
   const verb = group[0].line.process > 0 ? "restarts" : "starts";
   const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
   const [event] = group.flatMap(({ line }) => ("event" in line ? [line.event] : []));
-  const note = event === undefined ? null : noteOf(event, nameOf);
+  const note = event === undefined ? null : describeServerEvent(event, nameOf);
   return [
     ...(isStart(group) ? [{ kind: "starts", member, says } as const] : []),
     ...(note === null ? [] : [{ kind: "note", member, says: note } as const]),
@@ -88,7 +88,7 @@ function serverFacts(group: LineGroup, term: number | undefined, nameOf: NameOf)
 }
 
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
-const isOfStart = ({ kind }: Fact, group: LineGroup): boolean =>
+const isStartupConfiguration = ({ kind }: Fact, group: LineGroup): boolean =>
   kind === "reconfigured" &&
   (isStart(group) || group.some(({ line }) => "said" in line && line.said.kind === "newRaft"));
 
@@ -97,7 +97,7 @@ const isShown = (moment: Moment): boolean =>
   isOfRaft(moment) || isStart([moment]) || hasNote(moment.line);
 
 /** Returns the last line of each process that is known to have exited. */
-function endsIn(moments: readonly Moment[]): ReadonlySet<Line> {
+function findProcessEnds(moments: readonly Moment[]): ReadonlySet<Line> {
   const last = new Map<string, Moment>();
   for (const moment of moments) last.set(`${moment.member.id} ${moment.line.process}`, moment);
   const ended = [...last.values()].filter(
@@ -107,12 +107,12 @@ function endsIn(moments: readonly Moment[]): ReadonlySet<Line> {
 }
 
 /** Groups lines into steps, ordered by their first lines. */
-function groupsOf(moments: readonly Moment[]): readonly LineGroup[] {
+function groupLines(moments: readonly Moment[]): readonly LineGroup[] {
   const groups: [Moment, ...Moment[]][] = [];
   const latest = new Map<string, [Moment, ...Moment[]]>();
   for (const moment of moments) {
     const open = latest.get(moment.member.id);
-    if (open !== undefined && goesOn(open, moment)) {
+    if (open !== undefined && continuesStep(open, moment)) {
       open.push(moment);
       continue;
     }
@@ -127,7 +127,7 @@ type Kind = ParsedLine["kind"];
 const campaigning: readonly Kind[] = ["becamePreCandidate", "becameCandidate"];
 
 /** For each kind of line that can continue a step, the kinds that can directly precede it. */
-const sequels: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
+const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
   startingElection: ["startedElectionForTransfer"],
   becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
   becameCandidate: ["startingElection", "startedElectionForTransfer", "tally", "receivedVote"],
@@ -145,7 +145,7 @@ const sequels: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
 };
 
 /** Returns true if the line continues the member's latest step. */
-function goesOn(group: LineGroup, moment: Moment): boolean {
+function continuesStep(group: LineGroup, moment: Moment): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== moment.line.process) return false;
@@ -160,9 +160,9 @@ function goesOn(group: LineGroup, moment: Moment): boolean {
       return true;
     case "electedLeader":
     case "changedLeader":
-      return said.fields.lead === said.fields.node || isOfSender(group, said.fields.lead);
+      return said.fields.lead === said.fields.node || adoptsTermFrom(group, said.fields.lead);
     default:
-      return sequels[said.kind]?.includes(before.kind) === true;
+      return predecessorKinds[said.kind]?.includes(before.kind) === true;
   }
 }
 
@@ -172,7 +172,7 @@ const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "beca
 /**
  * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
  */
-const isOfSender = (group: LineGroup, id: string): boolean =>
+const adoptsTermFrom = (group: LineGroup, id: string): boolean =>
   group.some(
     ({ line }) => "said" in line && line.said.kind === "higherTerm" && line.said.fields.from === id,
   ) && !group.some(({ line }) => "said" in line && /Vote$/.test(line.said.kind));
@@ -187,44 +187,44 @@ function isStart([{ member, line }]: LineGroup): boolean {
 /** Returns the fields of the member's state that these lines set. */
 function fieldsAfter(group: LineGroup, { readings }: LogStory, ends: ReadonlySet<Line>): Fields {
   const start: Fields = isStart(group) ? { up: true, role: "follower", lead: null } : {};
-  const news = group.map(({ line }) => readings.get(line)?.news);
+  const stateDeltas = group.map(({ line }) => readings.get(line)?.news);
   const end: Fields = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
-  return Object.assign({}, start, ...news, end) as Fields;
+  return Object.assign({}, start, ...stateDeltas, end) as Fields;
 }
 
-const leading = (lead: string, term: number | undefined): Fields => ({
+const leaderFields = (lead: string, term: number | undefined): Fields => ({
   role: "leader", lead, ...(term === undefined ? {} : { term }),
 });
 
 /** Infers a leader's state from its followers' lines, because its own log may be missing. */
-const leadersIn = (
+const inferLeaders = (
   facts: readonly Fact[],
   known: ReadonlyMap<string, Fields>,
 ): readonly (readonly [string, Fields])[] =>
   facts.flatMap((fact) => {
     if (fact.kind !== "follows" || fact.lead === null) return [];
-    const isNews = (known.get(fact.lead)?.term ?? -1) < fact.term;
-    return isNews ? [[fact.lead, leading(fact.lead, fact.term)] as const] : [];
+    const isNewTerm = (known.get(fact.lead)?.term ?? -1) < fact.term;
+    return isNewTerm ? [[fact.lead, leaderFields(fact.lead, fact.term)] as const] : [];
   });
 
 /** Infers each member's state before its first line, keyed by member ID. */
-function initialOf(moments: readonly Moment[], { readings }: LogStory): Map<string, Fields> {
+function inferInitialStates(moments: readonly Moment[], { readings }: LogStory): Map<string, Fields> {
   const initial = new Map<string, Fields>();
   for (const moment of moments) {
     const { member: { id }, line } = moment;
-    const was = isStart([moment]) ? {} : readings.get(line)?.was;
-    if (was !== undefined && !initial.has(id)) initial.set(id, was);
+    const stateBefore = isStart([moment]) ? {} : readings.get(line)?.was;
+    if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
   for (const { lead, term } of [...initial.values()])
-    if (lead != null) initial.set(lead, { ...initial.get(lead), ...leading(lead, term) });
+    if (lead != null) initial.set(lead, { ...initial.get(lead), ...leaderFields(lead, term) });
   return initial;
 }
 
 const hasNote = (line: Line): boolean =>
-  "event" in line && (line.event.kind === "peerActive" || noteOf(line.event, (id) => id) !== null);
+  "event" in line && (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
 /** Describes a server event as a predicate, or returns null if the event is not shown. */
-function noteOf(event: ServerEvent, name: NameOf): string | null {
+function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
       return `loses its connection to ${name(event.peer)}`;

@@ -8,81 +8,81 @@ import type { Fields } from "../history/life.ts";
 import type { MembersAt, Story } from "./story.ts";
 
 export function exportMarkdown(trace: Trace): string {
-  const story = storyOfTrace(trace);
-  const { initial, moments, loop } = story;
+  const timeline = storyOfTrace(trace);
+  const { initial, moments, loop } = timeline;
   let number = 0;
   let recorded = initial;
-  const told = narrate(story).flatMap((passage): readonly string[] => {
+  const paragraphs = narrate(timeline).flatMap((passage): readonly string[] => {
     const { kind, at, to, says } = passage;
-    const heading = headingAt(story, at);
-    if (kind === "quiet") return [...heading, plain(says)];
+    const heading = headingAt(timeline, at);
+    if (kind === "quiet") return [...heading, escapeMarkdown(says)];
     number += 1;
     const after = moments[to]?.after ?? recorded;
-    const event = eventText(story, passage, `**${number}.**${timeText(trace, story, at)}`, recordBetween(recorded, after));
+    const event = formatEvent(timeline, passage, `**${number}.**${formatTime(trace, timeline, at)}`, formatStateChanges(recorded, after));
     recorded = after;
     return [...heading, ...event];
   });
   const sections = [
-    `# ${plain(titleOf(trace))}`,
-    settings(trace),
-    `## ${findings[trace.kind]}`,
-    plain(trace.reason),
+    `# ${escapeMarkdown(titleOf(trace))}`,
+    formatSettings(trace),
+    `## ${reasonHeadings[trace.kind]}`,
+    escapeMarkdown(trace.reason),
     "## Initial state",
-    `State: ${plain(recordBetween(new Map(), initial))}`,
+    `State: ${escapeMarkdown(formatStateChanges(new Map(), initial))}`,
     loop === null ? "## Events" : "## Prefix",
-    ...(moments.length === 0 ? ["The trace has no steps."] : told),
+    ...(moments.length === 0 ? ["The trace has no steps."] : paragraphs),
   ];
   return `${sections.join("\n\n")}\n`;
 }
 
-const findings: Readonly<Record<TraceKind, string>> = {
+const reasonHeadings: Readonly<Record<TraceKind, string>> = {
   counterexample: "Violation",
   lasso: "Violation",
   witness: "Worst case",
   walk: "Summary",
 };
 
-function settings(trace: Trace): string {
+function formatSettings(trace: Trace): string {
   const members = trace.members.map(({ name, id }) => `${name} ${id}`).join(", ");
   return Object.entries({ ...describeModel(trace), members, steps: String(trace.steps.length) })
-    .map(([name, value]) => `- ${name}: ${plain(value)}`)
+    .map(([name, value]) => `- ${name}: ${escapeMarkdown(value)}`)
     .join("\n");
 }
 
-function headingAt(story: Story, at: number): readonly string[] {
-  const { from, lap } = story.loop ?? { from: -1, lap: 0 };
+function headingAt(timeline: Story, at: number): readonly string[] {
+  const { from, lap } = timeline.loop ?? { from: -1, lap: 0 };
   if (at === from + lap) return ["### Iteration 2"];
   if (at !== from) return [];
-  const repeated = `${lapText(story) ?? ""} Two iterations are shown.`;
+  const repeated = `${describeCycle(timeline) ?? ""} Two iterations are shown.`;
   return ["## Cycle", repeated, "### Iteration 1"];
 }
 
-function eventText(
-  story: Story,
+function formatEvent(
+  timeline: Story,
   { at, to, says }: Passage,
   heading: string,
   record: string,
 ): readonly string[] {
-  const { moments } = story;
-  const own = moments.slice(at, to + 1).filter(({ lines }) => lines.length > 0);
-  const speakers = [...new Set(own.map(({ member }) => member))];
-  const log = speakers.flatMap((speaker) => [
-    `${speaker}:`,
-    ...own.flatMap(({ member, lines }) =>
-      member === speaker ? lines.map(({ text }) => `  ${text}`) : [],
+  const { moments } = timeline;
+  const loggingSteps = moments.slice(at, to + 1).filter(({ lines }) => lines.length > 0);
+  const names = [...new Set(loggingSteps.map(({ member }) => member))];
+  const log = names.flatMap((name) => [
+    `${name}:`,
+    ...loggingSteps.flatMap(({ member, lines }) =>
+      member === name ? lines.map(({ text }) => `  ${text}`) : [],
     ),
   ]);
-  const meanwhile = quietText(story, at, to);
+  const meanwhile = quietText(timeline, at, to);
   return [
-    `${heading} ${plain(says)}`,
+    `${heading} ${escapeMarkdown(says)}`,
     ...(log.length === 0 ? [] : [codeBlock(log)]),
-    ...(meanwhile === "" ? [] : [`Meanwhile: ${plain(meanwhile)}`]),
-    `State: ${plain(record)}`,
+    ...(meanwhile === "" ? [] : [`Meanwhile: ${escapeMarkdown(meanwhile)}`]),
+    `State: ${escapeMarkdown(record)}`,
   ];
 }
 
 /** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
-function timeText({ network, scenarioSettings }: Trace, { moments }: Story, at: number): string {
+function formatTime({ network, scenarioSettings }: Trace, { moments }: Story, at: number): string {
   const tick = moments[at]?.tick ?? 0;
   const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
   return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
@@ -96,25 +96,25 @@ function codeBlock(lines: readonly string[]): string {
 }
 
 /** Escapes Markdown syntax. */
-const plain = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
+const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
 /** Lists each member's changes of term, last log entry and leader. */
-function recordBetween(before: MembersAt, after: MembersAt): string {
-  const recordOf = ({ up, term, logTerm, index, lead }: Fields): readonly string[] =>
+function formatStateChanges(before: MembersAt, after: MembersAt): string {
+  const formatFields = ({ up, term, logTerm, index, lead }: Fields): readonly string[] =>
     Object.entries({ term, logterm: logTerm, index, lead: up === false ? "down" : lead }).map(
       ([field, value]) => `${field}: ${value ?? "none"}`,
     );
   const changed = [...after].flatMap(([name, fields]) => {
     const earlier = before.get(name);
-    const old = earlier === undefined ? [] : recordOf(earlier);
-    const news = recordOf(fields).filter((one) => !old.includes(one));
-    return news.length === 0 ? [] : [`${name} (${news.join(", ")})`];
+    const old = earlier === undefined ? [] : formatFields(earlier);
+    const changedFields = formatFields(fields).filter((field) => !old.includes(field));
+    return changedFields.length === 0 ? [] : [`${name} (${changedFields.join(", ")})`];
   });
   return changed.length === 0 ? "unchanged" : changed.join(", ");
 }
 
 /** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
-function lapText({ loop, moments, initial }: Story): string | null {
+function describeCycle({ loop, moments, initial }: Story): string | null {
   if (loop === null) return null;
   const membersAt = (count: number): MembersAt => moments[count - 1]?.after ?? initial;
   const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.lap)];

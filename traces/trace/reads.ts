@@ -8,26 +8,26 @@ import type { Fact } from "./story.ts";
 export type Requests = ReadonlyMap<string, string>;
 
 export function requestsIn({ steps }: Trace): Requests {
-  const asked = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
-  return new Map([...new Set(asked)].map((id, at) => [id, String.fromCharCode(65 + (at % 26))]));
+  const contexts = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
+  return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));
 }
 
 /** Returns the read event of a step, or null if the step is not part of a read. */
 export function readFact(
   { action, member, sent }: TraceStep,
-  [was, is]: readonly [Fields, Fields],
+  [before, after]: readonly [Fields, Fields],
   requests: Requests,
   nameOf: (node: number) => string,
 ): Fact | null {
-  const wasWaiting = action.kind === "read" || (was.reading?.waiting.length ?? 0) > 0;
-  const isAnswered = wasWaiting && is.reading?.waiting.length === 0;
-  const goesOn = isAnswered && was.lead === is.lead ? `${followUp(sent)}, and responds to the client` : followUp(sent);
-  const fact = (says: string): Fact => ({ kind: "read", member, says: says + goesOn });
+  const wasWaiting = action.kind === "read" || (before.reading?.waiting.length ?? 0) > 0;
+  const isAnswered = wasWaiting && after.reading?.waiting.length === 0;
+  const suffix = isAnswered && before.lead === after.lead ? `${describeSend(sent)}, and responds to the client` : describeSend(sent);
+  const toEvent = (says: string): Fact => ({ kind: "read", member, says: says + suffix });
   if (action.kind === "read" || action.kind === "readAgain") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
-    const isOld = was.reading?.waiting.includes(action.context) === true;
-    const again = `times out waiting for a read index and ${isOld ? "resends" : "sends"} ${request}`;
-    return fact(action.kind === "read" ? `receives a client read (${request})` : again);
+    const isResend = before.reading?.waiting.includes(action.context) === true;
+    const retry = `times out waiting for a read index and ${isResend ? "resends" : "sends"} ${request}`;
+    return toEvent(action.kind === "read" ? `receives a client read (${request})` : retry);
   }
   if (action.kind !== "deliver" || action.message.context === "") return null;
   const { type, from, context } = action.message;
@@ -35,20 +35,20 @@ export function readFact(
   const sender = nameOf(from);
   switch (type) {
     case "MsgReadIndex":
-      return fact(`receives ${request} from ${sender}`);
+      return toEvent(`receives ${request} from ${sender}`);
     case "MsgReadIndexResp":
-      return fact(`receives ${sender}'s response to ${request}`);
+      return toEvent(`receives ${sender}'s response to ${request}`);
     case "MsgHeartbeat":
-      return fact(`receives ${sender}'s heartbeat for ${request}`);
+      return toEvent(`receives ${sender}'s heartbeat for ${request}`);
     case "MsgHeartbeatResp":
-      return fact(`receives ${sender}'s heartbeat response for ${request}`);
+      return toEvent(`receives ${sender}'s heartbeat response for ${request}`);
     default:
       return null;
   }
 }
 
 /** Describes the read message that the step sends, as a trailing clause, or returns "". */
-function followUp(sent: TraceStep["sent"]): string {
+function describeSend(sent: TraceStep["sent"]): string {
   const [first] = sent.filter(({ type, context }) => context !== undefined || type === "MsgReadIndex");
   switch (first?.type) {
     case "MsgReadIndex":

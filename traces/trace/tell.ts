@@ -22,7 +22,7 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
       after.set(name, { ...after.get(name), ...fields });
     }
     const says =
-      facts.length > 0 ? headline(facts) : `${withNames(lines[0]?.text ?? member, members)}.`;
+      facts.length > 0 ? headline(facts) : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
     const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
     before = after;
     return moment;
@@ -45,8 +45,8 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
 }
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
-const withNames = (text: string, members: Story["members"]): string =>
-  text.replaceAll(/\b[0-9a-f]{4,16}\b/g, (id) => members.find((one) => one.id === id)?.name ?? id);
+const replaceIdsWithNames = (text: string, members: Story["members"]): string =>
+  text.replaceAll(/\b[0-9a-f]{4,16}\b/g, (id) => members.find((member) => member.id === id)?.name ?? id);
 
 /**
  * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
@@ -59,7 +59,7 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
   const requests = requestsIn(trace);
   const initial = since?.moments.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
   const ticks = new Map<string, number>();
-  const led = new Set(
+  const knownLeaders = new Set(
     since?.led ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
   );
   let [before, tick]: [MembersAt, number] = [initial, 0];
@@ -67,29 +67,30 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
     const { member, action, log } = step;
     if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
     tick = Math.max(tick, ticks.get(member) ?? 0);
-    const after = membersAfter(before, step);
-    const is = after.get(member) ?? {};
-    if (is.role === "leader") led.add(`${is.term} ${member}`);
-    const was = before.get(member) ?? {};
-    const read = readFact(step, [was, is], requests, nameOf);
+    const after = applyChanges(before, step);
+    const current = after.get(member) ?? {};
+    if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
+    const previous = before.get(member) ?? {};
+    const read = readFact(step, [previous, current], requests, nameOf);
     const facts = [
       ...(read === null ? [] : [read]),
-      ...factsOfStep(trace, step, was, is, led),
-      ...(trace.kind === "counterexample" && at === steps.length - 1
+      ...deriveEvents(trace, step, previous, current, knownLeaders),
+      ...(trace.kind === "counterexample" && at === (trace.violatedAt ?? steps.length - 1)
         ? [{ kind: "violated", member, property: trace.property } as const]
         : []),
     ];
-    const says = facts.length > 0 ? headline(facts) : `${actionText(step, is, nameOf)}.`;
+    const says = facts.length > 0 ? headline(facts) : `${actionText(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, place: null }));
     // With free timers, ticks do not measure time.
-    const atMs = trace.network.timers === "free" ? null : tick * tickMs;
+    const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
+    const atMs = trace.history?.stepTimesMs[at] ?? tickTimeMs;
     const moment = { at, member, tick, atMs, facts, says, lines, before, after, step };
     before = after;
     return moment;
   });
   return {
-    members, electionTick, tickMs, initial, moments, led, hasLeases: rules.checkQuorum,
-    arrows: arrowsOf(moments, nameOf),
+    members, electionTick, tickMs, initial, moments, led: knownLeaders, hasLeases: rules.checkQuorum,
+    arrows: buildArrows(moments, nameOf),
     loop: loop === undefined ? null : { from: loop, lap: (steps.length - loop) / 2 },
   };
 }
@@ -108,7 +109,7 @@ const initialMembers = ({ members, initial }: Trace): MembersAt =>
     ]),
   );
 
-function membersAfter(before: MembersAt, { changes }: Pick<TraceStep, "changes">): MembersAt {
+function applyChanges(before: MembersAt, { changes }: Pick<TraceStep, "changes">): MembersAt {
   const after = new Map(before);
   for (const [name, fields] of Object.entries(changes.members)) {
     const values = Object.entries(fields).map(([field, [, value]]) => [field, value]);
@@ -120,21 +121,21 @@ function membersAfter(before: MembersAt, { changes }: Pick<TraceStep, "changes">
 /**
  * Derives a step's events from its action (faults, operator requests) or else from its log lines.
  */
-function factsOfStep(
+function deriveEvents(
   { members }: Trace,
   { action, member, log }: TraceStep,
-  was: Fields,
-  is: Fields,
-  led: ReadonlySet<string>,
+  previous: Fields,
+  current: Fields,
+  knownLeaders: ReadonlySet<string>,
 ): readonly Fact[] {
-  if (is.panic != null && was.panic === null) return [{ kind: "panicked", member, text: is.panic }];
+  if (current.panic != null && previous.panic === null) return [{ kind: "panicked", member, text: current.panic }];
   switch (action.kind) {
     case "crash":
     case "resume":
     case "peersConnect":
       return [{ kind: action.kind, member }];
     case "stall":
-      return typeof was.stalled === "number" ? [] : [{ kind: "stall", member }];
+      return typeof previous.stalled === "number" ? [] : [{ kind: "stall", member }];
     case "isolate":
     case "cut":
     case "heal": {
@@ -144,19 +145,19 @@ function factsOfStep(
     case "restart":
       return [{ kind: "restarted", member, advance: action.advance }];
     case "change": {
-      const { kind, member: whom } = action.change;
-      const name = namesIn(members)(whom);
+      const { kind, member: target } = action.change;
+      const name = namesIn(members)(target);
       const added = kind === "addVoter" ? `make ${name} a voter` : `add ${name} as a learner`;
       return [{ kind: "note", member, says: `is asked to ${kind === "remove" ? `remove ${name}` : added}` }];
     }
     case "transfer":
       return [{ kind: "asked", member, to: namesIn(members)(action.to) }];
     default: {
-      const nameOf = (id: string): string => members.find((one) => one.id === id)?.name ?? id;
+      const nameOf = (id: string): string => members.find((identity) => identity.id === id)?.name ?? id;
       const lines = named(log.flatMap((line) => parseLogLine(line) ?? []), nameOf);
-      let before = was;
+      let before = previous;
       return lines.flatMap((_, at) => {
-        const { fact, news } = readingOf({ member, lines, at, was: before, led });
+        const { fact, news } = readingOf({ member, lines, at, was: before, led: knownLeaders });
         before = { ...before, ...news };
         return fact ?? [];
       });
@@ -164,19 +165,19 @@ function factsOfStep(
   }
 }
 
-type Draft = { -readonly [Field in keyof Arrow]: Arrow[Field] };
+type MutableArrow = { -readonly [Field in keyof Arrow]: Arrow[Field] };
 
 /** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
-function arrowsOf(
+function buildArrows(
   moments: readonly StoryMoment[],
   nameOf: (node: number) => string,
 ): readonly Arrow[] {
-  const arrows: Draft[] = [];
-  let underWay: readonly { readonly text: string; readonly arrow: Draft }[] = [];
-  const send = (message: SentMessage, sentAt: number): (typeof underWay)[number] => {
+  const arrows: MutableArrow[] = [];
+  let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
+  const send = (message: SentMessage, sentAt: number): (typeof inFlight)[number] => {
     const { from, to, type, term = 0, reject = false } = message;
     const isRoutine = /^Msg(App|Heartbeat)(Resp)?$/.test(type) && !reject;
-    const arrow: Draft = {
+    const arrow: MutableArrow = {
       from,
       to,
       type,
@@ -196,50 +197,51 @@ function arrowsOf(
     if (step !== null && "message" in step.action) {
       const message = sentMessage(step.action.message, nameOf);
       const text = JSON.stringify(message);
-      const one = underWay.find((other) => other.text === text) ?? send(message, -1);
-      underWay = underWay.filter((other) => other !== one);
+      const entry = inFlight.find((other) => other.text === text) ?? send(message, -1);
+      inFlight = inFlight.filter((other) => other !== entry);
       if (step.action.kind === "duplicate")
-        underWay = [send(message, one.arrow.sentAt), ...underWay];
-      Object.assign(one.arrow, endOf(one.arrow, moment, step.action.kind === "lose"));
+        inFlight = [send(message, entry.arrow.sentAt), ...inFlight];
+      Object.assign(entry.arrow, classifyDelivery(entry.arrow, moment, step.action.kind === "lose"));
     }
     // A message to a member that is down, or over a broken link, never reaches the inbox.
     for (const message of step?.sent ?? []) {
-      const one = send(message, at);
-      const [waited = 0, waits = 0] = [before, after].map(
+      const entry = send(message, at);
+      const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(
         (members) => members.get(message.to)?.inbox,
       );
-      if (waits > waited) underWay = [...underWay, one];
-      else Object.assign(one.arrow, { endsAt: at, fate: "gone" });
+      if (queuedAfter > queuedBefore) inFlight = [...inFlight, entry];
+      else Object.assign(entry.arrow, { endsAt: at, fate: "gone" });
     }
     // A member that crashes or is partitioned loses the messages in flight to it.
     if (after.get(member)?.inbox !== 0) continue;
-    const lost = underWay.filter(({ arrow }) => arrow.to === member);
+    const lost = inFlight.filter(({ arrow }) => arrow.to === member);
     for (const { arrow } of lost) Object.assign(arrow, { endsAt: at, fate: "lost" });
-    underWay = underWay.filter((one) => !lost.includes(one));
+    inFlight = inFlight.filter((entry) => !lost.includes(entry));
   }
   return arrows;
 }
 
-function endOf(
+function classifyDelivery(
   { from, to, type, term, isRoutine }: Arrow,
   { at, before, after, step }: StoryMoment,
   isLost: boolean,
 ): Partial<Arrow> {
   if (isLost) return { endsAt: at, fate: "lost" };
-  const [was, is] = [before.get(to), after.get(to)];
-  const isOld = term !== 0 && term < (was?.term ?? 0);
-  const isAnswered = step?.sent.some((answer) => answer.to === from) === true;
-  const isIgnored = !isAnswered && (isOld || type === "MsgVote" || type === "MsgPreVote");
-  const isNews = was?.term !== is?.term || was?.role !== is?.role || was?.lead !== is?.lead;
+  const [previous, current] = [before.get(to), after.get(to)];
+  const isStale = term !== 0 && term < (previous?.term ?? 0);
+  const isAnswered = step?.sent.some((response) => response.to === from) === true;
+  const isIgnored = !isAnswered && (isStale || type === "MsgVote" || type === "MsgPreVote");
+  const changesState = previous?.term !== current?.term || previous?.role !== current?.role || previous?.lead !== current?.lead;
   return {
     endsAt: at,
     fate: isIgnored ? "ignored" : "delivered",
-    isRoutine: isRoutine && !isNews && !isOld,
+    isRoutine: isRoutine && !changesState && !isStale,
   };
 }
 
 /** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
-export function titleOf({ kind, property, variant, steps, loop }: Trace): string {
+export function titleOf({ kind, property, variant, steps, loop, history }: Trace): string {
+  if (history !== undefined) return `Execution of ${variant} that matches ${times(history.matchedLines, "log line")}`;
   switch (kind) {
     case "counterexample":
       return `Counterexample: ${variant} violates ${property}`;

@@ -21,8 +21,8 @@ export interface Geometry {
 }
 
 export function geometryFor(isNarrow: boolean, members: number): Geometry {
-  const room = isNarrow ? 180 : 520;
-  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, room / Math.max(1, members)));
+  const availableWidth = isNarrow ? 180 : 520;
+  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
   return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
 }
 
@@ -30,7 +30,7 @@ export const lanesWidth = ({ gutter, lane }: Geometry, members: number): number 
   gutter + lane * members + 6;
 
 interface DrawingProps {
-  readonly story: Story;
+  readonly timeline: Story;
   readonly lanes: readonly Lane[];
   readonly geometry: Geometry;
   /** The steps to draw: `from` inclusive, `to` exclusive. */
@@ -44,13 +44,13 @@ interface DrawingProps {
 }
 
 export function Drawing(props: DrawingProps) {
-  const { story, lanes, geometry, from, to, height, y } = props;
+  const { timeline, lanes, geometry, from, to, height, y } = props;
   const isShown = (run: Stretch<unknown>): boolean => run.to >= from && run.from < to;
-  const arrows = story.arrows
+  const arrows = timeline.arrows
     .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // The row beside the diagram lists all events of a step; the lane shows the most important one.
-  const icons = story.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
+  const icons = timeline.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
     const [kind] = signsOf(facts);
     const lane = lanes.findIndex(({ name }) => name === member);
     return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
@@ -72,7 +72,7 @@ export function Drawing(props: DrawingProps) {
           <rect width="3" height="7" />
         </pattern>
       </defs>
-      <Times {...props} />
+      <TimeLabels {...props} />
       <Cycle {...props} />
       {lanes.map(({ name, bands, leads }, at) => (
         <g key={name}>
@@ -105,7 +105,7 @@ const stripes = {
 } as const;
 
 /** Draws a labelled horizontal line wherever the time changes. */
-function Times({ times, lanes, geometry, y }: DrawingProps) {
+function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   const { gutter, isNarrow } = geometry;
   return times.map(({ at, label }) => (
     <g key={at} class="time">
@@ -122,7 +122,7 @@ function Times({ times, lanes, geometry, y }: DrawingProps) {
 export const laneX = ({ gutter, lane }: Geometry, at: number): number => gutter + lane * (at + 0.5);
 
 /** Draws a bracket for each iteration of a lasso's cycle. */
-function Cycle({ story: { loop }, geometry, y, from, to }: DrawingProps) {
+function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
   if (loop === null) return null;
   const x = geometry.isNarrow ? 3 : 4;
   return [loop.from, loop.from + loop.lap].map((start, lap) => {
@@ -140,10 +140,10 @@ function Cycle({ story: { loop }, geometry, y, from, to }: DrawingProps) {
   });
 }
 
-type OnLane<Value> = DrawingProps & { readonly run: Stretch<Value>; readonly x: number };
+type LaneShapeProps<Value> = DrawingProps & { readonly run: Stretch<Value>; readonly x: number };
 
 /** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
-function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: OnLane<Band>) {
+function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: LaneShapeProps<Band>) {
   const { term, role, isUp, isCut } = value;
   const [top, bottom] = [y(from), y(to)];
   if (!isUp) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
@@ -163,7 +163,7 @@ function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: OnLan
 }
 
 /** Draws a line beside a lane while the member knows a leader. */
-function LeadShape({ run: { from, to, value }, x, geometry, y }: OnLane<Lead>) {
+function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<Lead>) {
   const { isFalse, hasLease } = value;
   const [top, bottom] = [y(from) + 1, y(to) - 1];
   const side = x + geometry.band / 2 + 4;
@@ -172,7 +172,7 @@ function LeadShape({ run: { from, to, value }, x, geometry, y }: OnLane<Lead>) {
 }
 
 /** The fraction of the distance to the receiver that an arrow covers. */
-const shares: Readonly<Record<Arrow["fate"], number>> = {
+const reachByOutcome: Readonly<Record<Arrow["fate"], number>> = {
   delivered: 1, ignored: 1, lost: 0.62, gone: 0.4, underWay: 0.4,
 };
 
@@ -194,8 +194,8 @@ function routeArrow(arrow: Arrow, { lanes, geometry, selected, y }: DrawingProps
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
   const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
-  const x2 = x1 + (laneX(geometry, to) - side - x1) * shares[fate];
-  const y2 = y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * shares[fate]);
+  const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[fate];
+  const y2 = y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * reachByOutcome[fate]);
   return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
 }
 
@@ -280,19 +280,19 @@ export interface Lead {
   readonly hasLease: boolean;
 }
 
-export const lanesOf = (story: Story): readonly Lane[] =>
-  story.members.map(({ name }) => {
+export const lanesOf = (timeline: Story): readonly Lane[] =>
+  timeline.members.map(({ name }) => {
     const falseLeads = new Set(
-      story.moments.flatMap(({ facts }) =>
+      timeline.moments.flatMap(({ facts }) =>
         facts.flatMap((fact) =>
           fact.kind === "falseLead" && fact.member === name ? [`${fact.term} ${fact.lead}`] : [],
         ),
       ),
     );
-    const leads = runsOf(story, name, (fields) => leadOf(fields, story, falseLeads));
+    const leads = runsOf(timeline, name, (fields) => leadOf(fields, timeline, falseLeads));
     return {
       name,
-      bands: runsOf(story, name, bandOf),
+      bands: runsOf(timeline, name, bandOf),
       leads: leads.flatMap(({ value, ...run }) => (value === null ? [] : [{ ...run, value }])),
     };
   });
@@ -301,14 +301,14 @@ function bandOf({ term, role, up = true, cut = false }: Fields): Band {
   return { term: term ?? null, role: role ?? null, isUp: up, isCut: cut };
 }
 
-function leadOf(fields: Fields, story: Story, falseLeads: ReadonlySet<string>): Lead | null {
+function leadOf(fields: Fields, timeline: Story, falseLeads: ReadonlySet<string>): Lead | null {
   const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
   if (lead == null || !up) return null;
-  const isYoung = electionElapsed < (story.electionTick ?? 0);
+  const isWithinTimeout = electionElapsed < (timeline.electionTick ?? 0);
   return {
     lead,
     isFalse: falseLeads.has(`${term} ${lead}`),
-    hasLease: story.hasLeases && isYoung && role !== "leader",
+    hasLease: timeline.hasLeases && isWithinTimeout && role !== "leader",
   };
 }
 

@@ -7,10 +7,10 @@ import { PageView } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
 
 async function main(): Promise<void> {
-  const place = document.getElementById("page");
+  const container = document.getElementById("page");
   const text = await blockOf("data");
-  if (place === null || text === null) throw new Error("the page has no embedded data");
-  hydrate(<PageView data={JSON.parse(text) as PageData} />, place);
+  if (container === null || text === null) throw new Error("the page has no embedded data");
+  hydrate(<PageView data={JSON.parse(text) as PageData} />, container);
   document.documentElement.dataset["ready"] = "yes";
 }
 

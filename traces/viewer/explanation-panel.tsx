@@ -10,23 +10,23 @@ import { Legend } from "./signs.tsx";
 
 interface ExplanationProps {
   readonly explanation: Explanation;
-  readonly story: Story;
+  readonly timeline: Story;
 }
 
-const episodesShown = 3;
+const maxExpandedEpisodes = 3;
 
-export function ExplanationPanel({ explanation, story }: ExplanationProps) {
-  const steps: Steps = new Map(
-    story.moments.flatMap(({ at, lines }) =>
+export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
+  const steps: StepsByLocation = new Map(
+    timeline.moments.flatMap(({ at, lines }) =>
       lines.map(({ place }) => [`${place?.file}:${place?.line}`, at]),
     ),
   );
   const { answer, checks, episodes, finding } = explanation;
-  const isNamed = ({ number }: ExplainedEpisode): boolean => number === finding?.episode;
-  const others = episodes.filter((episode) => !isNamed(episode)).toSorted(worstFirst);
-  const byWeight = [...episodes.filter(isNamed), ...others];
-  const [shown, rest] = [byWeight.slice(0, episodesShown), byWeight.slice(episodesShown)];
-  const broken = checks.filter(({ holds }) => !holds);
+  const isMain = ({ number }: ExplainedEpisode): boolean => number === finding?.episode;
+  const others = episodes.filter((episode) => !isMain(episode)).toSorted(worstFirst);
+  const ranked = [...episodes.filter(isMain), ...others];
+  const [shown, rest] = [ranked.slice(0, maxExpandedEpisodes), ranked.slice(maxExpandedEpisodes)];
+  const violated = checks.filter(({ holds }) => !holds);
   return (
     <>
       {answer.actions.length < 3 ? null : (
@@ -51,18 +51,18 @@ export function ExplanationPanel({ explanation, story }: ExplanationProps) {
         </details>
       )}
       <h2>Safety</h2>
-      {broken.length === 0 ? <p>The logs show no safety violation.</p> : null}
-      {broken.map(({ name, description }) => (
+      {violated.length === 0 ? <p>The logs show no safety violation.</p> : null}
+      {violated.map(({ name, description }) => (
         <p key={name} class="warning">{`${name} is violated: ${description}`}</p>
       ))}
       <h2>Settings</h2>
-      <Facts facts={settingsOf(explanation)} />
+      <Facts facts={describeSettings(explanation)} />
       <Legend />
     </>
   );
 }
 
-function settingsOf({ settings, members }: Explanation): Readonly<Record<string, string>> {
+function describeSettings({ settings, members }: Explanation): Readonly<Record<string, string>> {
   const { heartbeatMs, electionMs, preVote } = settings;
   const ms = (value: number | null): string => (value === null ? "unknown" : `${value} ms`);
   return {
@@ -79,11 +79,11 @@ function settingsOf({ settings, members }: Explanation): Readonly<Record<string,
 }
 
 /** Maps "FILE:LINE" to the index of the step that contains the line. */
-type Steps = ReadonlyMap<string, number>;
+type StepsByLocation = ReadonlyMap<string, number>;
 
 interface EpisodeProps {
   readonly episode: ExplainedEpisode;
-  readonly steps: Steps;
+  readonly steps: StepsByLocation;
 }
 
 function Episode({ episode, steps }: EpisodeProps) {
@@ -100,7 +100,7 @@ function Episode({ episode, steps }: EpisodeProps) {
         model === null ? null : (
           <p key={remedy}>
             {visible(
-              `${remedy} Recovery time in the model: ${oddsText(model.now)} before, ${oddsText(model.then)} after.`,
+              `${remedy} Recovery time in the model: ${formatOdds(model.now)} before, ${formatOdds(model.then)} after.`,
             )}
           </p>
         ),
@@ -109,26 +109,26 @@ function Episode({ episode, steps }: EpisodeProps) {
   );
 }
 
-function oddsText({ meanMs, p99Ms }: ModelOdds): string {
+function formatOdds({ meanMs, p99Ms }: ModelOdds): string {
   const seconds = (ms: number | null): string =>
     ms === null ? "?" : `${(ms / 1000).toFixed(1)} s`;
   return `mean ${seconds(meanMs)} (p99 ${seconds(p99Ms)})`;
 }
 
 /** Longer lists of evidence start collapsed. */
-const evidenceShown = 3;
+const maxExpandedEvidence = 3;
 
 function CauseText({
   cause: { message, evidence },
   steps,
 }: {
   readonly cause: Cause;
-  readonly steps: Steps;
+  readonly steps: StepsByLocation;
 }) {
   return (
     <div class="cause">
       <p>{visible(message)}</p>
-      <details open={evidence.length <= evidenceShown}>
+      <details open={evidence.length <= maxExpandedEvidence}>
         <summary>{`Evidence: ${times(evidence.length, "line")}`}</summary>
         {evidence.map((evidence, at) => (
           <Evidence key={at} message={evidence.message} place={evidence} steps={steps} />
@@ -141,7 +141,7 @@ function CauseText({
 interface EvidenceProps {
   readonly message: string;
   readonly place: { readonly file: string; readonly line: number };
-  readonly steps: Steps;
+  readonly steps: StepsByLocation;
 }
 
 /** Shows a piece of evidence with its location, linked to its step if that is displayed. */

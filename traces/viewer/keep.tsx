@@ -9,19 +9,19 @@ import { headOf } from "./page-data.ts";
 import { Tool } from "./shell.tsx";
 
 /** Formats the summary and the main episode only, which is short enough for a bug report. */
-function issueText(explanation: Explanation): string {
+function formatBugReport(explanation: Explanation): string {
   const { episodes, finding } = explanation;
-  const own = episodes.filter(({ number }) => number === finding?.episode);
-  return markdownOf({ ...explanation, episodes: own });
+  const mainEpisodes = episodes.filter(({ number }) => number === finding?.episode);
+  return markdownOf({ ...explanation, episodes: mainEpisodes });
 }
 
 export function CopyTool({ explanation }: { readonly explanation: Explanation }) {
-  const [says, setSays] = useState("Copy as Markdown");
+  const [label, setLabel] = useState("Copy as Markdown");
   const copy = (): void => {
-    const told = (result: string) => () => setSays(result);
-    navigator.clipboard.writeText(issueText(explanation)).then(told("Copied"), told("Clipboard access denied"));
+    const showResult = (result: string) => () => setLabel(result);
+    navigator.clipboard.writeText(formatBugReport(explanation)).then(showResult("Copied"), showResult("Clipboard access denied"));
   };
-  return <Tool title="Copy the summary for a bug report" onClick={copy}>{says}</Tool>;
+  return <Tool title="Copy the summary for a bug report" onClick={copy}>{label}</Tool>;
 }
 
 /** Makes the browser save `content` as a file. */
@@ -35,30 +35,30 @@ export function download(fileName: string, content: Blob): void {
 
 export function SaveTool({ data }: { readonly data: RunData }) {
   const save = async (): Promise<void> => {
-    download("etcd.html", new Blob([await pageWith(data)], { type: "text/html" }));
+    download("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
   };
   return <Tool title="Save as a standalone HTML report" onClick={() => void save()}>Save</Tool>;
 }
 
 /** Returns a copy of this page that shows `data` instead of the file picker. */
-async function pageWith(data: RunData): Promise<string> {
+async function clonePageWithData(data: RunData): Promise<string> {
   const page = document.documentElement.cloneNode(true) as HTMLElement;
   delete page.dataset["ready"];
-  const blockIn = (id: string): Element | null => page.querySelector(`#${id}`);
-  blockIn("reader")?.remove();
-  if (data.kind === "logs") blockIn("engine")?.remove();
-  blockIn("page")?.replaceChildren();
-  blockIn("data")?.replaceChildren(await deflated(JSON.stringify(data)));
+  const findBlock = (id: string): Element | null => page.querySelector(`#${id}`);
+  findBlock("reader")?.remove();
+  if (data.kind === "logs") findBlock("engine")?.remove();
+  findBlock("page")?.replaceChildren();
+  findBlock("data")?.replaceChildren(await encodeBlock(JSON.stringify(data)));
   page.querySelector("title")?.replaceChildren(headOf(data).title);
   return `<!doctype html>${page.outerHTML}\n`;
 }
 
 /** Encodes text as an embedded block: raw deflate, then base64. */
-async function deflated(text: string): Promise<string> {
+async function encodeBlock(text: string): Promise<string> {
   const stream = new Blob([text]).stream().pipeThrough(new CompressionStream("deflate-raw"));
   const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
   let binary = "";
-  for (let at = 0; at < bytes.length; at += 4096)
-    binary += String.fromCharCode(...bytes.subarray(at, at + 4096));
+  for (let offset = 0; offset < bytes.length; offset += 4096)
+    binary += String.fromCharCode(...bytes.subarray(offset, offset + 4096));
   return btoa(binary);
 }

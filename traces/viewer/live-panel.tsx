@@ -33,36 +33,36 @@ export interface Here {
 interface LiveProps {
   readonly live: Live;
   readonly trace: Trace;
-  readonly story: Story;
+  readonly timeline: Story;
   /** The index of the selected step. */
   readonly selected: number;
 }
 
-export function LivePanel({ live, trace, story, selected }: LiveProps) {
-  const { state, ask, end } = live;
-  if (state === null) return <Beginning live={live} trace={trace} selected={selected} />;
-  const { asked, taken, choices, refused } = state;
-  const { after, chosen } = asked;
+export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
+  const { state, send, end } = live;
+  if (state === null) return <BranchControls live={live} trace={trace} selected={selected} />;
+  const { request, taken, choices, refused } = state;
+  const { after, chosen } = request;
   const since = after === 0 ? "the start" : `step ${after} of the trace`;
-  const next = (step: TraceStep): string =>
-    storyOfTrace({ ...withoutLoop(trace), steps: [step] }, story).moments[0]?.says ?? "";
+  const describeStep = (step: TraceStep): string =>
+    storyOfTrace({ ...withoutLoop(trace), steps: [step] }, timeline).moments[0]?.says ?? "";
   return (
     <>
       <h2>Explore</h2>
       <p>{`${times(taken.length, "step")} taken since ${since}.`}</p>
       <div class="buttons">
-        <Tool disabled={taken.length === 0} onClick={() => ask({ ...asked, chosen: chosen.slice(0, -1) })}>
+        <Tool disabled={taken.length === 0} onClick={() => send({ ...request, chosen: chosen.slice(0, -1) })}>
           Undo
         </Tool>
         <Tool onClick={end}>Back to the trace</Tool>
       </div>
       <h3>Enabled steps</h3>
       <ol class="choices">
-        {choices.map((choice, at) => (
+        {choices.map((choice, i) => (
           <li key={choice.hash}>
-            <button type="button" class="choice" onClick={() => ask({ ...asked, chosen: [...chosen, at] })}>
-              {visible(next(choice))}
-              <span class="follows">{visible(consequences(choice))}</span>
+            <button type="button" class="choice" onClick={() => send({ ...request, chosen: [...chosen, i] })}>
+              {visible(describeStep(choice))}
+              <span class="follows">{visible(describeEffects(choice))}</span>
             </button>
           </li>
         ))}
@@ -75,10 +75,10 @@ export function LivePanel({ live, trace, story, selected }: LiveProps) {
 }
 
 /** Summarizes a step's state changes and sent messages in one line. */
-function consequences({ member, changes, sent }: TraceStep): string {
-  const own = changes.members[member] ?? {};
+function describeEffects({ member, changes, sent }: TraceStep): string {
+  const memberChanges = changes.members[member] ?? {};
   const changed = (["role", "term", "lead", "commit"] as const).flatMap((field) => {
-    const pair = own[field];
+    const pair = memberChanges[field];
     return pair === undefined ? [] : [`${field} ${pair[0] ?? "none"} → ${pair[1] ?? "none"}`];
   });
   const messages = sent.map(({ type, to }) => `${type} to ${to}`);
@@ -87,9 +87,9 @@ function consequences({ member, changes, sent }: TraceStep): string {
   );
 }
 
-function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
+function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) {
   const [mayFail, setMayFail] = useState(false);
-  const begin = (after: number) => () => live.ask({ trace, after, mayFail, chosen: [] });
+  const branchAfter = (after: number) => () => live.send({ trace, after, mayFail, chosen: [] });
   return (
     <>
       <h2>Explore other executions</h2>
@@ -105,8 +105,8 @@ function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
         Allow message loss, crashes, partitions and client writes
       </label>
       <div class="buttons">
-        <Tool class="tool strong" onClick={begin(selected + 1)}>{`Branch after step ${numberOf(selected)}`}</Tool>
-        <Tool onClick={begin(0)}>Branch from the initial state</Tool>
+        <Tool class="tool strong" onClick={branchAfter(selected + 1)}>{`Branch after step ${numberOf(selected)}`}</Tool>
+        <Tool onClick={branchAfter(0)}>Branch from the initial state</Tool>
       </div>
       <p role="status">{visible(live.failure)}</p>
     </>
@@ -115,10 +115,10 @@ function Beginning({ live, trace, selected }: Omit<LiveProps, "story">) {
 
 export interface Live {
   /** The current branch, or null while the original trace is shown. */
-  readonly state: (Here & { readonly asked: LiveQuestion }) | null;
+  readonly state: (Here & { readonly request: LiveQuestion }) | null;
   /** The latest error message, or "". */
   readonly failure: string;
-  readonly ask: (asked: LiveQuestion) => void;
+  readonly send: (request: LiveQuestion) => void;
   /** Discards the branch and stops the worker. */
   readonly end: () => void;
 }
@@ -133,30 +133,31 @@ export function useLive(): Live {
     engine.current = null;
     setState(null);
   };
-  const fail = (why: string): void => {
+  const fail = (message: string): void => {
     end();
-    setFailure(`The model failed: ${why}`);
+    setFailure(`The model failed: ${message}`);
   };
-  const ask = (asked: LiveQuestion): void => {
+  const send = (request: LiveQuestion): void => {
     engine.current ??= workerOf("engine");
     engine.current
       .then((worker) => {
-        worker.onmessage = ({ data }: MessageEvent<Here>) => setState({ ...data, asked });
+        worker.onmessage = ({ data }: MessageEvent<Here>) => setState({ ...data, request });
         worker.onerror = ({ message }) => fail(message);
-        worker.postMessage(asked);
+        worker.postMessage(request);
       })
       .catch((error: unknown) => fail(String(error)));
   };
   useEffect(() => end, []);
-  return { state, failure, ask, end };
+  return { state, failure, send, end };
 }
 
 /** Returns the trace up to the branch, followed by the steps that the user chose. */
-export const livedTrace = (trace: Trace, { asked, taken }: NonNullable<Live["state"]>): Trace => ({
+export const livedTrace = (trace: Trace, { request, taken }: NonNullable<Live["state"]>): Trace => ({
   ...withoutLoop(trace),
-  steps: [...trace.steps.slice(0, asked.after), ...taken],
+  steps: [...trace.steps.slice(0, request.after), ...taken],
 });
 
-export function withoutLoop({ loop, loopIterations, ...trace }: Trace): Trace {
+/** Turns a trace into a plain walk, dropping the fields that refer to its original steps. */
+export function withoutLoop({ loop, loopIterations, violatedAt, history, ...trace }: Trace): Trace {
   return { ...trace, kind: "walk" };
 }

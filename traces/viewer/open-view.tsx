@@ -22,16 +22,16 @@ export const PageView = ({ data }: { readonly data: PageData }) =>
 /** The header of the file picker. */
 export const opening: Head = {
   title: "Analyze etcd logs",
-  says: [
+  paragraphs: [
     {
       label: "",
       text: "Drop the members' logs here to see the current leader, the cause of an outage and the recommended action.",
     },
   ],
-  about: "Files are processed in your browser and never uploaded. This page works offline.",
+  subtitle: "Files are processed in your browser and never uploaded. This page works offline.",
 };
 
-type Reading =
+type LoadState =
   | { readonly kind: "waiting" }
   | { readonly kind: "reading"; readonly share: number }
   | { readonly kind: "failed"; readonly why: string }
@@ -39,9 +39,9 @@ type Reading =
   | { readonly kind: "read"; readonly data: RunData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
-  const { reading, open, close } = useReading();
+  const { reading, open, close } = useFileLoader();
   const [isOver, setOver] = useState(false);
-  useDrop((dropped) => void open(filesDropped(dropped)), setOver);
+  useDrop((dropped) => void open(listDroppedFiles(dropped)), setOver);
   if (reading.kind === "read") {
     const { data, number } = reading;
     const tools = (
@@ -57,48 +57,48 @@ function OpenView({ example: { name, text } }: OpenData) {
     <Shell {...opening}>
       <main class="opener">
         <div class={`drop${isOver ? " over" : ""}`}>
-          <State reading={reading} />
+          <LoadStatus reading={reading} />
           <p class="buttons">
-            <Choice says="Choose files" onFiles={open} />
-            <Choice says="Choose a folder" isFolder onFiles={open} />
+            <FileButton label="Choose files" onFiles={open} />
+            <FileButton label="Choose a folder" isFolder onFiles={open} />
             <Tool onClick={openExample}>Show an example</Tool>
           </p>
         </div>
         <h2>Collecting logs</h2>
-        <Facts facts={places} />
+        <Facts facts={logLocations} />
         <p>One log is enough, but logs from all members give the best result. You can also open a trace file.</p>
       </main>
     </Shell>
   );
 }
 
-let openings = 0;
+let loadCount = 0;
 
-function useReading() {
-  const [reading, setReading] = useState<Reading>({ kind: "waiting" });
+function useFileLoader() {
+  const [reading, setReading] = useState<LoadState>({ kind: "waiting" });
   const open = async (files: readonly NamedFile[] | Promise<readonly NamedFile[]>) => {
-    openings += 1;
-    const number = openings;
-    const news = (next: Reading): void => {
-      if (number === openings) setReading(next);
+    loadCount += 1;
+    const number = loadCount;
+    const update = (next: LoadState): void => {
+      if (number === loadCount) setReading(next);
     };
-    news({ kind: "reading", share: 0 });
+    update({ kind: "reading", share: 0 });
     history.replaceState(null, "", location.pathname + location.search);
-    const read = await readFiles(await files, (share) => news({ kind: "reading", share }));
-    if (read.ok) news({ kind: "read", data: read.value, number });
-    else news({ kind: "failed", why: read.error });
+    const read = await readFiles(await files, (share) => update({ kind: "reading", share }));
+    if (read.ok) update({ kind: "read", data: read.value, number });
+    else update({ kind: "failed", why: read.error });
   };
   return { reading, open, close: () => setReading({ kind: "waiting" }) };
 }
 
-const places = {
+const logLocations = {
   systemd: "journalctl -u etcd --since -2h -o short-iso-precise > $(hostname).log",
   Kubernetes:
     "/var/log/pods/kube-system_etcd-*, or kubectl logs -n kube-system etcd-NODE > NODE.log",
   Docker: "docker logs etcd > $(hostname).log 2>&1",
 };
 
-function State({ reading }: { readonly reading: Reading }) {
+function LoadStatus({ reading }: { readonly reading: LoadState }) {
   switch (reading.kind) {
     case "reading":
       return (
@@ -117,23 +117,23 @@ function State({ reading }: { readonly reading: Reading }) {
   }
 }
 
-interface ChoiceProps {
-  readonly says: string;
+interface FileButtonProps {
+  readonly label: string;
   readonly isFolder?: boolean;
   readonly onFiles: (files: readonly NamedFile[]) => Promise<void>;
 }
 
-function Choice({ says, isFolder = false, onFiles }: ChoiceProps) {
+function FileButton({ label, isFolder = false, onFiles }: FileButtonProps) {
   return (
     <label class={`tool${isFolder ? " folder" : " strong"}`}>
-      {says}
+      {label}
       <input
         type="file"
         class="hidden-text"
         multiple
         {...(isFolder ? { webkitdirectory: true } : {})}
         onChange={({ currentTarget }) => {
-          if (currentTarget.files?.length) void onFiles(filesChosen(currentTarget.files));
+          if (currentTarget.files?.length) void onFiles(listChosenFiles(currentTarget.files));
           currentTarget.value = "";
         }}
       />
@@ -161,22 +161,22 @@ export interface NamedFile {
   readonly file: File;
 }
 
-const filesChosen = (files: FileList): readonly NamedFile[] =>
+const listChosenFiles = (files: FileList): readonly NamedFile[] =>
   [...files].map((file) => ({ name: file.webkitRelativePath || file.name, file })).toSorted(byName);
 
 /** Lists dropped files recursively. The browser invalidates `items` at the first await. */
-async function filesDropped({ items, files }: DataTransfer): Promise<readonly NamedFile[]> {
+async function listDroppedFiles({ items, files }: DataTransfer): Promise<readonly NamedFile[]> {
   const entries = [...items].flatMap((item) => item.webkitGetAsEntry() ?? []);
-  if (entries.length === 0) return filesChosen(files);
-  return (await Promise.all(entries.map(filesIn))).flat().toSorted(byName);
+  if (entries.length === 0) return listChosenFiles(files);
+  return (await Promise.all(entries.map(listFiles))).flat().toSorted(byName);
 }
 
-const byName = (one: NamedFile, other: NamedFile): number => (one.name < other.name ? -1 : 1);
+const byName = (a: NamedFile, b: NamedFile): number => (a.name < b.name ? -1 : 1);
 
-async function filesIn(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
+async function listFiles(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
   if (entry.isFile) {
-    const file = await new Promise<File>((done, failed) =>
-      (entry as FileSystemFileEntry).file(done, failed),
+    const file = await new Promise<File>((resolve, reject) =>
+      (entry as FileSystemFileEntry).file(resolve, reject),
     );
     return [{ name: entry.fullPath.replace(/^\//, ""), file }];
   }
@@ -184,13 +184,13 @@ async function filesIn(entry: FileSystemEntry): Promise<readonly NamedFile[]> {
   const found: FileSystemEntry[] = [];
   // readEntries returns batches, and an empty batch at the end.
   for (;;) {
-    const part = await new Promise<FileSystemEntry[]>((done, failed) =>
-      reader.readEntries(done, failed),
+    const batch = await new Promise<FileSystemEntry[]>((resolve, reject) =>
+      reader.readEntries(resolve, reject),
     );
-    if (part.length === 0) break;
-    found.push(...part);
+    if (batch.length === 0) break;
+    found.push(...batch);
   }
-  return (await Promise.all(found.map(filesIn))).flat();
+  return (await Promise.all(found.map(listFiles))).flat();
 }
 
 /** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
@@ -205,11 +205,11 @@ async function readFiles(
 ): Promise<Read<RunData>> {
   const worker = await workerOf("reader");
   try {
-    return await new Promise<Read<RunData>>((done) => {
-      worker.onerror = ({ message }) => done({ ok: false, error: `Reading failed: ${message}` });
+    return await new Promise<Read<RunData>>((resolve) => {
+      worker.onerror = ({ message }) => resolve({ ok: false, error: `Reading failed: ${message}` });
       worker.onmessage = ({ data }: MessageEvent<ReaderTold>) => {
         if (data.kind === "progress") onProgress(data.share);
-        else done(data.read);
+        else resolve(data.read);
       };
       worker.postMessage(files);
     });

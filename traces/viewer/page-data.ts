@@ -33,23 +33,23 @@ export interface PageLink {
 
 /** Builds the page data for logs: their diagnosis and their steps. */
 export function explainedRun(history: History, explanation: Explanation): Extract<RunData, { kind: "logs" }> {
-  const story = storyOf(history);
-  return { kind: "logs", explanation, run: loggedRun(story, shownOf(story)) };
+  const analysis = storyOf(history);
+  return { kind: "logs", explanation, run: loggedRun(analysis, selectLines(analysis)) };
 }
 
 /** The maximum number of log lines in a report. */
-const linesMax = 10_000;
-const around = 20;
+const maxLines = 10_000;
+const contextLines = 20;
 
 /** Selects all lines or, if there are too many, those around the earliest election events. */
-function shownOf({ moments: { all }, facts }: LogStory): readonly Moment[] {
-  if (all.length <= linesMax) return all;
+function selectLines({ moments: { all }, facts }: LogStory): readonly Moment[] {
+  if (all.length <= maxLines) return all;
   const shown = new Set<Moment>();
   for (const {
     moment: { position },
   } of facts) {
-    const own = all.slice(Math.max(0, position - around), position + around);
-    for (const moment of own.slice(0, linesMax - shown.size)) shown.add(moment);
+    const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
+    for (const moment of context.slice(0, maxLines - shown.size)) shown.add(moment);
   }
   return all.filter((moment) => shown.has(moment));
 }
@@ -69,16 +69,16 @@ export function stepAt({ moments }: Story, file: string, line: number): number {
 export interface Head {
   readonly title: string;
   /** The paragraphs below the title. A label may be empty. */
-  readonly says: readonly { readonly label: string; readonly text: string }[];
+  readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
   /** Names the source of the data. */
-  readonly about: string;
+  readonly subtitle: string;
   readonly links?: readonly PageLink[];
 }
 
 export const headOf = (data: RunData): Head =>
-  data.kind === "trace" ? ofTrace(data.trace, data.frame) : { ...ofLogs(data.explanation), links: data.frame?.links ?? [] };
+  data.kind === "trace" ? buildTraceHeader(data.trace, data.frame) : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
 
-function ofLogs(explanation: Explanation): Head {
+function buildLogHeader(explanation: Explanation): Head {
   const { members } = explanation;
   const [first, ...says] = sentencesOf(explanation);
   const names = members.map(({ name, version }) =>
@@ -86,27 +86,27 @@ function ofLogs(explanation: Explanation): Head {
   );
   return {
     title: first?.text ?? "",
-    says,
-    about: `From the logs of ${names.join(", ")}`,
+    paragraphs: says,
+    subtitle: `From the logs of ${names.join(", ")}`,
   };
 }
 
-function ofTrace(trace: Trace, frame?: Frame): Head {
+function buildTraceHeader(trace: Trace, frame?: Frame): Head {
   const { scenario, steps, reason, property, members } = trace;
   const { loop } = trace;
   const length =
     loop === undefined
       ? times(steps.length, "step")
       : `${times(loop, "step")}, then a cycle of ${times((steps.length - loop) / 2, "step")}`;
-  const why = reason.replace(`${property}: `, "");
-  const isNamed = members.some(({ name }) => why.startsWith(name));
-  const finding = `${isNamed ? why.charAt(0) : why.charAt(0).toUpperCase()}${why.slice(1)}.`;
+  const detail = reason.replace(`${property}: `, "");
+  const isNamed = members.some(({ name }) => detail.startsWith(name));
+  const finding = `${isNamed ? detail.charAt(0) : detail.charAt(0).toUpperCase()}${detail.slice(1)}.`;
   const texts = frame?.says === undefined ? [finding] : [frame.says, finding];
   return {
     title: frame?.title ?? titleOf(trace),
-    says: texts.map((text) => ({ label: "", text })),
+    paragraphs: texts.map((text) => ({ label: "", text })),
     links: frame?.links ?? [],
-    about: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeModel(trace).network}. ${length}.`,
+    subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeModel(trace).network}. ${length}.`,
   };
 }
 

@@ -26,11 +26,11 @@ import { paletteCss } from "./signs.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
 export const tracePage = (trace: Trace, frame?: Frame): Promise<string> =>
-  livePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
+  renderInteractivePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
 
 /** Renders the HTML report of logs and their diagnosis. */
 export const explanationPage = (history: History, explanation: Explanation): Promise<string> =>
-  livePage(explainedRun(history, explanation), []);
+  renderInteractivePage(explainedRun(history, explanation), []);
 
 /**
  * Writes the incident report to `folder`: index.html, logs.html, and each trace as JSON and HTML.
@@ -47,29 +47,29 @@ export async function writeIncidentReport(folder: string, report: IncidentReport
     files.set(`${name}.html`, await tracePage(trace, { title, links, jsonPath: join(folder, jsonName) }));
   }
   const logs = explainedRun(report.history, report.explanation);
-  files.set("logs.html", await livePage({ ...logs, frame: { links } }, []));
+  files.set("logs.html", await renderInteractivePage({ ...logs, frame: { links } }, []));
   for (const [name, text] of files) {
     const written = writeWhole(folder, name, text);
     if (!written.ok) return written;
   }
   const body = renderToString(<IncidentReportView report={report} />);
-  return writeWhole(folder, "index.html", await pageOf(report.title, body, "", []));
+  return writeWhole(folder, "index.html", await renderDocument(report.title, body, "", []));
 }
 
 /** Renders quorate.html, which opens logs and traces locally and offers `example` as a demo. */
 export const openPage = (example: {
   readonly name: string;
   readonly text: string;
-}): Promise<string> => livePage({ kind: "open", example }, ["reader", "engine"]);
+}): Promise<string> => renderInteractivePage({ kind: "open", example }, ["reader", "engine"]);
 
 /**
  * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
  */
-async function livePage(data: PageData, workers: readonly WorkerName[]): Promise<string> {
+async function renderInteractivePage(data: PageData, workers: readonly WorkerName[]): Promise<string> {
   const { title } = data.kind === "open" ? opening : headOf(data);
-  const embedded = await Promise.all(workers.map(async (name) => block(name, await bundled(name))));
-  const blocks = [noScript, block("data", JSON.stringify(data)), ...embedded];
-  return await pageOf(title, renderToString(<PageView data={data} />), await bundled("page"), blocks);
+  const embedded = await Promise.all(workers.map(async (name) => embedBlock(name, await loadBundle(name))));
+  const blocks = [noScript, embedBlock("data", JSON.stringify(data)), ...embedded];
+  return await renderDocument(title, renderToString(<PageView data={data} />), await loadBundle("page"), blocks);
 }
 
 const noScript =
@@ -77,10 +77,10 @@ const noScript =
   "step through the execution.</p></noscript>";
 
 /** Embeds text as deflated base64, which cannot be interpreted as markup. */
-const block = (id: string, text: string): string =>
+const embedBlock = (id: string, text: string): string =>
   `<script type="text/plain" id="${id}">${deflateRawSync(text, { level: 9 }).toString("base64")}</script>`;
 
-async function pageOf(
+async function renderDocument(
   title: string,
   /** Trusted HTML. */
   body: string,
@@ -89,11 +89,11 @@ async function pageOf(
 ): Promise<string> {
   return [
     '<!doctype html><html lang="en"><head><meta charset="utf-8">',
-    `<meta http-equiv="Content-Security-Policy" content="${policyFor(script)}">`,
+    `<meta http-equiv="Content-Security-Policy" content="${buildSecurityPolicy(script)}">`,
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     '<meta name="color-scheme" content="light dark"><meta name="referrer" content="no-referrer">',
     `${renderToString(<title>{title}</title>)}<link rel="icon" href="data:,">`,
-    `<style>${await bundled("style")}${paletteCss()}</style></head><body>`,
+    `<style>${await loadBundle("style")}${paletteCss()}</style></head><body>`,
     `<div id="page">${body}</div>`,
     ...blocks,
     ...(script === "" ? [] : [`<script>${script}</script>`]),
@@ -102,7 +102,7 @@ async function pageOf(
 }
 
 /** Returns a Content Security Policy that allows only this script and its workers. */
-function policyFor(script: string): string {
+function buildSecurityPolicy(script: string): string {
   const hash = createHash("sha256").update(script, "utf8").digest("base64");
   return [
     "default-src 'none'",
@@ -136,14 +136,14 @@ export interface ExhibitOnPage {
   readonly cureLink: string | null;
 }
 
-interface MuseumProps {
+interface KnownBugsProps {
   readonly exhibits: readonly ExhibitOnPage[];
   /** The titles of bugs that were not checked. */
   readonly missing: readonly string[];
 }
 
 /** Lists each bug with links to its counterexample and its fix. */
-const MuseumView = ({ exhibits, missing }: MuseumProps) => (
+const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
   <main class="known-bugs">
     <h1>Known Raft bugs</h1>
     <p>
@@ -171,8 +171,8 @@ const MuseumView = ({ exhibits, missing }: MuseumProps) => (
   </main>
 );
 
-export const museumPage = (museum: MuseumProps): Promise<string> =>
-  pageOf("Known Raft bugs", renderToString(<MuseumView {...museum} />), "", []);
+export const museumPage = (props: KnownBugsProps): Promise<string> =>
+  renderDocument("Known Raft bugs", renderToString(<KnownBugsView {...props} />), "", []);
 
 /* A first page for some traces. */
 
@@ -204,7 +204,7 @@ export const linksPage = (title: string, links: readonly LinkOnPage[]): Promise<
       {sections}
     </main>
   );
-  return pageOf(title, renderToString(view), "", []);
+  return renderDocument(title, renderToString(view), "", []);
 };
 
 /* Scripts and style. */
@@ -222,13 +222,13 @@ type BundleName = keyof typeof sources;
 const here = fileURLToPath(new URL(".", import.meta.url));
 const root = join(here, "../..");
 
-const known = new Map<BundleName, Promise<string>>();
+const bundleCache = new Map<BundleName, Promise<string>>();
 
 /** Returns a bundle: prebuilt in the published package, otherwise built on first use. */
-function bundled(name: BundleName): Promise<string> {
+function loadBundle(name: BundleName): Promise<string> {
   const prebuilt = join(here, "bundles", `${name}.txt`);
-  const text = known.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
-  known.set(name, text);
+  const text = bundleCache.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
+  bundleCache.set(name, text);
   return text;
 }
 
@@ -250,7 +250,7 @@ async function build(name: BundleName): Promise<string> {
     write: false,
     minify: true, format: "iife", platform: "browser", target: "es2022", charset: "ascii",
     jsx: "automatic", jsxImportSource: "preact", legalComments: "none", logLevel: "silent",
-    plugins: name === "style" ? [] : [forBrowsers],
+    plugins: name === "style" ? [] : [browserPlugin],
   });
   const [file] = outputFiles;
   if (file === undefined) throw new Error(`esbuild produced no output for ${sources[name]}`);
@@ -261,7 +261,7 @@ async function build(name: BundleName): Promise<string> {
  * Marks project files as free of side effects, so that esbuild drops unused code, and replaces
  * Node's built-in modules with empty ones.
  */
-const forBrowsers: Plugin = {
+const browserPlugin: Plugin = {
   name: "for-browsers",
   setup(build) {
     build.onResolve({ filter: /^\.{1,2}\// }, ({ path, importer, kind }) => {

@@ -10,25 +10,25 @@ import type { NamedFile, ReaderTold } from "./open-view.tsx";
 import { explainedRun } from "./page-data.ts";
 import type { RunData } from "./page-data.ts";
 
-const tell = (told: ReaderTold): void => postMessage(told);
+const send = (message: ReaderTold): void => postMessage(message);
 
 async function read(files: readonly NamedFile[]): Promise<Read<RunData>> {
   const [first] = files;
   if (first !== undefined && files.length === 1 && (await isTrace(first.file)))
-    return traceIn(first);
-  const all = files.reduce((sum, { file }) => sum + file.size, 0);
-  let done = 0;
+    return parseTrace(first);
+  const totalBytes = files.reduce((sum, { file }) => sum + file.size, 0);
+  let bytesRead = 0;
   const onBytes = (count: number): void => {
-    done += count;
-    tell({ kind: "progress", share: done / all });
+    bytesRead += count;
+    send({ kind: "progress", share: bytesRead / totalBytes });
   };
-  const sources = files.map(({ name, file }) => ({ name, pieces: piecesOf(file, onBytes) }));
+  const sources = files.map(({ name, file }) => ({ name, pieces: streamChunks(file, onBytes) }));
   const history = await readLogs(sources);
   if (!history.ok) return history;
   return { ok: true, value: explainedRun(history.value, explain(history.value, { ask: null })) };
 }
 
-async function* piecesOf(file: File, onBytes: (count: number) => void): AsyncGenerator<Uint8Array> {
+async function* streamChunks(file: File, onBytes: (count: number) => void): AsyncGenerator<Uint8Array> {
   const reader = file.stream().getReader();
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
     onBytes(next.value.length);
@@ -42,7 +42,7 @@ const isTrace = async (file: File): Promise<boolean> =>
 /**
  * Parses a trace. The page has no schema validator, so it accepts any trace that it can display.
  */
-async function traceIn({ name, file }: NamedFile): Promise<Read<RunData>> {
+async function parseTrace({ name, file }: NamedFile): Promise<Read<RunData>> {
   try {
     const trace = JSON.parse(await file.text()) as Trace;
     storyOfTrace(trace);
@@ -55,5 +55,5 @@ async function traceIn({ name, file }: NamedFile): Promise<Read<RunData>> {
 addEventListener("message", ({ data }: MessageEvent<readonly NamedFile[]>) => {
   read(data)
     .catch((error: unknown) => refused(`Reading failed: ${String(error)}`))
-    .then((found) => tell({ kind: "read", read: found }));
+    .then((result) => send({ kind: "read", read: result }));
 });

@@ -25,35 +25,35 @@ interface ViewProps {
 export function RunView({ data, tools }: ViewProps) {
   const live = useLive();
   const taken = live.state?.taken;
-  const story = useMemo(() => {
+  const timeline = useMemo(() => {
     if (data.kind === "logs") return storyOfLog(data.run);
     return storyOfTrace(live.state === null ? data.trace : livedTrace(data.trace, live.state));
   }, [data, taken]);
   const isNarrow = useIsNarrow();
   const explanation = data.kind === "logs" ? data.explanation : null;
-  const place = usePlace(story, explanation?.finding ?? null);
-  const { rows, row, selected, found, tab, select, look } = place;
+  const navigation = useNavigation(timeline, explanation?.finding ?? null);
+  const { rows, row, selected, found, tab, select, showStep } = navigation;
   useEffect(() => {
-    if (taken !== undefined) select(story.moments.length - 1);
+    if (taken !== undefined) select(timeline.moments.length - 1);
   }, [taken]);
   const panel = () => {
-    if (tab === "Step") return <StepPanel story={story} at={row.at} to={row.to} />;
+    if (tab === "Step") return <StepPanel timeline={timeline} at={row.at} to={row.to} />;
     if (data.kind === "logs")
-      return <ExplanationPanel explanation={data.explanation} story={story} />;
-    if (tab === "Summary") return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} story={story} />;
-    return <LivePanel live={live} trace={data.trace} story={story} selected={selected} />;
+      return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
+    if (tab === "Summary") return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />;
+    return <LivePanel live={live} trace={data.trace} timeline={timeline} selected={selected} />;
   };
   return (
     <Shell {...headOf(data)} tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]} isFitted>
       <main class="stage">
-        <Chart timeline={story} {...{ isNarrow, selected }} leadershipPeriods={explanation?.leadershipPeriods ?? []} onSelect={look} />
+        <Chart timeline={timeline} {...{ isNarrow, selected }} leadershipPeriods={explanation?.leadershipPeriods ?? []} onSelect={showStep} />
         <div class="split">
           <section class="steps">
-            <Toolbar place={place} />
-            <Timeline {...{ story, rows, isNarrow, selected, found }} onSelect={look} />
+            <Toolbar navigation={navigation} />
+            <Timeline {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
           </section>
           <Tabs
-            place={place}
+            navigation={navigation}
             tabs={data.kind === "trace" ? ["Summary", "Step", "Explore"] : ["Summary", "Step"]}
           >
             {panel()}
@@ -65,38 +65,38 @@ export function RunView({ data, tools }: ViewProps) {
 }
 
 type Tab = "Summary" | "Step" | "Explore";
-type Place = ReturnType<typeof usePlace>;
+type Navigation = ReturnType<typeof useNavigation>;
 
 /** Holds the selected step, the active tab and the search. Logs open at their main finding. */
-function usePlace(story: Story, finding: Explanation["finding"]) {
-  const last = story.moments.length - 1;
-  const first = useMemo(() => (finding === null ? 0 : stepAt(story, finding.file, finding.line)), [story]);
+function useNavigation(timeline: Story, finding: Explanation["finding"]) {
+  const last = timeline.moments.length - 1;
+  const first = useMemo(() => (finding === null ? 0 : stepAt(timeline, finding.file, finding.line)), [timeline]);
   const [selected, select] = useStepAddress(last + 1, first);
   const [tab, setTab] = useState<Tab>("Summary");
-  const [isWhole, setWhole] = useState(false);
+  const [showsEveryStep, setShowsEveryStep] = useState(false);
   const [query, setQuery] = useState("");
-  const rows = useMemo(() => rowsOf(story, isWhole), [story, isWhole]);
-  const found = useMemo(() => momentsWith(story, query), [story, query]);
+  const rows = useMemo(() => rowsOf(timeline, showsEveryStep), [timeline, showsEveryStep]);
+  const found = useMemo(() => momentsWith(timeline, query), [timeline, query]);
   /** Selects a step and opens its details. */
-  const look = (at: number): void => {
+  const showStep = (at: number): void => {
     select(at);
     if (tab === "Summary") setTab("Step");
   };
   const current = rows.findIndex(({ to }) => selected <= to);
-  const go = (rowsOn: number) => () => look(rows[current + rowsOn]?.at ?? selected);
-  const [back, on] = [go(-1), go(1)];
-  const turn = (): void => setWhole(!isWhole);
+  const moveBy = (offset: number) => () => showStep(rows[current + offset]?.at ?? selected);
+  const [selectPrevious, selectNext] = [moveBy(-1), moveBy(1)];
+  const toggleEveryStep = (): void => setShowsEveryStep(!showsEveryStep);
   const searchBox = useRef<HTMLInputElement>(null);
   useEffect(() => {
     if (addressedStep() !== null) setTab("Step");
   }, []);
   useKeys({
-    j: on, ArrowRight: on, ArrowDown: on, k: back, ArrowLeft: back, ArrowUp: back, e: turn,
-    Home: () => look(0), End: () => look(last), "/": () => searchBox.current?.focus(),
+    j: selectNext, ArrowRight: selectNext, ArrowDown: selectNext, k: selectPrevious, ArrowLeft: selectPrevious, ArrowUp: selectPrevious, e: toggleEveryStep,
+    Home: () => showStep(0), End: () => showStep(last), "/": () => searchBox.current?.focus(),
   });
   const row = rows[current] ?? { at: 0, to: -1 };
   return {
-    rows, row, selected, select, look, back, on, isWhole, turn, tab, setTab,
+    rows, row, selected, select, showStep, selectPrevious, selectNext, showsEveryStep, toggleEveryStep, tab, setTab,
     query, setQuery, found, searchBox,
   };
 }
@@ -105,33 +105,33 @@ function usePlace(story: Story, finding: Explanation["finding"]) {
  * Returns the steps whose description, log lines, member or messages contain `text`, ignoring case.
  */
 export function momentsWith({ moments }: Story, text: string): readonly number[] {
-  const wanted = text.trim().toLowerCase();
-  if (wanted === "") return [];
+  const needle = text.trim().toLowerCase();
+  if (needle === "") return [];
   return moments.flatMap(({ at, says, member, lines, step }) => {
     const places = lines.map(
       ({ text: line, place }) => `${line} ${place?.file ?? ""}:${place?.line}`,
     );
-    const held = [says, member, ...places, ...(step?.sent.map(({ type }) => type) ?? [])];
-    return held.some((one) => one.toLowerCase().includes(wanted)) ? [at] : [];
+    const searchable = [says, member, ...places, ...(step?.sent.map(({ type }) => type) ?? [])];
+    return searchable.some((field) => field.toLowerCase().includes(needle)) ? [at] : [];
   });
 }
 
-function Toolbar({ place }: { readonly place: Place }) {
-  const { back, on, isWhole, turn, query, setQuery, found, selected, look, searchBox } = place;
-  const which = found.indexOf(selected) + 1;
-  const count = found.length === 0 ? "no match" : `${which === 0 ? "" : `${which} of `}${found.length}`;
+function Toolbar({ navigation }: { readonly navigation: Navigation }) {
+  const { selectPrevious, selectNext, showsEveryStep, toggleEveryStep, query, setQuery, found, selected, showStep, searchBox } = navigation;
+  const matchNumber = found.indexOf(selected) + 1;
+  const count = found.length === 0 ? "no match" : `${matchNumber === 0 ? "" : `${matchNumber} of `}${found.length}`;
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
     const next = shiftKey
       ? (found.findLast((at) => at < selected) ?? found.at(-1))
       : (found.find((at) => at > selected) ?? found[0]);
-    if (key === "Enter" && next !== undefined) look(next);
+    if (key === "Enter" && next !== undefined) showStep(next);
   };
   return (
     <div class="toolbar" role="toolbar" aria-label="Step navigation">
-      <Tool title="Previous (k)" aria-label="Previous" onClick={back}>←</Tool>
-      <Tool title="Next (j)" aria-label="Next" onClick={on}>→</Tool>
-      <Tool title="Every step (e)" aria-pressed={isWhole} onClick={turn}>Every step</Tool>
+      <Tool title="Previous (k)" aria-label="Previous" onClick={selectPrevious}>←</Tool>
+      <Tool title="Next (j)" aria-label="Next" onClick={selectNext}>→</Tool>
+      <Tool title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>Every step</Tool>
       <input
         ref={searchBox}
         type="search"
@@ -147,27 +147,27 @@ function Toolbar({ place }: { readonly place: Place }) {
 }
 
 interface TabsProps {
-  readonly place: Place;
+  readonly navigation: Navigation;
   readonly tabs: readonly Tab[];
   readonly children: ComponentChildren;
 }
 
 /** The tabbed side panel. */
-function Tabs({ place: { tab, setTab }, tabs, children }: TabsProps) {
+function Tabs({ navigation: { tab, setTab }, tabs, children }: TabsProps) {
   return (
     <section class="panel" data-tab={tab} aria-label="Details">
       <div role="tablist" aria-label="Detail views" class="tabs">
-        {tabs.map((one) => (
+        {tabs.map((name) => (
           <button
-            key={one}
+            key={name}
             type="button"
             role="tab"
-            id={`tab-${one}`}
-            aria-selected={one === tab}
+            id={`tab-${name}`}
+            aria-selected={name === tab}
             aria-controls="panel-body"
-            onClick={() => setTab(one)}
+            onClick={() => setTab(name)}
           >
-            {one}
+            {name}
           </button>
         ))}
       </div>

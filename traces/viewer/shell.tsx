@@ -14,7 +14,7 @@ interface ShellProps extends Head {
   readonly isFitted?: boolean;
 }
 
-export function Shell({ title, says, about, links = [], tools, children, isFitted = false }: ShellProps) {
+export function Shell({ title, paragraphs, subtitle, links = [], tools, children, isFitted = false }: ShellProps) {
   return (
     <div class={isFitted ? "shell fitted" : "shell"}>
       <header class="head">
@@ -27,13 +27,13 @@ export function Shell({ title, says, about, links = [], tools, children, isFitte
             </nav>
           )}
           <h1>{visible(title)}</h1>
-          {says.map(({ label, text }) => (
+          {paragraphs.map(({ label, text }) => (
             <p key={text} class="answer">
               {label === "" ? null : <b>{label}</b>}
               <span>{visible(text)}</span>
             </p>
           ))}
-          <p class="subtitle">{visible(about)}</p>
+          <p class="subtitle">{visible(subtitle)}</p>
         </div>
         <div class="tools">{tools}</div>
       </header>
@@ -47,9 +47,9 @@ export const Tool = (props: ComponentProps<"button">) => <button type="button" c
 /** Renders name-value pairs as a definition list. */
 export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (
   <dl class="facts">
-    {Object.entries(facts).map(([name, says]) => [
+    {Object.entries(facts).map(([name, value]) => [
       <dt key={name}>{visible(name)}</dt>,
-      <dd key={`${name} value`}>{visible(says)}</dd>,
+      <dd key={`${name} value`}>{visible(value)}</dd>,
     ])}
   </dl>
 );
@@ -69,15 +69,15 @@ export type WorkerName = "engine" | "reader";
 export async function workerOf(name: WorkerName): Promise<Worker> {
   const code = await blockOf(name);
   if (code === null) throw new Error(`the page has no embedded ${name} script`);
-  const address = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
-  const worker = new Worker(address);
-  URL.revokeObjectURL(address);
+  const url = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
+  const worker = new Worker(url);
+  URL.revokeObjectURL(url);
   return worker;
 }
 
 /** Converts a step index to the 1-based number used in text and URLs. */
-export const numberOf = (at: number): number => at + 1;
-export const stepAddress = (at: number): string => `#step=${numberOf(at)}`;
+export const numberOf = (index: number): number => index + 1;
+export const stepAddress = (index: number): string => `#step=${numberOf(index)}`;
 
 /** Returns the index of the step in the URL fragment, or null if there is none. */
 export const addressedStep = (): number | null => {
@@ -89,20 +89,20 @@ export const addressedStep = (): number | null => {
 export function useStepAddress(
   count: number,
   first: number,
-): readonly [number, (at: number) => void] {
+): readonly [number, (index: number) => void] {
   const [step, setStep] = useState(first);
   useEffect(() => {
-    const follow = (): void => setStep((before) => addressedStep() ?? before);
-    follow();
-    addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
+    const sync = (): void => setStep((before) => addressedStep() ?? before);
+    sync();
+    addEventListener("hashchange", sync);
+    return () => removeEventListener("hashchange", sync);
   }, []);
-  const bounded = (at: number): number => Math.max(0, Math.min(count - 1, at));
-  const go = (at: number): void => {
-    setStep(bounded(at));
-    history.replaceState(null, "", stepAddress(bounded(at)));
+  const clamp = (index: number): number => Math.max(0, Math.min(count - 1, index));
+  const select = (index: number): void => {
+    setStep(clamp(index));
+    history.replaceState(null, "", stepAddress(clamp(index)));
   };
-  return [bounded(step), go];
+  return [clamp(step), select];
 }
 
 /** Binds actions to `KeyboardEvent.key` values. They are disabled while an input has the focus. */
@@ -110,7 +110,7 @@ export function useKeys(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;
   useEffect(() => {
-    const press = (event: KeyboardEvent): void => {
+    const onKeyDown = (event: KeyboardEvent): void => {
       const { target, key } = event;
       const isTyping = target instanceof HTMLElement && target.closest("input") !== null;
       const action = latest.current[key];
@@ -119,8 +119,8 @@ export function useKeys(actions: Readonly<Record<string, () => void>>): void {
       event.preventDefault();
       action();
     };
-    addEventListener("keydown", press);
-    return () => removeEventListener("keydown", press);
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
   }, []);
 }
 
@@ -129,10 +129,10 @@ export function useIsNarrow(): boolean {
   const [isNarrow, setNarrow] = useState(false);
   useEffect(() => {
     const query = matchMedia("(max-width: 760px)");
-    const follow = (): void => setNarrow(query.matches);
-    follow();
-    query.addEventListener("change", follow);
-    return () => query.removeEventListener("change", follow);
+    const sync = (): void => setNarrow(query.matches);
+    sync();
+    query.addEventListener("change", sync);
+    return () => query.removeEventListener("change", sync);
   }, []);
   return isNarrow;
 }

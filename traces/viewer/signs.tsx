@@ -5,8 +5,8 @@ import type { ComponentChildren } from "preact";
 import type { Fact, FactKind } from "../trace/story.ts";
 import { Facts } from "./shell.tsx";
 
-interface Sign {
-  readonly word: string;
+interface Icon {
+  readonly label: string;
   /**
    * An SVG path centred on (0, 0), about 16 px wide, so that meaning never depends on colour alone.
    */
@@ -20,35 +20,35 @@ const star = "M0 -9L2.6 -3.2L9 -2.6L4.2 1.6L5.7 8L0 4.6L-5.7 8L-4.2 1.6L-9 -2.6L
 const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
 
 /** Icons in descending order of importance. */
-const signs: Partial<Readonly<Record<FactKind, Sign>>> = {
-  violated: { word: "violation", path: triangle, tone: "bad" },
-  panicked: { word: "panic", path: triangle, tone: "bad" },
-  deposed: { word: "step-down", path: down, tone: "bad" },
-  lostQuorum: { word: "quorum lost", path: down, tone: "bad" },
-  elected: { word: "elected", path: star, tone: "good" },
-  falseLead: { word: "false leader", path: diamond, tone: "bad" },
-  crash: { word: "crash", path: cross, tone: "bad" },
-  cut: { word: "link cut", path: cross, tone: "bad" },
-  heal: { word: "link healed", path: play, tone: "plain" },
-  stall: { word: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
-  resume: { word: "resumed", path: play, tone: "plain" },
-  restarted: { word: "start", path: play, tone: "plain" },
-  starts: { word: "start", path: play, tone: "plain" },
-  campaign: { word: "campaign", path: flag, tone: "plain" },
-  preCampaign: { word: "pre-vote", path: flag, tone: "plain" },
+const icons: Partial<Readonly<Record<FactKind, Icon>>> = {
+  violated: { label: "violation", path: triangle, tone: "bad" },
+  panicked: { label: "panic", path: triangle, tone: "bad" },
+  deposed: { label: "step-down", path: down, tone: "bad" },
+  lostQuorum: { label: "quorum lost", path: down, tone: "bad" },
+  elected: { label: "elected", path: star, tone: "good" },
+  falseLead: { label: "false leader", path: diamond, tone: "bad" },
+  crash: { label: "crash", path: cross, tone: "bad" },
+  cut: { label: "link cut", path: cross, tone: "bad" },
+  heal: { label: "link healed", path: play, tone: "plain" },
+  stall: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
+  resume: { label: "resumed", path: play, tone: "plain" },
+  restarted: { label: "start", path: play, tone: "plain" },
+  starts: { label: "start", path: play, tone: "plain" },
+  campaign: { label: "campaign", path: flag, tone: "plain" },
+  preCampaign: { label: "pre-vote", path: flag, tone: "plain" },
 };
 
-export const signKinds = Object.keys(signs) as FactKind[];
+export const signKinds = Object.keys(icons) as FactKind[];
 
 /** Returns the distinct icons of these events, most important first. */
 export const signsOf = (facts: readonly Fact[]): readonly FactKind[] =>
   signKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
 
-export const wordOf = (kind: FactKind): string => signs[kind]?.word ?? "";
+export const wordOf = (kind: FactKind): string => icons[kind]?.label ?? "";
 
 /** Draws an icon inside an existing SVG element. */
 export function SignShape({ kind, x, y }: { kind: FactKind; x: number; y: number }) {
-  const { path, tone } = signs[kind] ?? { path: "", tone: "plain" };
+  const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
     <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-sign={kind}>
       <circle r="11" />
@@ -68,7 +68,7 @@ export function SignIcon({ kind }: { kind: FactKind }) {
 /** Shows an icon with its label, for use in text. */
 export function Chip({ kind }: { kind: FactKind }) {
   return (
-    <span class={`chip ${signs[kind]?.tone}`}>
+    <span class={`chip ${icons[kind]?.tone}`}>
       <SignIcon kind={kind} />
       <span class="word">{wordOf(kind)}</span>
     </span>
@@ -97,8 +97,8 @@ export const termClass = (term: number | null | undefined): string =>
 export const paletteCss = (): string =>
   termColours
     .map(
-      (colour, at) =>
-        `.term-${at}{--term:${colour};--on-term:${at === 0 ? "#fff" : "#000"};` +
+      (colour, i) =>
+        `.term-${i}{--term:${colour};--on-term:${i === 0 ? "#fff" : "#000"};` +
         `--band:color-mix(in srgb,${colour} ${bandShare}%,var(--ground))}`,
     )
     .join("");
@@ -113,7 +113,7 @@ export function TermChip({
   return <span class={`term-chip ${termClass(term)}`}>{children ?? term ?? "?"}</span>;
 }
 
-const drawn: readonly (readonly [means: string, shape: ComponentChildren])[] = [
+const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
   ["follower (the colour and number give the term)", <rect class="band" x="9" width="14" height="18" />],
   ["leader", <rect class="band leader" x="9" width="14" height="18" />],
   ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
@@ -125,35 +125,35 @@ const drawn: readonly (readonly [means: string, shape: ComponentChildren])[] = [
   ["lost", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
 ];
 
-const keys = {
+const shortcuts = {
   "← →": "previous or next row",
   e: "switch between events and every step",
   "/": "search; Enter selects the next match",
 };
 
-const isFirstOfWord = (kind: FactKind, at: number): boolean =>
-  signKinds.findIndex((other) => wordOf(other) === wordOf(kind)) === at;
+const isFirstWithLabel = (kind: FactKind, i: number): boolean =>
+  signKinds.findIndex((other) => wordOf(other) === wordOf(kind)) === i;
 
 export function Legend() {
   return (
     <details>
       <summary>Legend and keyboard shortcuts</summary>
       <ul class="legend">
-        {drawn.map(([means, shape]) => (
-          <li key={means}>
+        {legendEntries.map(([meaning, shape]) => (
+          <li key={meaning}>
             <svg class="term-0" viewBox="0 0 32 18" width="32" height="18" aria-hidden="true">
               {shape}
             </svg>
-            {means}
+            {meaning}
           </li>
         ))}
-        {signKinds.filter(isFirstOfWord).map((kind) => (
+        {signKinds.filter(isFirstWithLabel).map((kind) => (
           <li key={kind}>
             <SignIcon kind={kind} /> {wordOf(kind)}
           </li>
         ))}
       </ul>
-      <Facts facts={keys} />
+      <Facts facts={shortcuts} />
     </details>
   );
 }

@@ -13,41 +13,41 @@ import { PlaceText } from "./timeline.tsx";
 import { Topology } from "./topology.tsx";
 
 interface StepProps {
-  readonly story: Story;
+  readonly timeline: Story;
   /** The first and last step that are shown. */
   readonly at: number;
   readonly to: number;
 }
 
 /** The maximum number of steps described at once. "Every step" gives access to the rest. */
-const toldMax = 40;
+const maxDescribedSteps = 40;
 
-export function StepPanel({ story, at, to }: StepProps) {
-  const moments = story.moments.slice(at, to + 1);
+export function StepPanel({ timeline, at, to }: StepProps) {
+  const moments = timeline.moments.slice(at, to + 1);
   const [first, last] = [moments[0], moments.at(-1)];
-  if (first === undefined || last === undefined) return <InitialState story={story} />;
+  if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
   const { tick, atMs } = first;
-  const when = story.tickMs === null || atMs === null ? "" : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
+  const when = timeline.tickMs === null || atMs === null ? "" : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
   return (
     <div class="step-panel">
       <h2>
         {at === to ? `Step ${numberOf(at)}` : `Steps ${numberOf(at)} to ${numberOf(to)}`}
         <span class="of">{when}</span>
       </h2>
-      {moments.slice(0, toldMax).map((moment) => (
-        <Told key={moment.at} moment={moment} />
+      {moments.slice(0, maxDescribedSteps).map((moment) => (
+        <StepDescription key={moment.at} moment={moment} />
       ))}
-      {moments.length > toldMax ? <p>{`… and ${moments.length - toldMax} more steps.`}</p> : null}
-      <Messages story={story} first={at} last={Math.min(to, at + toldMax - 1)} />
+      {moments.length > maxDescribedSteps ? <p>{`… and ${moments.length - maxDescribedSteps} more steps.`}</p> : null}
+      <Messages timeline={timeline} first={at} last={Math.min(to, at + maxDescribedSteps - 1)} />
       <h3>Resulting state</h3>
-      <StateTable story={story} before={first.before} after={last.after} />
+      <StateTable timeline={timeline} before={first.before} after={last.after} />
       <Topology title="Network" members={last.after} />
     </div>
   );
 }
 
 /** Shows the description of a step and its log lines, with their original timestamps. */
-function Told({ moment: { says, lines } }: { readonly moment: StoryMoment }) {
+function StepDescription({ moment: { says, lines } }: { readonly moment: StoryMoment }) {
   return (
     <>
       <p class="description">{visible(says)}</p>
@@ -73,9 +73,9 @@ const outcomeLabels: Readonly<Record<Arrow["fate"], string>> = {
 };
 
 /** Lists the messages that are sent or received in an inclusive range of steps. */
-function Messages({ story, first, last }: { readonly story: Story; readonly first: number; readonly last: number }) {
+function Messages({ timeline, first, last }: { readonly timeline: Story; readonly first: number; readonly last: number }) {
   const isInRange = (step: number | null): boolean => step !== null && first <= step && step <= last;
-  const arrows = story.arrows.filter(({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt));
+  const arrows = timeline.arrows.filter(({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt));
   if (arrows.length === 0) return null;
   return (
     <details open={first === last}>
@@ -112,25 +112,25 @@ const StepLink = ({ at }: { readonly at: number }) => (
   <a href={stepAddress(at)}>{`step ${numberOf(at)}`}</a>
 );
 
-type Shown = (fields: Fields, story: Story) => string;
+type FieldFormatter = (fields: Fields, timeline: Story) => string;
 
-const main: Readonly<Record<string, Shown>> = {
+const mainFields: Readonly<Record<string, FieldFormatter>> = {
   role: ({ role = "?", up, cut }) =>
     up === false ? "down" : `${role}${cut === true ? ", partitioned" : ""}`,
-  term: ({ term }) => plain(term),
-  leader: ({ lead }) => plain(lead),
-  vote: ({ vote }) => plain(vote),
+  term: ({ term }) => formatValue(term),
+  leader: ({ lead }) => formatValue(lead),
+  vote: ({ vote }) => formatValue(vote),
   "election timer": ({ electionElapsed, timeout, timeoutOpen, role }) =>
     electionElapsed === undefined || role === "leader"
       ? "–"
       : `${electionElapsed} of ${timeoutOpen === true ? "≥ " : ""}${timeout}`,
-  lease: leaseText,
+  lease: formatLease,
   "last entry": ({ logTerm, index }) => (index === undefined ? "?" : `${index} (term ${logTerm})`),
-  commit: ({ commit }) => plain(commit),
-  "queued messages": ({ inbox }) => plain(inbox),
+  commit: ({ commit }) => formatValue(commit),
+  "queued messages": ({ inbox }) => formatValue(inbox),
 };
 
-function leaseText(
+function formatLease(
   { lead, electionElapsed, role }: Fields,
   { hasLeases, electionTick }: Story,
 ): string {
@@ -140,46 +140,46 @@ function leaseText(
   return left > 0 ? `${times(left, "tick")} left` : "expired";
 }
 
-function plain(value: unknown): string {
+function formatValue(value: unknown): string {
   if (value === undefined) return "?";
   if (value === null) return "none";
   return typeof value === "object" ? JSON.stringify(value) : String(value);
 }
 
-type StateProps = Pick<StoryMoment, "before" | "after"> & { readonly story: Story };
+type StateProps = Pick<StoryMoment, "before" | "after"> & { readonly timeline: Story };
 
 /** Shows every member's state, highlighting changed fields with their previous values. */
-function StateTable({ story, before, after }: StateProps) {
-  const isKnown = ([, of]: readonly [string, Shown]): boolean =>
-    story.members.some(({ name }) => !/^[?–]$/.test(of(after.get(name) ?? {}, story)));
+function StateTable({ timeline, before, after }: StateProps) {
+  const isKnown = ([, format]: readonly [string, FieldFormatter]): boolean =>
+    timeline.members.some(({ name }) => !/^[?–]$/.test(format(after.get(name) ?? {}, timeline)));
   const [first = {}] = after.values();
-  const all = Object.keys(first).map((field): readonly [string, Shown] => [
+  const all = Object.keys(first).map((field): readonly [string, FieldFormatter] => [
     field,
-    (fields) => plain(fields[field as keyof Fields]),
+    (fields) => formatValue(fields[field as keyof Fields]),
   ]);
   return (
     <>
-      <Rows {...{ story, before, after }} rows={Object.entries(main).filter(isKnown)} />
-      {story.tickMs === null ? null : (
+      <Rows {...{ timeline, before, after }} rows={Object.entries(mainFields).filter(isKnown)} />
+      {timeline.tickMs === null ? null : (
         <details>
           <summary>All fields</summary>
-          <Rows {...{ story, before, after }} rows={all} />
+          <Rows {...{ timeline, before, after }} rows={all} />
         </details>
       )}
     </>
   );
 }
 
-type RowsProps = StateProps & { readonly rows: readonly (readonly [string, Shown])[] };
+type RowsProps = StateProps & { readonly rows: readonly (readonly [string, FieldFormatter])[] };
 
-function Rows({ story, before, after, rows }: RowsProps) {
+function Rows({ timeline, before, after, rows }: RowsProps) {
   return (
     <div class="table-scroll" tabIndex={0} role="region" aria-label="State of each member">
       <table class="state">
         <thead>
           <tr>
             <td />
-            {story.members.map(({ name }) => (
+            {timeline.members.map(({ name }) => (
               <th key={name} scope="col">
                 {visible(name)}
               </th>
@@ -187,17 +187,17 @@ function Rows({ story, before, after, rows }: RowsProps) {
           </tr>
         </thead>
         <tbody>
-          {rows.map(([name, of]) => (
+          {rows.map(([name, format]) => (
             <tr key={name}>
               <th scope="row">{name}</th>
-              {story.members.map((member) => {
-                const is = after.get(member.name) ?? {};
-                const [was, now] = [of(before.get(member.name) ?? {}, story), of(is, story)];
-                const shown = name === "term" ? <TermChip term={is.term} /> : visible(now);
-                if (was === now) return <td key={member.name}>{shown}</td>;
+              {timeline.members.map((member) => {
+                const state = after.get(member.name) ?? {};
+                const [oldValue, newValue] = [format(before.get(member.name) ?? {}, timeline), format(state, timeline)];
+                const shown = name === "term" ? <TermChip term={state.term} /> : visible(newValue);
+                if (oldValue === newValue) return <td key={member.name}>{shown}</td>;
                 return (
                   <td key={member.name} class="changed">
-                    <del>{visible(was)}</del> <ins>{shown}</ins>
+                    <del>{visible(oldValue)}</del> <ins>{shown}</ins>
                   </td>
                 );
               })}
@@ -210,13 +210,13 @@ function Rows({ story, before, after, rows }: RowsProps) {
 }
 
 /** Summarizes a trace: its events, initial state, model configuration and replay command. */
-export function TracePanel({ trace, story, jsonPath }: ReplayProps & { readonly story: Story }) {
+export function TracePanel({ trace, timeline, jsonPath }: ReplayProps & { readonly timeline: Story }) {
   return (
     <>
       <h2>Events</h2>
-      <Cycle story={story} />
-      <Events story={story} />
-      <InitialState story={story} />
+      <Cycle timeline={timeline} />
+      <Events timeline={timeline} />
+      <InitialState timeline={timeline} />
       <h3>Model</h3>
       <Facts facts={describeModel(trace)} />
       <Replay {...{ trace, jsonPath }} />
@@ -225,12 +225,12 @@ export function TracePanel({ trace, story, jsonPath }: ReplayProps & { readonly 
   );
 }
 
-function InitialState({ story }: { readonly story: Story }) {
+function InitialState({ timeline }: { readonly timeline: Story }) {
   return (
     <>
-      <Topology title="Initial network" members={story.initial} />
+      <Topology title="Initial network" members={timeline.initial} />
       <h3>Initial state</h3>
-      <StateTable story={story} before={story.initial} after={story.initial} />
+      <StateTable timeline={timeline} before={timeline.initial} after={timeline.initial} />
     </>
   );
 }
@@ -256,7 +256,7 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   );
 }
 
-function Cycle({ story: { loop } }: { readonly story: Story }) {
+function Cycle({ timeline: { loop } }: { readonly timeline: Story }) {
   if (loop === null) return null;
   return (
     <p>
@@ -268,16 +268,16 @@ function Cycle({ story: { loop } }: { readonly story: Story }) {
 }
 
 /** Counts each kind of event and links to its first occurrence. */
-function Events({ story }: { readonly story: Story }) {
-  if (story.moments.every(({ facts }) => facts.length === 0)) return <p>No election or fault occurs in this trace.</p>;
+function Events({ timeline }: { readonly timeline: Story }) {
+  if (timeline.moments.every(({ facts }) => facts.length === 0)) return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
       {signKinds.map((kind) => {
-        const own = story.moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
-        const [first] = own;
+        const occurrences = timeline.moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
+        const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>
-            <SignIcon kind={kind} /> {`${own.length} × ${wordOf(kind)}, first in `}
+            <SignIcon kind={kind} /> {`${occurrences.length} × ${wordOf(kind)}, first in `}
             <StepLink at={first.at} />
           </li>
         );

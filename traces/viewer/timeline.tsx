@@ -20,29 +20,29 @@ export interface Row extends Passage {
 }
 
 /** Builds one row per passage, or one per step if `showsEveryStep` is set. */
-export function rowsOf(story: Story, isWhole: boolean): readonly Row[] {
-  const passages = isWhole
-    ? story.moments.map((moment): Passage => {
+export function rowsOf(timeline: Story, showsEveryStep: boolean): readonly Row[] {
+  const passages = showsEveryStep
+    ? timeline.moments.map((moment): Passage => {
         const { at, says } = moment;
         return { at, to: at, says, kind: isTold(moment) ? "event" : "quiet" };
       })
-    : narrate(story);
+    : narrate(timeline);
   return passages.map((passage) => {
     const { at, to } = passage;
-    const own = story.moments.slice(at, to + 1);
-    const ms = story.tickMs === null ? msBefore(story, at) : 0;
+    const rowSteps = timeline.moments.slice(at, to + 1);
+    const ms = timeline.tickMs === null ? msBefore(timeline, at) : 0;
     return {
       ...passage,
       // The sentence already names the campaign.
-      signs: signsOf(own.flatMap(({ facts }) => facts)).filter((kind) => kind !== "campaign" && kind !== "preCampaign"),
-      place: own[0]?.lines[0]?.place ?? null,
-      pauseMs: ms > pauseMsOf(story) ? ms : 0,
+      signs: signsOf(rowSteps.flatMap(({ facts }) => facts)).filter((kind) => kind !== "campaign" && kind !== "preCampaign"),
+      place: rowSteps[0]?.lines[0]?.place ?? null,
+      pauseMs: ms > pauseMsOf(timeline) ? ms : 0,
     };
   });
 }
 
 interface TimelineProps {
-  readonly story: Story;
+  readonly timeline: Story;
   readonly rows: readonly Row[];
   readonly isNarrow: boolean;
   readonly selected: number;
@@ -51,29 +51,29 @@ interface TimelineProps {
 }
 
 /** The page size of the list. Rendering more rows at once makes navigation slow. */
-const rowsMax = 200;
+const maxRows = 200;
 
-export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: TimelineProps) {
-  const lanes = useMemo(() => lanesOf(story), [story]);
+export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }: TimelineProps) {
+  const lanes = useMemo(() => lanesOf(timeline), [timeline]);
   const geometry = geometryFor(isNarrow, lanes.length);
   const current = rows.findIndex(({ to }) => selected <= to);
-  const start = current - (current % rowsMax);
-  const shown = useMemo(() => rows.slice(start, start + rowsMax), [rows, start]);
+  const start = current - (current % maxRows);
+  const shown = useMemo(() => rows.slice(start, start + maxRows), [rows, start]);
   const list = useRef<HTMLOListElement>(null);
-  const { ys, height } = useHeights(list, shown);
+  const { ys, height } = useStepPositions(list, shown);
   useEffect(() => {
-    if (selected > 0) showRow(list.current?.querySelector("[aria-current]") ?? null);
+    if (selected > 0) scrollToRow(list.current?.querySelector("[aria-current]") ?? null);
   }, [selected, shown, height]);
   const from = shown[0]?.at ?? 0;
   const y = (at: number): number => (at < from ? 0 : (ys[at - from] ?? height));
   const times = shown
-    .map(({ at }) => ({ at, label: timeText(story, at) }))
+    .map(({ at }) => ({ at, label: timeText(timeline, at) }))
     .filter(({ label }) => label !== "")
     .filter(({ label }, i, labelled) => label !== labelled[i - 1]?.label);
-  const [before, after] = [rows[start - 1], rows[start + rowsMax]];
+  const [before, after] = [rows[start - 1], rows[start + maxRows]];
   return (
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
-      <LaneHeads story={story} geometry={geometry} selected={selected} />
+      <LaneHeaders timeline={timeline} geometry={geometry} selected={selected} />
       {before === undefined ? null : (
         <a class="more" href={stepAddress(before.at)}>
           Earlier steps
@@ -81,7 +81,7 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
       )}
       <div class="canvas">
         <Drawing
-          {...{ story, lanes, geometry, from, selected, height, y, times }}
+          {...{ timeline, lanes, geometry, from, selected, height, y, times }}
           to={from + ys.length}
         />
         <ol
@@ -91,7 +91,7 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
         >
           {rows.length === 0 && <li class="initial-state">There are no steps. This is the initial state.</li>}
           {shown.map((row) => (
-            <RowItem key={`${row.at} ${row.to}`} time={isNarrow ? timeText(story, row.at) : ""} {...{ row, selected, found, onSelect }} />
+            <RowItem key={`${row.at} ${row.to}`} time={isNarrow ? timeText(timeline, row.at) : ""} {...{ row, selected, found, onSelect }} />
           ))}
         </ol>
       </div>
@@ -105,18 +105,18 @@ export function Timeline({ story, rows, isNarrow, selected, found, onSelect }: T
 }
 
 /** Scrolls to a row. On load only the list scrolls, so that the summary stays visible. */
-function showRow(row: Element | null): void {
+function scrollToRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
   if (row === null || steps == null) return;
   if (addressedStep() !== null) row.scrollIntoView({ block: "nearest" });
-  else steps.scrollTop += row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headsHeight;
+  else steps.scrollTop += row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headerHeight;
 }
 
 /** The height reserved for the sticky lane headers, in pixels. */
-const headsHeight = 60;
+const headerHeight = 60;
 
 /** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
-function useHeights(list: { readonly current: HTMLOListElement | null }, shown: readonly Row[]) {
+function useStepPositions(list: { readonly current: HTMLOListElement | null }, shown: readonly Row[]) {
   const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
     ys: [],
     height: 0,
@@ -130,8 +130,8 @@ function useHeights(list: { readonly current: HTMLOListElement | null }, shown: 
         const { offsetTop = 0, offsetHeight = 0, firstElementChild } = items[row] ?? {};
         const link = firstElementChild?.nextElementSibling ?? firstElementChild;
         const first = offsetTop + offsetHeight - (link?.clientHeight ?? 0) + inset;
-        const apart = (offsetTop + offsetHeight - inset - first) / Math.max(1, to - at);
-        return Array.from({ length: to - at + 1 }, (_, one) => first + one * Math.max(0, apart));
+        const spacing = (offsetTop + offsetHeight - inset - first) / Math.max(1, to - at);
+        return Array.from({ length: to - at + 1 }, (_, i) => first + i * Math.max(0, spacing));
       });
       setHeights({ ys, height: current.offsetHeight });
     };
@@ -145,8 +145,8 @@ function useHeights(list: { readonly current: HTMLOListElement | null }, shown: 
 
 /** The distance from a row's edges to its first and last step. All four values are in pixels. */
 const inset = 13;
-const momentHeight = 22;
-const heightMax = 340;
+const stepHeight = 22;
+const maxRowHeight = 340;
 const maxQuietHeight = 64;
 
 type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
@@ -158,9 +158,9 @@ type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
 function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
   const { kind, at, to, says, signs, place, pauseMs } = row;
   const isCurrent = at <= selected && selected <= to;
-  const isFound = found.some((one) => at <= one && one <= to);
+  const isFound = found.some((match) => at <= match && match <= to);
   const minHeight =
-    Math.min(kind === "quiet" ? maxQuietHeight : heightMax, 2 * inset + (to - at) * momentHeight);
+    Math.min(kind === "quiet" ? maxQuietHeight : maxRowHeight, 2 * inset + (to - at) * stepHeight);
   return (
     <li
       class={`row ${kind}${isFound ? " found" : ""}${signs.includes("violated") ? " wrong" : ""}`}
@@ -188,18 +188,18 @@ export function PlaceText({ place }: { readonly place: Place | null }) {
   return <span class="place" title={visible(place.file)}>{`${visible(name)}:${place.line}`}</span>;
 }
 
-interface HeadsProps {
-  readonly story: Story;
+interface LaneHeadersProps {
+  readonly timeline: Story;
   readonly geometry: Geometry;
   readonly selected: number;
 }
 
 /** Shows the member of each lane, with its term at the selected step. */
-function LaneHeads({ story, geometry, selected }: HeadsProps) {
-  const now = story.moments[selected]?.after ?? story.initial;
+function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
+  const now = timeline.moments[selected]?.after ?? timeline.initial;
   return (
     <div class="lane-heads" aria-hidden="true">
-      {story.members.map(({ name }, at) => {
+      {timeline.members.map(({ name }, at) => {
         const { role, term, up } = now.get(name) ?? {};
         const star = role === "leader" && up !== false ? "★ " : "";
         const left = laneX(geometry, at) - geometry.lane / 2;
