@@ -82,8 +82,10 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     return isRestartLine(lines, next, history) ? "restart" : "lines";
   };
   const isSettled = (): boolean => {
+    const latestTerm = Math.max(...readers.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)));
+    // A member whose process logs nothing more may have stopped, so it need not agree.
     const states = readers.filter((reader) => continuation(reader) === "lines").map(({ state }) => state);
-    return states.every(({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === states[0].term);
+    return states.every(({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm);
   };
   const begin = () =>
     readers.map(({ state }) => ({ before: state, lines: [] as EpisodeLine[], restartLines: [] as Awaited[] }));
@@ -94,7 +96,8 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     const members = readers.map((reader, i): EpisodeMember => {
       const { member } = reader;
       const clock = clocks.differences.find((difference) => difference.member === member.id);
-      const errorMs = Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
+      const isReference = clock === undefined && member.lines !== null;
+      const errorMs = isReference ? 0 : Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
       return {
         ...member,
         ...current[i]!,

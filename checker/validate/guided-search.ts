@@ -4,7 +4,8 @@
  * A step is taken only if it prints its member's next lines, or nothing, at a time that the
  * timestamps allow. The search starts with a synchronous network and no faults, and then allows one
  * more deviation from that at a time, as in delay-bounded scheduling (Emmi, Qadeer and Rakamarić,
- * 2011). A trace therefore contains a fault only if the search found no trace without one.
+ * 2011). It moves on to more deviations when it stops making progress, and returns later, so a trace
+ * has few deviations but not always the fewest. Failing to find a trace proves nothing.
  */
 
 import { wholeCluster } from "../../model/cluster/cluster.ts";
@@ -24,7 +25,7 @@ import { matchesLine } from "../../traces/validate/member.ts";
 import { stepsOf } from "../explore/plain.ts";
 import { electionLineKinds, episodeLines, restartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { loggedLogEnds } from "./initial-state.ts";
+import { loggedLogEnds, undoLatestWrites } from "./initial-state.ts";
 import type { EpisodeTiming, MatchPosition } from "./timing.ts";
 import type { Zone } from "./zone.ts";
 
@@ -60,7 +61,14 @@ const unlimited = 1_000_000;
 export const searchNetwork: Regime = overrideConfig(lanRegime, { delay: "async", skew: "async", loss: unlimited, capacity: 256 });
 
 /** Without a leader, a member logs a campaign within two election timeouts. */
-const maxSilentTimeouts = 4;
+const maxSilentTimeouts = 3;
+
+/** The number of states without a newly matched line after which one more deviation is allowed. */
+const faultFreePatience = 10_000;
+const faultyPatience = 1500;
+
+/** How many more deviations than its best execution has the search tries before it starts over. */
+const deviationsPerPass = 4;
 
 /** A successor that is computed only when the search reaches it. */
 type PendingNode = () => MatchNode | null;
@@ -74,6 +82,8 @@ export class GuidedSearch {
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
+  private readonly visited = new Map<string, Zone[]>();
+  private readonly memberKey = memoizedByObject((member: Member) => this.cluster.partName(member));
 
   constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
     this.episode = episode;
@@ -93,33 +103,47 @@ export class GuidedSearch {
 
   run({ maxStates, isTimeUp }: MatchLimits): MatchOutcome {
     const totalLines = episodeLines(this.episode).length;
-    const memberKey = memoizedByObject(this.cluster.partName);
-    const visited = new Map<string, Zone[]>();
     let best = this.createRoot(this.scenario, 0);
     let states = 0;
     this.enqueueRoots();
-    for (let deviations = 0; deviations < this.queue.length; deviations += 1) {
-      const stacks = this.queue[deviations] ?? [];
-      while (stacks.length > 0) {
-        const pending = stacks.at(-1)?.pop();
-        if (pending === undefined) stacks.pop();
-        const node = pending?.() ?? null;
-        if (node === null) continue;
-
-        const key = `${node.state.parts.map(memberKey).join("|")}|${node.ticks.join()}|${node.cursors.join()}`;
-        const zones = visited.get(key) ?? [];
-        if (zones.some((zone) => zone.includes(node.zone))) continue;
-        visited.set(key, [...zones.filter((zone) => !node.zone.includes(zone)), node.zone]);
-
-        states += 1;
-        if (node.matchedLines > best.matchedLines) best = node;
-        if (node.matchedLines === totalLines) return { best, states, stopReason: null };
-        if (states >= maxStates) return { best, states, stopReason: "states" };
-        if (isTimeUp()) return { best, states, stopReason: "time" };
-        this.expand(node, deviations);
+    for (let pass = 1; this.queue.some((stacks) => stacks.length > 0); pass += 1) {
+      let maxDeviations = pass * deviationsPerPass;
+      for (let deviations = 0; deviations <= maxDeviations; deviations += 1) {
+        const patience = pass * (deviations === 0 ? faultFreePatience : faultyPatience);
+        for (let fruitless = 0; fruitless < patience; fruitless += 1) {
+          const node = this.dequeue(deviations);
+          if (node === null) break;
+          states += 1;
+          if (node.matchedLines > best.matchedLines) {
+            best = node;
+            fruitless = 0;
+            maxDeviations = Math.max(maxDeviations, deviations + deviationsPerPass);
+          }
+          if (node.matchedLines === totalLines) return { best, states, stopReason: null };
+          if (states >= maxStates) return { best, states, stopReason: "states" };
+          if (isTimeUp()) return { best, states, stopReason: "time" };
+          this.expand(node, deviations);
+        }
       }
     }
     return { best, states, stopReason: "exhausted" };
+  }
+
+  /** Returns the unvisited node with this many deviations that matches the most lines, if any. */
+  private dequeue(deviations: number): MatchNode | null {
+    const stacks = this.queue[deviations] ?? [];
+    while (stacks.length > 0) {
+      const pending = stacks.at(-1)?.pop();
+      if (pending === undefined) stacks.pop();
+      const node = pending?.() ?? null;
+      if (node === null) continue;
+      const key = `${node.state.parts.map(this.memberKey).join("|")}|${node.ticks.join()}|${node.cursors.join()}`;
+      const zones = this.visited.get(key) ?? [];
+      if (zones.some((zone) => zone.includes(node.zone))) continue;
+      this.visited.set(key, [...zones.filter((zone) => !node.zone.includes(zone)), node.zone]);
+      return node;
+    }
+    return null;
   }
 
   private enqueue(deviations: number, matchedLines: number, pending: PendingNode): void {
@@ -129,12 +153,15 @@ export class GuidedSearch {
   private enqueueRoots(): void {
     const { scenario } = this;
     const isRejoin = restartedMember(this.episode) !== undefined;
-    // The logs do not show when the leader last checked its quorum, so every phase is tried.
-    for (let electionElapsed = scenario.electionTick - 1; electionElapsed >= 0; electionElapsed -= 1) {
+    // The time since the leader's last quorum check matters only if the leader's first line depends on it.
+    const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
+    const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(leader?.lines?.[0]?.kind ?? "");
+    for (let electionElapsed = isTimerLogged ? scenario.electionTick - 1 : 0; electionElapsed >= 0; electionElapsed -= 1) {
       const cluster = (scenario.cluster ?? []).map((member) =>
         member.role === "leader" ? { ...member, electionElapsed } : member,
       );
       this.enqueue(0, 0, () => this.createRoot({ ...scenario, cluster }, 0));
+      this.enqueue(1, 1, () => this.createRoot({ ...scenario, cluster: undoLatestWrites(cluster) }, 0));
       // A server with a large database starts ticking well after Raft has logged its restart.
       if (isRejoin) this.enqueue(2, 0, () => this.createRoot({ ...scenario, cluster }, Infinity));
     }
@@ -155,7 +182,9 @@ export class GuidedSearch {
       const consider = (move: MemberMove, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, move);
         if (cost === null || printed === null) return;
-        this.enqueue(deviations + cost, node.matchedLines + printed, () => this.take(node, i, move, printed));
+        // Faults at the start are few and explain a lot, so they precede other steps that print nothing.
+        const bonus = node.previous === null && (move.kind === "crash" || move.kind === "isolate") ? 1 : 0;
+        this.enqueue(deviations + cost, node.matchedLines + printed + bonus, () => this.take(node, i, move, printed));
       };
       for (const move of this.cluster.moves(i, member).moves) consider(move, this.countDeviations(node, i, move));
       for (const move of this.reorderedDeliveries(i, member)) consider(move, 1);
@@ -182,6 +211,10 @@ export class GuidedSearch {
     const { lines, followedBy } = this.episode.members[i]!;
     const isIdle = parts.every(({ inbox }) => inbox.length === 0);
     const isStart = node.ticks.every((ticks) => ticks === 0);
+    // Without a restart or a transfer, the leader's failure is the expected reason for an election.
+    const isExpectedFault =
+      member.node.role === "leader" && this.scenario.budgets.transfers === 0 && restartedMember(this.episode) === undefined;
+    const faultCost = isExpectedFault ? 0 : 1;
     switch (kind) {
       case "tick": {
         if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length) return null;
@@ -192,12 +225,14 @@ export class GuidedSearch {
       case "lose":
         return 2;
       case "isolate":
-        return isStart ? 1 : null;
+        return isStart ? faultCost : null;
       case "heal":
-        return isIdle && !isStart ? 0 : null;
+        return isIdle && !isStart && this.expectsContact(node, i) ? 0 : null;
       case "crash": {
         const hasLoggedAll = followedBy !== "lines" && node.cursors[i] === (lines?.length ?? 0);
-        return hasLoggedAll && (isStart || node.cursors[i]! > 0) ? 1 : null;
+        if (!hasLoggedAll || member.cut) return null;
+        // Later on, a late or lost message is a more likely reason for silence.
+        return isStart ? faultCost : 3;
       }
       case "propose": {
         const { role, term, log } = member.node;
@@ -206,6 +241,17 @@ export class GuidedSearch {
       default:
         return 0;
     }
+  }
+
+  /** Tests whether the next line of some member reports a message to or from member `i`. */
+  private expectsContact({ cursors }: MatchNode, i: number): boolean {
+    const { members } = this.episode;
+    return members.some(({ lines }, other) => {
+      const line = lines?.[cursors[other]!];
+      if (line === undefined) return false;
+      if (other === i) return line.kind !== "startingElection" && line.kind !== "quorumNotActive";
+      return (line.fields["from"] ?? line.fields["lead"]) === members[i]!.id;
+    });
   }
 
   /** Returns how many of its member's next lines a move prints, or null if it prints anything else. */

@@ -60,6 +60,24 @@ export function deriveInitialState(episode: LogEpisode): StartingMember[] {
   });
 }
 
+/**
+ * Returns the state before the leader's latest client writes, so that they can be in flight during
+ * the episode. The leader and its followers then have the same log.
+ */
+export function undoLatestWrites(cluster: readonly StartingMember[]): readonly StartingMember[] {
+  const leaderTerm = cluster.find(({ role }) => role === "leader")?.term;
+  const current = cluster.filter(({ log }) => log.length > 0 && log.at(-1)?.term === leaderTerm);
+  const running = current.filter(({ condition }) => condition === "up");
+  const last = Math.min(...running.map(({ log }) => log.at(-1)!.last)) - 1;
+  const canUndo = current.every((member) =>
+    running.includes(member) ? (member.log.at(-2)?.last ?? 0) < last : member.log.at(-1)!.last <= last,
+  );
+  if (leaderTerm === undefined || !canUndo) return cluster;
+  return cluster.map((member) =>
+    running.includes(member) ? { ...member, commit: last, log: member.log.with(-1, { term: leaderTerm, last }) } : member,
+  );
+}
+
 /** Returns every end of a member's Raft log that a line of the episode mentions, in order. */
 export function loggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member: string })[] {
   const fieldNames = [

@@ -48,7 +48,9 @@ export class EpisodeTiming {
       zone.constrain(firstTick(i), start, 0, this.tickMs);
       for (const [j, other] of this.members.slice(0, i).entries()) {
         const offsetMs = clockOffset.estimateMs - other.clockOffset.estimateMs;
-        const errorMs = clockOffset.errorMs + other.clockOffset.errorMs + this.toleranceMs;
+        const uncertaintyMs = clockOffset.errorMs + other.clockOffset.errorMs;
+        // The tolerance absorbs a small error, and a fixed offset keeps the number of zones low.
+        const errorMs = uncertaintyMs <= this.toleranceMs ? 0 : uncertaintyMs;
         zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
       }
       const [earliest, latest] = this.window(restartLines.at(-1));
