@@ -27,13 +27,13 @@ import { checkedProperty, propertiesNamed } from "./check/user-files.ts";
 import { limitsOf, silent, silentRun } from "./check/run.ts";
 import type { SearchRun } from "./check/run.ts";
 import { refuseReductions } from "./check/searches.ts";
-import { setupOf, variantsAndMutants, withReadsFor } from "./check/setup.ts";
+import { setupOf, variantsAndMutants, setupForCheck } from "./check/setup.ts";
 import type { SetupOptions } from "./check/setup.ts";
 import { explanationOf } from "./commands/explain.ts";
 import { exporters } from "./commands/exporters.ts";
 import { validationOf } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
-import { allProperties, propertyNamed } from "./properties/properties.ts";
+import { allProperties, defaultProperties, propertyNamed } from "./properties/properties.ts";
 import { adapted, environmentView, memberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
 import { valid } from "./usage-error.ts";
@@ -86,7 +86,7 @@ const runOf = ({ signal, onProgress, ...limits }: SearchOptions): SearchRun => (
 });
 
 export interface CheckOptions extends SearchOptions {
-  /** Names (`properties`; "safety" is all of safety, and the default) and your own properties. */
+  /** Property names, "safety", "liveness", or your own properties. The default is that of `quorate check`. */
   readonly properties?: readonly (string | UserProperty)[];
 }
 
@@ -100,11 +100,9 @@ export interface CheckResult {
 
 /** Explores and evaluates, as `quorate check` does. */
 export async function check({ variant, ...start }: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
-  const { delay } = start.regime ?? {};
-  const isNetworkOpen = delay === undefined;
-  const given = options.properties ?? ["safety"];
-  const names = given.map((one) => (typeof one === "string" ? one : one.name));
-  const setup = { ...setupOf(variant, withReadsFor(names, start)), isNetworkOpen };
+  const names = (options.properties ?? []).map((one) => (typeof one === "string" ? one : one.name));
+  const setup = setupForCheck(variant, names, start);
+  const given = options.properties ?? defaultProperties(setup.regime.network);
   const users = given.flatMap((one, at) =>
     typeof one === "string" ? [] : [adapted(checkedProperty(one, `properties[${at}]`), one.name)],
   );

@@ -84,19 +84,20 @@ const output = "Output:";
 const addCheck: Add = (quorate, setExit, out) => {
   const check = quorate
     .command("check")
-    .description("prove properties, or show how they are violated")
-    .argument("<variant...>", "names (quorate list variants) or .json files")
+    .description("check safety, liveness and election rounds")
+    .argument("[variant...]", "names (quorate list variants) or .json files", ["etcd-3.1.4"])
     .option(
       "--property <names>",
-      "names, with commas between (quorate list properties), or your own .ts or .js file; default: safety",
+      "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",
       collect,
       [],
     )
     .option("--expect <name=verdict>", expectHelp, collect, []);
   withQuiet(withLimits(withSetupOptions(check)).optionsGroup(output))
-    .option("--out <dir>", "folder for traces, as JSON")
+    .option("--out <dir>", "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out")
+    .option("--no-out", "do not save traces")
     .addOption(formats("report", "text", "json", "junit", "github"))
-    .option("--verbose", "also what each search saw, and which bounds it reached", false)
+    .option("--verbose", "print every invariant, every counterexample and search statistics", false)
     .action(async (names: string[], options: CheckOptions) => {
       const { check: run } = await import("./commands/check.ts");
       setExit(await run(names, options, out));
@@ -105,9 +106,9 @@ const addCheck: Add = (quorate, setExit, out) => {
 
 const addLinks: Add = (quorate, setExit, out) => {
   withQuiet(quorate.command("links"))
-    .description("what broken links do to a leader, in every pattern")
+    .description("analyze every pattern of broken links")
     .argument("[variant...]", "names or .json files; default: etcd-3.5 with pre-vote and without")
-    .option("--members <n>", "3; or 5, which takes a minute", wholeNumber(1), 3)
+    .option("--nodes, --members <n>", "3; or 5, which takes a minute", wholeNumber(1), 3)
     .option("--election-tick <ticks>", "in ticks; default: 10, or 5 for five members", wholeNumber(1))
     .option("--broken <links>", "only these links: 1--2 both ways, '1->2' one way", listOf(String))
     .option("--one-way", "also links that are broken one way; three members only", false)
@@ -123,18 +124,18 @@ const addCompare: Add = (quorate, setExit, out) => {
   const withRows = (command: Command): Command =>
     withQuiet(withLimits(withSweptOptions(command)).optionsGroup(output))
       .option("--out <dir>", "folder for the traces that show each finding")
-      .option("--jobs <n>", "rows at once, a thread each", wholeNumber(1), availableParallelism())
+      .option("--jobs <n>", "number of worker threads", wholeNumber(1), availableParallelism())
       .addOption(formats("table", "text", "json", "md"));
   withRows(quorate.command("compare"))
-    .description("compare variants: safety, worst cases, liveness, odds")
-    .argument("[variant...]", "names or .json files; default: all variants")
+    .description("compare variants side by side")
+    .argument("[variant...]", "names or .json files; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5")
     .option("--property <name>", "LinearizableReads: only which way to read is safe in which network")
     .action(async (names: string[], options: CompareOptions) => {
       const { compare } = await import("./commands/compare.ts");
       setExit(await compare(names, options, out));
     });
   withQuiet(quorate.command("incident"))
-    .description("why it took 13 s, and the proof that PreVote helps")
+    .description("reproduce the etcd 3.1.4 incident, verify the fix")
     .option("--out <dir>", "folder for traces and pages", join("traces-out", "incident"))
     .option("--full", "search again for what is recorded, in some minutes", false)
     .action(async (options: IncidentOptions) => {
@@ -150,7 +151,7 @@ const addOdds: Add = (quorate, setExit, out) => {
   ];
   const odds = quorate
     .command("odds")
-    .description("how long until a leader stays: the exact odds")
+    .description("compute the distribution of recovery times")
     .argument("<variant>", variant)
     .option(
       "--at-least <time>",
@@ -170,24 +171,25 @@ const addOdds: Add = (quorate, setExit, out) => {
 };
 
 const simulationHelp = `
-A simulation proves nothing, as it sees only some behaviours. A property that no walk violates is
-"unknown", never "holds", and the exit code is 3. For CI, add --expect ElectionSafety=unknown.
-By default everything may fail, at any member and as often as a walk has steps; messages may take any
-time and any order. The same seed and options give the same walks and traces.`;
+A simulation samples executions and stops at the first violation (exit code 1).
+If it finds none, the exit code is 0 and the JSON verdicts are "unknown".
+By default any fault may occur at any member, and messages may take any time and
+arrive in any order. The same seed and options give the same walks and traces.`;
 
 const addSimulate: Add = (quorate, setExit, out) => {
   const simulate = quorate
     .command("simulate")
-    .description("random walks, far beyond what a search can reach")
+    .description("test safety on random executions")
     .argument("<variant>", variant)
     .option("--seed <n>", "seed of the first walk; each further walk adds 1", wholeNumber(0), 1)
-    .option("--walks <n>", "how many walks", wholeNumber(1), 200)
-    .option("--steps <n>", "most steps of a walk", wholeNumber(1), 400)
+    .option("--walks <n>", "number of walks", wholeNumber(1), 200)
+    .option("--steps <n>", "maximum steps per walk", wholeNumber(1), 400)
     .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", seconds)
     .option("--property <names>", "safety properties, with commas between; default: all", collect, [])
     .option("--expect <name=verdict>", expectHelp, collect, []);
   withQuiet(withSetupOptions(simulate).optionsGroup(output))
-    .option("--out <dir>", "folder for traces")
+    .option("--out <dir>", "directory for counterexamples; default: traces-out")
+    .option("--no-out", "do not save traces")
     .addOption(formats("answer", "text", "json"))
     .addHelpText("after", simulationHelp)
     .action(async (name: string, options: SimulateOptions) => {
@@ -198,7 +200,7 @@ const addSimulate: Add = (quorate, setExit, out) => {
 
 const addLogs: Add = (quorate, setExit, out) => {
   withQuiet(quorate.command("explain"))
-    .description("logs of etcd, Consul, Nomad, Vault: cause and advice")
+    .description("diagnose etcd, Consul, Nomad or Vault logs")
     .argument("[log...]", "files (also gzip) or folders; default: what is piped in, or this machine's logs")
     .option("--member <name=id>", "a member's name, if the logs do not have it; may be repeated", collect, [])
     .option("--etcd-version <version>", "etcd's version, if the logs do not have it")
@@ -211,7 +213,7 @@ const addLogs: Add = (quorate, setExit, out) => {
       setExit(await explainLogs(paths, options, out));
     });
   withQuiet(quorate.command("validate"))
-    .description("do logs fit a variant's rules? if not, from where on?")
+    .description("check that logs conform to the model")
     .argument("<log...>", "files or folders; - is standard input")
     .option("--variant <name>", "a name, a .json file, or auto: the version in the logs", "auto")
     .option(
@@ -254,7 +256,7 @@ const addDrill: Add = (quorate, setExit, out) => {
   const choice = (flags: string, says: string): Option =>
     new Option(flags, says).choices(["on", "off", "both"]).default("both");
   withQuiet(quorate.command("drill"))
-    .description("three real etcd servers fail: does the model agree?")
+    .description("inject faults into three real etcd servers")
     .addOption(
       new Option("--fault <name>", "what fails, see below")
         .choices([...faultNames, "late-acknowledgements", "all"])
@@ -282,7 +284,7 @@ const addDrill: Add = (quorate, setExit, out) => {
 const addTraces: Add = (quorate, setExit, out) => {
   quorate
     .command("replay")
-    .description("run a trace in the model again, step by step")
+    .description("verify a trace against the model")
     .argument("<trace>", "a trace's JSON file")
     .option("--property <file>", "your own property, if the trace is about one")
     .action(async (path: string, options: ReplayOptions) => {
@@ -292,7 +294,7 @@ const addTraces: Add = (quorate, setExit, out) => {
   const to = new Option("--to, --format <format>", exporters.map(({ name, description }) => `${name}: ${description}`).join("; "));
   quorate
     .command("export")
-    .description("turn a trace into a page, a text or another format")
+    .description("convert a trace to HTML, Markdown, logs or JSON")
     .argument("<trace>", "a trace's JSON file")
     .addOption(to.choices(exporters.map(({ name }) => name)).makeOptionMandatory())
     .action(async (path: string, { format }: { readonly format: string }) => {
@@ -303,29 +305,29 @@ const addTraces: Add = (quorate, setExit, out) => {
 
 const addSweeps: Add = (quorate, setExit, out) => {
   const queue = (): Option =>
-    new Option("--queue <url>", "Redis that passes questions to workers: redis://HOST:PORT/DB").env(
+    new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env(
       "QUORATE_QUEUE",
     );
   const jobs = [
     "--jobs <n>",
-    "questions at once, a thread each",
+    "number of worker threads",
     wholeNumber(1),
     availableParallelism(),
   ] as const;
   withQuiet(quorate.command("sweep"))
-    .description("answer a plan of questions; known answers are reused")
+    .description("run a matrix of checks, with cached results")
     .argument("<plan>", "a JSON file")
     .option(...jobs)
     .addOption(queue())
-    .option("--store <dir>", "folder of known answers; default: in the user's cache")
-    .addOption(formats("answers", "text", "json", "csv", "md"))
+    .option("--store <dir>", "directory of cached results; default: in the user's cache")
+    .addOption(formats("results", "text", "json", "csv", "md"))
     .action(async (path: string, options: SweepOptions) => {
       const { sweep } = await import("./commands/sweep.ts");
       setExit(await sweep(path, options, out));
     });
   quorate
     .command("worker")
-    .description("answer questions for sweeps on other machines")
+    .description("run sweep jobs from a Redis queue")
     .addOption(queue().makeOptionMandatory())
     .option(...jobs)
     .action(async (options: { readonly queue: string; readonly jobs: number }) => {
@@ -337,14 +339,14 @@ const addSweeps: Add = (quorate, setExit, out) => {
 const addSources: Add = (quorate, setExit, out) => {
   quorate
     .command("conform")
-    .description("compare the model with recordings of real etcd raft")
+    .description("replay recordings of the etcd raft library")
     .argument("<recording...>", ".jsonl and .jsonl.gz files, or folders of them")
     .action(async (paths: string[]) => {
       const { conformCommand } = await import("./commands/conform.ts");
       setExit(await conformCommand(paths, out));
     });
   withQuiet(quorate.command("bugs"))
-    .description("public bugs of Raft implementations, and their cures")
+    .description("reproduce known Raft bugs and check their fixes")
     .argument("[name]", "its name; default: all")
     .option("--variant <name>", "does this variant fail in the same way? a name or a .json file")
     .option("--out <dir>", "folder for traces, and pages to step through")
@@ -355,7 +357,7 @@ const addSources: Add = (quorate, setExit, out) => {
     });
   quorate
     .command("list")
-    .description("variants, rules, scenarios, options, properties")
+    .description("list variants, scenarios and properties")
     .argument("[topic]")
     .action(async (topic: string | undefined) => {
       const { list } = await import("./commands/list.ts");
@@ -375,15 +377,15 @@ function withoutPlainDefault(option: Option): string {
   return isPlain ? option.description : new Help().optionDescription(option);
 }
 
-const further = "Further:";
+const further = "Utilities:";
 
 /** The commands as `--help` lists them: by what a user does. */
 const groups: readonly (readonly [string, readonly string[]])[] = [
-  ["You have an incident:", ["explain", "validate"]],
-  ["You change Raft, or its settings:", ["check", "compare", "odds", "links", "simulate", "drill"]],
-  ["You teach Raft:", ["incident", "bugs"]],
-  ["Traces:", ["export", "replay"]],
-  [further, ["list", "sweep", "worker", "conform"]],
+  ["Main commands:", ["incident", "check", "compare", "validate", "export"]],
+  ["Logs and traces:", ["explain", "replay"]],
+  ["Other analyses:", ["odds", "simulate", "links", "bugs"]],
+  ["Testing the model against etcd:", ["drill", "conform"]],
+  [further, ["list", "sweep", "worker"]],
 ];
 
 const argumentText = (one: Argument): string => {
@@ -402,17 +404,25 @@ function grouped(quorate: Command): void {
 
 const examples = `
 Examples:
-  quorate explain mn-0.log mn-1.log sn-2.log
-  quorate check etcd-3.4+prevote --scenario partition --property "EventuallyStableLeader"
+  quorate check etcd-3.1.4            find the election livelock
+  quorate check etcd-3.1.4+prevote    verify that PreVote removes it
+  quorate validate mn-0.log mn-1.log sn-2.log
 
-Exit codes: 0 all holds, or the logs are explained; 1 something is violated;
-2 wrong usage or unreadable input; 3 not decided, as a limit stopped the search;
-70 a fault of quorate.`;
+Exit codes: 0 success; 1 a property is violated; 2 invalid usage or input;
+3 unknown, because the search was incomplete; 70 internal error.`;
+
+/** Adds `--json` to a command that supports `--format json`. */
+function addJsonAlias(command: Command): void {
+  const format = command.options.find((option) => option.attributeName() === "format");
+  if (format?.argChoices?.includes("json") !== true) return;
+  command.option("--json", "same as --format json");
+  command.on("option:json", () => command.setOptionValueWithSource("format", "json", "cli"));
+}
 
 /** Runs the command line; returns the exit code. Expected failures print one error. */
 export async function main(args: readonly string[], { out, err } = standard): Promise<number> {
   const quorate = new Command("quorate")
-    .description("Why did this etcd cluster take so long to elect a leader, and what prevents it?")
+    .description("A Jepsen-style model checker for Raft histories, following etcd's rules.")
     .version(manifest.version, "-V, --version", "the version of quorate")
     .exitOverride()
     .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
@@ -423,12 +433,13 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
       visibleOptions: (one) => (one.parent === null ? [] : new Help().visibleOptions(one)),
     })
     .addHelpCommand(
-      new Command("help").argument("[command]").description("the options of a command").helpGroup(further),
+      new Command("help").argument("[command]").description("show the options of a command").helpGroup(further),
     )
     .addHelpText("after", examples)
     .showHelpAfterError("(see: quorate --help)");
   let exit = 0;
   for (const add of commands) add(quorate, (code) => (exit = code), out);
+  quorate.commands.forEach(addJsonAlias);
   grouped(quorate);
   for (const one of quorate.commands) one.showHelpAfterError(`(see: quorate ${one.name()} --help)`);
   try {
@@ -450,7 +461,7 @@ const exitOfFault = 70;
 function endByFault(error: unknown): void {
   const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
   process.stderr.write(
-    `quorate: a fault of quorate's own; please report it, with the command and its input:\n${terminalText(what)}\n`,
+    `quorate: internal error; please report it, with the command and its input:\n${terminalText(what)}\n`,
   );
   process.exit(exitOfFault);
 }

@@ -59,8 +59,10 @@ export function alwaysEventually(
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
 }
 
-/** `violated`: by reachable states that cannot reach a good one. */
-export type EventuallyPossible = { readonly kind: "holds" } | ({ readonly kind: "violated" } & Some);
+/** `canReach` is 0 for the states that violate the property. */
+export type EventuallyPossible =
+  | { readonly kind: "holds" }
+  | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & Some);
 
 /**
  * Can a good state be reached from every reachable state (AG EF good), along edges without any bit of
@@ -76,7 +78,7 @@ export function alwaysEventuallyPossible(
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
   flagWhatReaches(graph, components, without, flags);
   const lost = unflagged(graph, flags);
-  return lost === null ? { kind: "holds" } : { kind: "violated", ...lost };
+  return lost === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...lost };
 }
 
 function lassoInTime(

@@ -49,11 +49,6 @@ export interface ProgressFindings {
   readonly stableStates: number;
 }
 
-/** The fairness that verdicts on liveness assume, as shown to users. */
-export const fairness =
-  "time passes for every member that is up, every message arrives within the delay, and the " +
-  "environment makes only finitely much fail";
-
 /** Bounds of the search, which may hide something. All other bounds belong to the question. */
 export const searchBounds = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBound = (typeof searchBounds)[number];
@@ -78,7 +73,7 @@ export function progressOf(explored: ClusterExplored, asked: readonly string[] =
     ),
     liveness: [
       afOf("EventuallyStableLeader", graph, stable, { isWhole, isTelling: isLeaderless }),
-      stableLeaderReachable(graph, stable, isWhole),
+      stableLeaderReachable(graph, stable, { isWhole, isTelling: isLeaderless }),
       ...aboutEveryone
         .filter(({ name }) => asked.includes(name))
         .map((one) => afOfEveryone(one, explored, graph, isWhole)),
@@ -212,7 +207,7 @@ function afOf(
   name: LivenessName,
   graph: Graph,
   good: Uint8Array,
-  { isWhole, never = "the cluster never becomes stable", isTelling }: AfOptions,
+  { isWhole, never = "livelock: no leader becomes stable", isTelling }: AfOptions,
 ): LivenessFinding {
   const found = alwaysEventually(graph, good, {
     time: marks.time, faults: marks.fault, ...(isTelling && { isTelling }),
@@ -235,14 +230,18 @@ function afOf(
 function stableLeaderReachable(
   graph: Graph,
   stable: Uint8Array,
-  isWhole: boolean,
+  { isWhole, isTelling }: AfOptions,
 ): LivenessFinding {
   const found = alwaysEventuallyPossible(graph, stable, { without: marks.fault });
   const name = "StableLeaderReachable";
   if (found.kind === "holds") {
     return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
   }
-  const reason = `from ${found.states} states no execution becomes stable`;
+  const reason = `no stable leader is reachable from ${found.path.edges.length === 0 ? "the initial state" : "some states"}`;
   const verdict = isWhole ? "violated" : "unknown";
+  // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a
+  // cycle of them. There is none only if time cannot pass, for example because every member is down.
+  const trapped = alwaysEventually(graph, found.canReach, { time: marks.time, faults: marks.fault, isTelling });
+  if (trapped.kind === "violated") return { name, verdict, reason, shown: { kind: "lasso", lasso: trapped.lasso } };
   return { name, verdict, reason, shown: { kind: "witness", path: found.path } };
 }

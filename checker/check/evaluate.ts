@@ -50,7 +50,7 @@ export async function evaluateAll(
   const all = begun(given);
   const results: Result[] = [];
   const explorations: Exploration[] = [];
-  const searches = searchesFor(asked, setup.regime, setup.isNetworkOpen);
+  const searches = searchesFor(asked, setup.regime);
   for (const [at, { properties, progress, regime }] of searches.entries()) {
     const own = { ...setup, regime };
     const run = nextOf(searches.length - at, all);
@@ -66,7 +66,7 @@ export async function evaluateAll(
       }),
     ];
     for (const { result, trace } of evaluated) {
-      const file = trace === null || write === null ? null : write(trace);
+      const file = trace === null || write === null ? null : write(trace, result.verdict);
       results.push(file === null ? result : { ...result, trace: file });
     }
   }

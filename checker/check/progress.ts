@@ -7,9 +7,8 @@ import { titleOf } from "../../model/cluster/scenarios.ts";
 import type { Result, Trace, Verdict } from "../../traces/formats/document.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { Path } from "../analysis/paths.ts";
-import { fairness } from "../analysis/progress.ts";
 import type { ClusterExplored, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
-import { countedNouns, livenessNames } from "../properties/properties.ts";
+import { countedNouns } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import { machineOf, walkGraph } from "./machine.ts";
 import type { PathEdge } from "./machine.ts";
@@ -39,9 +38,8 @@ export function evaluateProgress(
   const { verdict, worst, reason, shown } = findingFor(property, progress);
   const limitingBounds = Object.keys(progress.limitingBounds);
   const notes = [
-    ...(livenessNames.some((name) => name === property.finding) ? [`fairness assumed: ${fairness}`] : []),
     ...(verdict === "unknown" && limitingBounds.length > 0
-      ? [`not verified: the search reached its bounds (${limitingBounds.join(", ")}), and may have missed more`]
+      ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
       : []),
   ];
   const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);

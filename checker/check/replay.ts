@@ -115,7 +115,7 @@ const disruptions = (taken: readonly number[], states: readonly MachineState[]):
 const isRestless: Repeats = (cycle, states) =>
   has(marks.election | marks.deposition)(cycle) || states.some(({ parts }) => !hasUsableLeader(parts));
 
-const aboutStability: readonly ProgressProperty["finding"][] = ["TimeToStableLeader", "EventuallyStableLeader"];
+const aboutStability: readonly ProgressProperty["finding"][] = ["TimeToStableLeader", "EventuallyStableLeader", "StableLeaderReachable"];
 
 /** Of a search for the end of a leadership. */
 const statesMax = 20_000;
@@ -154,8 +154,8 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
   "EventuallyStableLeader": isRestless,
   "EventuallyFollowed": neverShared("EventuallyFollowed"),
   "EventuallyCaughtUp": neverShared("EventuallyCaughtUp"),
-  // Refuted by a state from which nothing leads on, not by a cycle.
-  "StableLeaderReachable": () => false,
+  // Necessary but not sufficient: only a search shows that no other execution leaves the cycle.
+  "StableLeaderReachable": isRestless,
 };
 
 /** How much of what is counted an execution has; null: this finding is no count. */

@@ -4,7 +4,7 @@ import { totalmem } from "node:os";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
 
-import type { Trace } from "../../traces/formats/document.ts";
+import type { Trace, Verdict } from "../../traces/formats/document.ts";
 import { traceFileName, writeDocument } from "../../traces/formats/write.ts";
 import type { Limits, SearchProgress } from "../explore/explore.ts";
 import { valid } from "../usage-error.ts";
@@ -160,7 +160,7 @@ export async function watched<Result>(
 }
 
 /** Writes a trace and returns its file name; null: it was not written. */
-export type WriteTrace = (trace: Trace) => string | null;
+export type WriteTrace = (trace: Trace, verdict?: Verdict) => string | null;
 
 /** `below`: a folder within `folder`, which also begins the returned names. */
 export const traceWriter =

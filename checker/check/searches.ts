@@ -12,7 +12,6 @@ import type { ProgressProperty } from "../properties/properties.ts";
 import { isUserProperty } from "../properties/user-property.ts";
 import { flagOf } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
-import { instant } from "./network.ts";
 
 /** The properties asked of a setup, or of one search. */
 export interface AskedProperties {
@@ -52,16 +51,11 @@ const reduced = (regime: Regime, reductions: ConfigOverrides): Regime =>
 export const withRealNumbers = (regime: Regime): Regime =>
   overrideConfig(regime, { termNormalization: false, maxCampaigns: regime.bounds.maxCampaigns ?? 4 });
 
-/**
- * Counting multiplies the states, so each property that counts gets its own search. Safety must hold whatever
- * the network does, so without a given one its messages race with ticks; all else has instant messages.
- */
+/** Counting multiplies the states, so each property that counts gets its own search. */
 export function searchesFor(
   { properties, progress }: AskedProperties,
   regime: Regime,
-  isNetworkOpen = false,
 ): readonly PlannedSearch[] {
-  const timed = isNetworkOpen ? overrideConfig(regime, instant) : regime;
   const isSafety = (property: ClusterProperty): boolean => safetyProperties.includes(property);
   const ofReads = properties.filter((property) => property === freshReads);
   const safety = properties.filter(isSafety);
@@ -77,11 +71,11 @@ export function searchesFor(
   return [
     ...(safety.length > 0 ? [search({ properties: safety }, forSafety(regime))] : []),
     ...(ofReads.length > 0 ? [search({ properties: ofReads }, forReads(regime))] : []),
-    ...(ofLeaders.length > 0 ? [search({ progress: ofLeaders }, forProgress(timed))] : []),
+    ...(ofLeaders.length > 0 ? [search({ progress: ofLeaders }, forProgress(regime))] : []),
     // `abstraction: "progress"` would merge settled clusters with different logs.
-    ...(ofLogs.length > 0 ? [search({ progress: ofLogs }, overrideConfig(forProgress(timed), { abstraction: "none" }))] : []),
+    ...(ofLogs.length > 0 ? [search({ progress: ofLogs }, overrideConfig(forProgress(regime), { abstraction: "none" }))] : []),
     ...counted.map((property) =>
-      search({ properties: [property] }, overrideConfig(forCounts(timed), countsFor(property.name))),
+      search({ properties: [property] }, overrideConfig(forCounts(regime), countsFor(property.name))),
     ),
     ...(users.length > 0 ? [search({ properties: users }, unreduced(regime))] : []),
   ];

@@ -21,8 +21,6 @@ export interface Setup {
   readonly variant: Variant;
   readonly scenario: Scenario;
   readonly regime: Regime;
-  /** The user gave no network: questions about elections and time have instant messages (searches.ts). */
-  readonly isNetworkOpen?: boolean;
 }
 
 /** Whatever is left out is as in the scenario and the regime. */
@@ -196,6 +194,14 @@ function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): Regime {
   const regime = overrideConfig(lanRegime, { maxCampaigns, ...given });
   const isTimeless = regime.network.delay === "async" && regime.network.skew === "async";
   return reads > 0 && isTimeless ? overrideConfig(regime, { timers: "free" }) : regime;
+}
+
+/** Applies the defaults of `check`: all properties share one network model, synchronous unless one is given. */
+export function setupForCheck(variant: string | VariantFile, properties: readonly string[], options: SetupOptions): Setup {
+  const { regime = {}, ...start } = withReadsFor(properties, options);
+  // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
+  const isOwnScenario = start.scenario === undefined && mutants.some(({ name }) => name === variant);
+  return setupOf(variant, { ...start, regime: { ...regime, delay: regime.delay ?? (isOwnScenario ? 0 : "sync") } });
 }
 
 /** By default reads are asked about where clients read, and messages and clocks may take any time. */

@@ -1,24 +1,28 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
-import { mutants } from "../../model/cluster/variants.ts";
-import type { Exploration, Report, Result, Trace } from "../../traces/formats/document.ts";
+import type { Report, Result, Trace } from "../../traces/formats/document.ts";
 import { evaluateAll } from "../check/evaluate.ts";
 import { propertiesAsked } from "../check/user-files.ts";
-import { begun, nextOf, traceWriter, watched } from "../check/run.ts";
+import { begun, nextOf, watched } from "../check/run.ts";
 import type { LimitOptions, SearchRun, WriteTrace } from "../check/run.ts";
 import { refuseReductions } from "../check/searches.ts";
 import type { AskedProperties } from "../check/searches.ts";
-import { setupOf, setupOptions, withReadsFor } from "../check/setup.ts";
+import { setupForCheck, setupOptions } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";
-import { propertyNamed } from "../properties/properties.ts";
-import { jobFor } from "../sweep/jobs.ts";
-import { commandHint } from "../usage-error.ts";
-import { exitCodeOf, expectationsOf, githubOf, junitOf, linesOf, withExpectations } from "./report.ts";
+import { defaultProperties } from "../properties/properties.ts";
+import { buildCheckSummary } from "../report/assumptions.ts";
+import { formatCheckReport } from "../report/check.ts";
+import type { CheckSection } from "../report/check.ts";
+import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
+import { formatGithub } from "../report/github.ts";
+import { formatJunit } from "../report/junit.ts";
+import { TraceFiles } from "../report/trace-files.ts";
 
 export interface CheckOptions extends FlatOptions, LimitOptions {
   readonly property: readonly string[];
   readonly expect: readonly string[];
-  readonly out?: string;
+  /** The directory for traces; false saves none. */
+  readonly out?: string | false;
   readonly format: "text" | "json" | "junit" | "github";
   /** Also what each search saw, and which bounds it reached. */
   readonly verbose: boolean;
@@ -32,44 +36,66 @@ export async function check(
 ): Promise<number> {
   const questions = await Promise.all(names.map((name) => questionOf(name, options)));
   const asked = questions.flatMap((one) => [...one.asked.properties, ...one.asked.progress]);
-  const expectations = expectationsOf(options.expect, asked.map(({ name }) => name));
-  const write = options.out === undefined ? null : traceWriter(options.out);
-  const traces: Trace[] = [];
-  const keep: WriteTrace = (trace) => {
-    traces.push(trace);
-    return write === null ? null : write(trace);
-  };
+  const expectations = parseExpectations(options.expect, asked.map(({ name }) => name));
+  const files = new TraceFiles(options.out);
   const startMs = performance.now();
-  const results: Result[] = [];
-  const explorations: Exploration[] = [];
+  const sections: CheckSection[] = [];
   await watched(options, async (given) => {
     const all = begun(given);
-    for (const [at, question] of questions.entries()) {
-      const run = nextOf(questions.length - at, all);
-      const onViolation = violationReporter(question.name, options, question.asked, run);
-      const found = await evaluateAll(question.setup, question.asked, { ...run, onViolation }, keep);
-      results.push(...found.results);
-      explorations.push(...found.explorations);
+    for (const [i, question] of questions.entries()) {
+      const section = await checkVariant(question, options, nextOf(questions.length - i, all), files);
+      sections.push({ ...section, results: applyExpectations(section.results, expectations) });
     }
   });
-  const elapsedMs = Math.round(performance.now() - startMs);
+  const { directory } = files;
+  const report = buildReport(sections, directory, Math.round(performance.now() - startMs));
+  const formatters = {
+    json: () => JSON.stringify(report, null, 1),
+    junit: () => formatJunit(report),
+    github: () => formatGithub(report),
+    text: () => formatCheckReport(sections, { directory, verbose: options.verbose }).join("\n"),
+  };
+  out(formatters[options.format]());
+  files.throwIfFailed();
+  return exitCodeOf(report.results);
+}
+
+/** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
+async function checkVariant(
+  { name, setup, asked }: Question,
+  options: CheckOptions,
+  run: SearchRun,
+  files: TraceFiles,
+): Promise<CheckSection> {
+  const counterexamples: Trace[] = [];
+  const save: WriteTrace = (trace, verdict) => {
+    if (verdict === "violated") counterexamples.push(trace);
+    return verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
+  };
+  const onViolation = violationReporter(name, asked, run);
+  const found = await evaluateAll(setup, asked, { ...run, onViolation }, save);
+  const results: Result[] = [];
+  for (const result of found.results) {
+    const trace = counterexamples.find(({ property }) => property === result.property);
+    const html = trace === undefined ? null : await files.saveHtml(trace);
+    results.push(html === null ? result : { ...result, html });
+  }
+  const { explorations } = found;
+  return { summary: buildCheckSummary(setup, asked, explorations), results, explorations, counterexamples };
+}
+
+function buildReport(sections: readonly CheckSection[], directory: string | null, elapsedMs: number): Report {
+  const explorations = sections.flatMap((section) => section.explorations);
   const states = explorations.reduce((sum, exploration) => sum + exploration.states, 0);
-  const report: Report = {
+  return {
     format: "quorate-report",
     version: 2,
-    results: withExpectations(results, expectations),
+    checks: sections.map(({ summary }) => summary),
+    ...(directory !== null && { traceDirectory: directory }),
+    results: sections.flatMap(({ results }) => results),
     explorations,
     run: { elapsedMs, statesPerSecond: Math.round((1000 * states) / Math.max(1, elapsedMs)) },
   };
-  const scenarios = new Map(questions.map(({ setup: { variant, scenario } }) => [variant.name, scenario]));
-  const texts = {
-    json: () => JSON.stringify(report, null, 1),
-    junit: () => junitOf(report),
-    github: () => githubOf(report),
-    text: () => linesOf(report, options.out ?? null, { verbose: options.verbose, traces, scenarios }).join("\n"),
-  };
-  out(texts[options.format]());
-  return exitCodeOf(report.results);
 }
 
 interface Question {
@@ -79,31 +105,26 @@ interface Question {
 }
 
 async function questionOf(name: string, options: CheckOptions): Promise<Question> {
-  const given = withReadsFor(options.property, setupOptions(options));
-  const setup = { ...setupOf(name, given), isNetworkOpen: (options.network ?? options.delay) === undefined };
-  const asked = await propertiesAsked(propertiesFor(name, options.property));
+  const given = setupOptions(options);
+  const setup = setupForCheck(name, options.property, given);
+  const asked = await propertiesAsked(propertiesFor(setup, options.property));
   refuseReductions(asked, setup.regime, given.regime ?? {});
   return { name, setup, asked };
 }
 
-/** Reports a violation while the search for the others goes on, so that nobody has to wait for them. */
+/** Announces a violation while the search for the other properties continues. */
 function violationReporter(
   name: string,
-  options: CheckOptions,
   { properties }: AskedProperties,
   { progress }: SearchRun,
 ): NonNullable<SearchRun["onViolation"]> {
-  const folder = options.out === undefined ? "" : ` --out ${options.out}`;
-  return (property, depth) => {
-    if (properties.length === 1 || propertyNamed(property) === null) return;
-    const { command } = jobFor(property, name, options);
-    progress.say(`${name}: ${property} is violated after ${depth} steps. This shows it at once:`);
-    progress.say(`    ${commandHint(command)}${folder}`);
+  return (property) => {
+    if (properties.length > 1) progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
   };
 }
 
 /** A mutant is checked for the property that catches it, unless others are given. */
-function propertiesFor(name: string, properties: readonly string[]): readonly string[] {
-  const mutant = mutants.find((one) => one.name === name);
-  return properties.length === 0 && mutant !== undefined ? [mutant.caughtBy] : properties;
+function propertiesFor({ variant, regime }: Setup, properties: readonly string[]): readonly string[] {
+  if (properties.length > 0) return properties;
+  return variant.caughtBy === null ? defaultProperties(regime.network) : [variant.caughtBy];
 }

@@ -2,7 +2,6 @@
 
 import { maxDelayTicks, overrideConfig } from "../../model/cluster/regime.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
-import { variants } from "../../model/cluster/variants.ts";
 import type { Comparison, ComparisonRow } from "../../traces/formats/document.ts";
 import type { SweepAnswer } from "../../traces/formats/sweep-document.ts";
 import { withSafety } from "../check/row.ts";
@@ -51,6 +50,8 @@ export async function compare(names: readonly string[], options: CompareOptions,
 
 export const incidentVariants = ["etcd-3.1.4", "etcd-3.1.4+lead-fix", "etcd-3.4", "etcd-3.4+prevote"];
 
+const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
+
 /** Where a member is replaced, each of these orders gets a row, unless one is given. */
 const ordersOfChanges = [["remove", "add"], ["add", "remove"], ["learner", "promote", "remove"]];
 
@@ -59,7 +60,7 @@ export function jobsFor(names: readonly string[], options: CompareOptions): read
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
-  const name = names.length === 0 ? variants.map((variant) => variant.name) : names;
+  const name = names.length === 0 ? defaultVariants : names;
   const isReplaced = scenarios.some((one) => one.name === options.scenario && one.steps !== undefined);
   const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
   const swept = Object.entries({ delay, order, loss, name, electionTick, changes });
@@ -229,10 +230,11 @@ function summaryOf(found: readonly FoundRow[], elapsedMs: number, folder: string
       `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
       `    ${commandHint(safetyOf(job))}`,
     ]),
-    "Worst cases are over all executions; odds assume the sync network.",
+    "Counts are worst cases. A disruption is a step-down caused by a stale member.",
+    "Mean, p99 and probability assume a synchronous network.",
     ...(folder === null
       ? []
-      : [`${traces} traces in ${folder}: ${commandHint("export TRACE.json --to md")} prints one as text`]),
+      : [`${traces} traces in ${folder}: ${commandHint("export TRACE.json --to md")} prints one`]),
     `${seconds(elapsedMs)} s`,
   ];
 }

@@ -47,10 +47,17 @@ function verdictOf(rows: readonly DrillRow[]): readonly string[] {
 function leftOut(row: DrillRow): readonly string[] {
   const { runs, busy } = comparableIn(row);
   const what = `${row.fault}, ${row.variant}`;
-  if (runs.length === 0) return [`${what}: no run could be compared with the model. ${whileIdle}`];
-  const isMissed = row.model.odds !== null && runs.length + busy >= runsForOdds;
-  if (!isMissed) return [];
-  return [`${what}: times are not compared with the odds, as the machine was busy in ${busy} runs. ${whileIdle}`];
+  const different = row.runs.length - runs.length - busy;
+  const lines: string[] = [];
+  if (busy > 0) lines.push(`${what}: ${times(busy, "run")} not compared, because the machine was busy. ${whileIdle}`);
+  if (different > 0) {
+    lines.push(`${what}: ${times(different, "run")} not compared, because the member returned with a different term or log than in the model.`);
+  }
+  if (runs.length === 0) lines.push(`${what}: no run could be compared with the model.`);
+  else if (row.model.odds !== null && runs.length + busy >= runsForOdds) {
+    lines.push(`${what}: times are not compared with the odds, as the machine was busy in ${busy} runs.`);
+  }
+  return lines;
 }
 
 const whileIdle = "Run it again while the machine is idle.";
@@ -139,7 +146,7 @@ export function drillTable(rows: readonly DrillRow[]): Table {
     return {
       fault, variant,
       compared: `${comparableIn(row).runs.length} of ${runs.length}`,
-      "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} (${fateIn(model)})`,
+      "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${fateIn(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
       "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,

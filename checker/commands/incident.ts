@@ -22,7 +22,7 @@ import { propertiesNamed } from "../check/user-files.ts";
 import { isSource } from "../explore/worker-entry.ts";
 import { commandHint, valid } from "../usage-error.ts";
 import { colours } from "./terminal.ts";
-import { exitCodeOf } from "./report.ts";
+import { exitCodeOf } from "../report/expectations.ts";
 import { terminalTable } from "./table.ts";
 
 export interface IncidentOptions {

@@ -1,47 +1,63 @@
-/** `quorate list`: variants, scenarios, regimes and more, with a sentence each; rules with their values. */
+/** `quorate list`: the names that other commands accept. */
 
 import { mutants, otherPrograms, variants } from "../../model/cluster/variants.ts";
-import { lanRegime, regimeSays } from "../../model/cluster/regime.ts";
+import { regimeSays } from "../../model/cluster/regime.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRules, versionRules } from "../../model/raft/rules.ts";
 import type { Rule } from "../../model/raft/rules.ts";
-import { allProperties } from "../properties/properties.ts";
+import { flagOf } from "../check/flags.ts";
+import { allProperties, livenessGroup } from "../properties/properties.ts";
 import { wrapped } from "../../traces/explain/text.ts";
 import { UsageError } from "../usage-error.ts";
 import { exporters } from "./exporters.ts";
 
-/** These reductions are on wherever they are sound. */
-const defaults: Readonly<Record<string, unknown>> = {
-  ...lanRegime.network, ...lanRegime.bounds, ...lanRegime.reductions, symmetry: "members for safety", abstraction: "by property",
-};
+/** Variants that only switch options of a release. */
+const combinations = variants.filter(({ name }) => name.includes("+"));
+const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
-  variants: [
-    ...variants,
-    ...otherPrograms,
-    ...mutants.map(({ name, description, caughtBy }) => ({ name, description: `${description} Caught by ${caughtBy}.` })),
-  ],
+  variants: [...variants.filter((variant) => !combinations.includes(variant)), ...otherPrograms],
+  combinations,
+  mutants: mutants.map(({ name, description, caughtBy }) => ({ name, description: `${description} Caught by ${caughtBy}.` })),
   rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(([name, { description, values }]) => ({
     name, description: `${description} Values: ${values.join(", ")}.`,
   })),
   scenarios,
-  options: Object.entries(regimeSays).map(([name, says]) => ({
-    name, description: `${says} (default: ${String(defaults[name] ?? "none")})`,
-  })),
-  properties: allProperties,
+  options: [
+    { name: "--network", description: "sync (the default): every message arrives before the next tick of any member; async: unbounded delay" },
+    ...Object.entries(regimeSays).map(([name, description]) =>
+      switches.includes(name)
+        ? { name: `--no-${flagOf(name)}`, description: `switch off a reduction (${description})` }
+        : { name: `--${flagOf(name)}`, description },
+    ),
+  ],
+  properties: [
+    { name: "safety", description: "All safety invariants, from ElectionSafety to NoPanic." },
+    { name: "liveness", description: `${livenessGroup.join(", ")}.` },
+    ...allProperties,
+  ],
   exports: exporters,
 } as const;
 
+const combinationsHint = "Variants take suffixes, as in etcd-3.1.4+prevote: quorate list combinations";
+
+/** Describes the entries of one topic, or prints an overview of the main names. */
 export function list(topic: string | undefined, out: (line: string) => void): void {
-  const asked = Object.entries(topics).filter(([name]) => topic === undefined || name === topic);
-  if (asked.length === 0) {
-    throw new UsageError(`no topic "${topic}". Known: ${Object.keys(topics).join(", ")}.`);
-  }
-  for (const [title, entries] of asked) {
-    if (asked.length > 1) out(`${title}:`);
-    const width = Math.max(...entries.map(({ name }) => name.length));
-    for (const { name, description } of entries) {
-      for (const line of wrapped(description, `  ${name.padEnd(width)}  `, " ".repeat(width + 4))) out(line);
+  const printRow = (label: string, width: number, text: string): void => {
+    for (const line of wrapped(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
+  };
+  const known = Object.keys(topics).join(", ");
+  if (topic === undefined) {
+    for (const title of ["variants", "scenarios", "properties"] as const) {
+      printRow(title, 12, topics[title].map(({ name }) => name).join(", "));
     }
+    out(`\n${combinationsHint}`);
+    printRow("", 0, `For descriptions, run quorate list TOPIC. Topics: ${known}.`);
+    return;
   }
+  if (!Object.hasOwn(topics, topic)) throw new UsageError(`no topic "${topic}". Known: ${known}.`);
+  const entries = topics[topic as keyof typeof topics];
+  const width = 4 + Math.max(...entries.map(({ name }) => name.length));
+  for (const { name, description } of entries) printRow(`  ${name}`, width, description);
+  if (topic === "variants") out(`\n${combinationsHint}`);
 }

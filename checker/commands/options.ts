@@ -94,9 +94,9 @@ export const collect = (value: string, before: readonly string[]): readonly stri
 
 const count = wholeNumber(0);
 
-/** One of a few words; the first is the default of an output's format. */
+/** Creates `--format`; the first name is the default. */
 export const formats = (of: string, ...names: readonly [string, ...string[]]): Option =>
-  new Option("--format <format>", `how the ${of} is printed`).choices(names).default(names[0]);
+  new Option("--format <format>", `output format of the ${of}`).choices(names).default(names[0]);
 
 export const withQuiet = (command: Command): Command =>
   command.option("--quiet", "no progress on standard error", false);
@@ -107,7 +107,7 @@ export const withSetupOptions = (command: Command): Command =>
     withStartOptions(command)
       .option("--election-tick <ticks>", "election timeout in ticks", count)
       .optionsGroup(network)
-      .option("--network <kind>", `${networkHelp}; default: sync, but --delay 0 for safety`, networkKind)
+      .option("--network <kind>", `${networkHelp}; default: sync`, networkKind)
       .option("--delay <ticks>", delayHelp, delayTicks)
       .addOption(new Option("--order <order>", regimeSays.order).choices(["fifo", "any"]))
       .option("--loss <n>", regimeSays.loss, count),
@@ -130,21 +130,21 @@ const network = "Network and clocks:";
 /** The start. Settings also have the names of etcd's own flags. */
 export const withStartOptions = (command: Command): Command =>
   command
-    .optionsGroup("Start:")
+    .optionsGroup("Initial state and timing:")
     .option("--scenario <name>", "quorate list scenarios; default: rejoin, or the mutant's own")
-    .option("--members <n>", "3 or 5; 2 to 7 where one of them is new", count)
-    .option("--term <n>", "the cluster's term", count)
-    .option("--pre-vote", "members ask for pre-votes; default: as in the variant")
-    .option("--no-pre-vote", "members do not ask for pre-votes")
-    .option("--heartbeat-interval, --tick-ms <time>", "such as 100ms: the length of a tick", milliseconds(1))
-    .option("--election-timeout <time>", "such as 1s; or in ticks: --election-tick", milliseconds(1));
+    .option("--nodes, --members <n>", "cluster size: 3 or 5; 2 to 7 when a member is replaced", count)
+    .option("--term <n>", "initial term", count)
+    .option("--pre-vote", "enable PreVote; default: as in the variant")
+    .option("--no-pre-vote", "disable PreVote")
+    .option("--heartbeat-interval, --tick-ms <time>", "length of a tick, such as 100ms", milliseconds(1))
+    .option("--election-timeout <time>", "election timeout, such as 1s", milliseconds(1));
 
 const withFaultOptions = (command: Command): Command => {
   command
     .option("--dup <n>", regimeSays.dup, count)
     .option("--skew <ticks>", regimeSays.skew, ticksOrAsync(1))
     .option("--capacity <n>", regimeSays.capacity, wholeNumber(1))
-    .optionsGroup("What happens, and how often at most (members that fail are the scenario's):")
+    .optionsGroup("Faults and client requests (maximum per execution):")
     .option("--max-campaigns <n>", "campaigns", count);
   for (const [name, says] of Object.entries({ ...clusterBudgets, ...readBudgets })) {
     command.option(`--${flagOf(name)} <n>`, says, count);
@@ -152,28 +152,23 @@ const withFaultOptions = (command: Command): Command => {
   command
     .option("--pause-ticks <n>", "pause a member for this many ticks instead of isolating it", wholeNumber(1))
     .option("--broken <links>", "links that are broken: 1--2 both ways, '1->2' one way", listOf(String))
-    .option("--flapping <links>", "links that break and heal for ever", listOf(String))
+    .option("--flapping <links>", "links that break and heal repeatedly", listOf(String))
     .option("--changes <list>", `steps that replace a member: ${operatorSteps.join(", ")}`, changes);
   return withReductionOptions(command);
 };
 
-/** All are on where they are sound; these switch them off. */
-const withReductionOptions = (command: Command): Command =>
-  command
-    .optionsGroup("Reductions (quorate list options):")
-    .addOption(new Option("--timeouts <when>", "when timeouts are drawn").choices(["lazy", "eager"]))
-    .addOption(new Option("--term-normalization").hideHelp())
-    .option("--no-term-normalization", "keep concrete terms and log indexes")
-    .option("--por", "require partial-order reduction")
-    .option("--no-por", "explore every interleaving of deliveries")
-    .addOption(new Option("--symmetry").hideHelp())
-    .option("--no-symmetry", "do not merge states that differ by a permutation of members")
-    .addOption(new Option("--abstraction").hideHelp())
-    .option("--no-abstraction", "keep state that the checked properties cannot observe");
+/** Reductions are on wherever they are sound. Their switches are documented by `list options` only. */
+function withReductionOptions(command: Command): Command {
+  command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());
+  for (const name of ["term-normalization", "por", "symmetry", "abstraction"]) {
+    command.addOption(new Option(`--${name}`).hideHelp()).addOption(new Option(`--no-${name}`).hideHelp());
+  }
+  return command.addHelpText("after", "\nTo switch off state-space reductions, see: quorate list options");
+}
 
 /** Where each search is cut. */
 export const withLimits = (command: Command): Command =>
   command
-    .optionsGroup('Limits, at which a search stops with the verdict "unknown" (always at half of the memory):')
-    .option("--max-states <n>", "after so many states", wholeNumber(1))
-    .option("--max-seconds <time>", "after this time, such as 90s or 10m (compare: for each row)", seconds);
+    .optionsGroup('Search limits (undecided properties are reported as unknown):')
+    .option("--max-states <n>", "stop each search after this many states", wholeNumber(1))
+    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m (compare: for each row)", seconds);

@@ -3,11 +3,10 @@
 import { eachBudget, overrideConfig } from "../../model/cluster/regime.ts";
 import type { ConfigOverrides } from "../../model/cluster/regime.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Simulation, SimulationResult } from "../../traces/formats/document.ts";
+import type { Simulation, SimulationResult, Trace } from "../../traces/formats/document.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { inNames, machineOf, violationOf } from "../check/machine.ts";
-import { traceWriter, watched } from "../check/run.ts";
-import type { WriteTrace } from "../check/run.ts";
+import { watched } from "../check/run.ts";
 import { clusterOf, setupOf, setupOptions } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
@@ -15,8 +14,12 @@ import { propertyNamed, safetyProperties } from "../properties/properties.ts";
 import { shrunk, simulate } from "../simulate/simulate.ts";
 import type { FoundViolation, Judge } from "../simulate/simulate.ts";
 import { UsageError } from "../usage-error.ts";
-import { colours } from "./terminal.ts";
-import { exitCodeOf, expectationsOf, resultLines, withExpectations } from "./report.ts";
+import { times } from "../../traces/trace/narrate.ts";
+import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
+import { describeStopReason, formatCount, formatResult, formatSavedFiles } from "../report/check.ts";
+import { formatCounterexample } from "../report/counterexample.ts";
+import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
+import { TraceFiles } from "../report/trace-files.ts";
 
 export interface SimulateOptions extends FlatOptions {
   readonly seed: number;
@@ -25,12 +28,16 @@ export interface SimulateOptions extends FlatOptions {
   readonly maxSeconds?: number;
   readonly property: readonly string[];
   readonly expect: readonly string[];
-  readonly out?: string;
+  readonly out?: string | false;
   readonly format: "text" | "json";
   readonly quiet: boolean;
 }
 
-/** 0: every property is violated, and that was expected; 1: a violation was not; 3: otherwise. */
+/**
+ * Runs random walks until the first unexpected violation.
+ *
+ * @returns 1 for an unexpected violation; 3 if interrupted, or if an expected violation was not found; otherwise 0.
+ */
 export async function simulateCommand(
   name: string,
   options: SimulateOptions,
@@ -39,49 +46,73 @@ export async function simulateCommand(
   const setup = setupBeyondBounds(name, options);
   const { variant, scenario, regime } = setup;
   const properties = propertiesAsked(options.property);
-  const expectations = expectationsOf(options.expect, properties.map((property) => property.name));
+  const expectations = parseExpectations(options.expect, properties.map((property) => property.name));
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
   const cluster = clusterOf(setup);
   const violations = properties.map(
     (property): Judge => (before, after) => violationOf(cluster, property, before, after),
   );
-  const simulated = await watched({ quiet: options.quiet }, ({ progress, isInterrupted }) =>
-    simulate(() => machineOf(clusterOf(setup)), violations, {
+  const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
+  const files = new TraceFiles(options.out);
+  const results: SimulationResult[] = [];
+  const traces: Trace[] = [];
+  const simulated = await watched({ quiet: options.quiet }, async ({ progress, isInterrupted }) => {
+    const outcome = await simulate(() => machineOf(clusterOf(setup)), violations, {
       seed, walks, steps,
-      stop: () =>
-        isInterrupted() ? "interrupted" : performance.now() - startMs > 1000 * maxSeconds ? "time" : null,
+      stop: () => {
+        if (isInterrupted()) return "interrupted";
+        return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
+      },
+      isDone: (found) => !found.includes(null) || found.some((violation, i) => violation !== null && !isExpected[i]),
       onWalk: (begun, taken) => progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
-    }),
-  );
-  const write = options.out === undefined ? null : traceWriter(options.out);
-  const results = properties.map((property, at) =>
-    resultOf(setup, property, simulated.found[at] ?? null, write),
-  );
+    });
+    for (const [i, property] of properties.entries()) {
+      const found = outcome.found[i] ?? null;
+      const common = { variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name };
+      if (found === null) {
+        results.push({ ...common, verdict: "unknown", seed: null, walkSteps: null });
+        continue;
+      }
+      progress.say(`${property.name} is violated after ${found.path.length} steps; shrinking the trace.`);
+      const trace = shrinkToTrace(setup, property, found);
+      const [json, html] = [files.saveJson(trace), await files.saveHtml(trace)];
+      traces.push(trace);
+      results.push({
+        ...common, verdict: "violated", reason: trace.reason, depth: trace.steps.length,
+        seed: found.seed, walkSteps: found.path.length,
+        ...(json !== null && { trace: json }), ...(html !== null && { html }),
+      });
+    }
+    return outcome;
+  });
   const simulation: Simulation = {
     format: "quorate-simulation",
     version: 2,
     variant: variant.name,
     scenario: titleOf(scenario),
     ...overrideConfig(regime),
+    assumptions: describeAssumptions(setup, false),
     seed, walksAsked: walks, stepsOfWalk: steps,
     walks: simulated.walks, steps: simulated.steps, stopReason: simulated.stopReason,
-    results: withExpectations(results, expectations),
+    results: applyExpectations(results, expectations),
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
   if (options.format === "json") out(JSON.stringify(simulation, null, 1));
-  else out(linesOf(simulation, options.out ?? null).join("\n"));
-  return exitCodeOf(simulation.results);
+  else out(formatSimulation(simulation, traces, files.directory).join("\n"));
+  files.throwIfFailed();
+  const code = exitCodeOf(simulation.results.filter(isReported));
+  return code === 0 && simulation.stopReason === "interrupted" ? 3 : code;
 }
 
-/** More than any walk spends. */
-const plenty = 1_000_000;
+/** A property that no walk violates is the normal case, unless the user expected something of it. */
+const isReported = ({ verdict, expected }: SimulationResult): boolean => verdict === "violated" || expected !== undefined;
 
-const allMayFail = eachBudget(plenty);
+const allMayFail = eachBudget(unlimitedBudget);
 
 /** Safety must hold whatever network and clocks do. */
 const anythingGoes: ConfigOverrides = {
-  delay: "async", skew: "async", order: "any", loss: plenty, dup: plenty, capacity: 64,
+  delay: "async", skew: "async", order: "any", loss: unlimitedBudget, dup: unlimitedBudget, capacity: 64,
 };
 
 /** What the user does not set may fail without limit; any member may crash and be cut off. */
@@ -108,16 +139,7 @@ function propertiesAsked(names: readonly string[]): readonly ClusterProperty[] {
   });
 }
 
-/** Never `holds`, as walks see only some behaviours. */
-function resultOf(
-  setup: Setup,
-  property: ClusterProperty,
-  found: FoundViolation | null,
-  write: WriteTrace | null,
-): SimulationResult {
-  const { variant, scenario, regime } = setup;
-  const asked = { variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name };
-  if (found === null) return { ...asked, verdict: "unknown", seed: null, walkSteps: null };
+function shrinkToTrace(setup: Setup, property: ClusterProperty, found: FoundViolation): Trace {
   const cluster = clusterOf(setup);
   const machine = machineOf(cluster);
   const violation: Judge = (before, after) => violationOf(cluster, property, before, after);
@@ -126,35 +148,20 @@ function resultOf(
   if (why === null) throw new Error(`what was left of a walk does not violate ${property.name}`);
   const reason = inNames(why, machine.members);
   const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
-  const trace = recordTrace(header, machine, short);
-  const file = write?.(trace) ?? null;
-  return {
-    ...asked, verdict: "violated", reason, depth: short.length,
-    seed: found.seed, walkSteps: found.path.length,
-    ...(file === null ? {} : { trace: file }),
-  };
+  return recordTrace(header, machine, short);
 }
 
-/** What was violated, how to see it again, and a reminder that the rest is not proved. */
-function linesOf(simulation: Simulation, folder: string | null): readonly string[] {
-  const { variant, scenario, seed, walks, walksAsked, steps, stepsOfWalk, stopReason, results } = simulation;
-  const grouped = (value: number): string => value.toLocaleString("en");
-  const stopped = stopReason === null ? "" : colours.yellow(`; ${stopReason}, of ${grouped(walksAsked)} walks asked for`);
-  const unbroken = results.filter(({ verdict }) => verdict === "unknown").length;
-  return [
-    colours.bold(`${variant}, ${scenario}: random walks from seed ${seed}`),
-    `  ${grouped(walks)} walks of at most ${grouped(stepsOfWalk)} steps, ${grouped(steps)} steps${stopped}`,
-    ...results.flatMap((result) => {
-      const { seed: own, walkSteps } = result;
-      if (own === null) return resultLines({ ...result, reason: "not violated here" }, folder);
-      const again = `the same command with --seed ${own} --walks 1 --steps ${stepsOfWalk}`;
-      return resultLines(result, folder, [
-        `shrunk from ${walkSteps} steps of a walk; that walk again: ${again}`,
-      ]);
-    }),
-    "",
-    unbroken === 0
-      ? "every property asked for is violated"
-      : `${unbroken} of ${results.length} properties not violated; that proves nothing (check does)`,
-  ];
+function formatSimulation(simulation: Simulation, traces: readonly Trace[], directory: string | null): string[] {
+  const { assumptions, seed, walks, steps, stepsOfWalk, stopReason, results } = simulation;
+  const lines = [...formatAssumptions(assumptions), ""];
+  for (const result of results.filter(isReported)) {
+    lines.push(...formatResult(result));
+    if (result.seed !== null) lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${stepsOfWalk}`);
+    lines.push("");
+  }
+  for (const trace of traces) lines.push(...formatCounterexample(trace), "");
+  if (stopReason !== null) lines.push(`Stopped early: ${describeStopReason(stopReason)}.`);
+  const extent = `in ${times(walks, "walk")} (seed ${seed}, ${formatCount(steps)} steps)`;
+  if (traces.length > 0) return [...lines, `Found ${times(traces.length, "violation")} ${extent}.`, ...formatSavedFiles(results, directory)];
+  return [...lines, `No violation ${extent}.`, `This samples ${times(results.length, "invariant")}; use check for an exhaustive search.`];
 }

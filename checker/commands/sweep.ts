@@ -165,4 +165,4 @@ function measuresOf(answer: SweepAnswer): Found {
 }
 
 const worstCase = ({ verdict, worst }: Result): Verdict | string =>
-  verdict === "unknown" || worst === undefined ? verdict : worst === "unbounded" ? "∞" : String(worst);
+  verdict === "unknown" || worst === undefined ? verdict : String(worst);

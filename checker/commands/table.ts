@@ -22,7 +22,7 @@ export function terminalTable({ head, rows }: Table): string {
 }
 
 function painted(cell: string): string {
-  if (cell === "∞" || cell === "violated" || cell === "failed") return colours.red(cell);
+  if (cell === "unbounded" || cell === "violated" || cell === "failed") return colours.red(cell);
   if (cell === "holds") return colours.green(cell);
   return cell.includes("unknown") ? colours.yellow(cell) : cell;
 }
@@ -85,7 +85,7 @@ export interface Column {
 
 const worstCell = (name: string, of: (row: ComparisonRow) => Worst) => (row: ComparisonRow): string => {
   const worst = of(row);
-  if (worst === "unbounded") return "∞";
+  if (worst === "unbounded") return "unbounded";
   if (worst !== null) return String(worst);
   const found = row.lowerBounds[name];
   return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
@@ -93,7 +93,7 @@ const worstCell = (name: string, of: (row: ComparisonRow) => Worst) => (row: Com
 
 function secondsCell(row: ComparisonRow): string {
   const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
-  if (ticks === "unbounded") return "∞";
+  if (ticks === "unbounded") return "unbounded";
   if (ticks === undefined) return "unknown";
   const seconds = ((ticks * row.tickMs) / 1000).toFixed(1);
   return row.ticks === null ? `≥ ${seconds} (incomplete)` : seconds;
@@ -112,11 +112,11 @@ export function probability(value: number | null): string {
 export const columns: readonly Column[] = [
   { title: "variant", cell: ({ variant }) => variant },
   { title: "safety", cell: ({ safety }) => safety },
-  { title: "rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
+  { title: "election rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
   { title: "elections", cell: worstCell("Elections", ({ elections }) => elections) },
   { title: "step-downs", cell: worstCell("StepDowns", ({ stepDowns }) => stepDowns) },
-  { title: "by a stale member", cell: worstCell("Disruptions", ({ disruptions }) => disruptions) },
-  { title: "seconds, worst", cell: secondsCell },
+  { title: "disruptions", cell: worstCell("Disruptions", ({ disruptions }) => disruptions) },
+  { title: "recovery, worst (s)", cell: secondsCell },
   { title: "EventuallyStableLeader", cell: ({ eventuallyStableLeader }) => eventuallyStableLeader },
   { title: "StableLeaderReachable", cell: ({ stableLeaderReachable }) => stableLeaderReachable },
   {
@@ -127,8 +127,8 @@ export const columns: readonly Column[] = [
 
 /** Only for a prompt network, as odds assume one. */
 export const oddsColumns: readonly Column[] = [
-  { title: "mean s", cell: ({ meanSeconds }) => amount(meanSeconds) },
-  { title: "p99 s", cell: ({ p99Seconds }) => amount(p99Seconds) },
+  { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
+  { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
   { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => probability(atLeast13s) },
 ];
 
@@ -185,9 +185,9 @@ export function tableOf(rows: readonly ComparisonRow[]): Table {
 export function hidingLines({ variant, limitingBounds, stopReason }: ComparisonRow): readonly string[] {
   const hits = Object.entries(limitingBounds).map(([name, count]) => `${name} ${count.toLocaleString("en")}`);
   return [
-    ...(hits.length === 0 ? [] : [`${variant}: not verified, as the search reached its bounds: ${hits.join(", ")}`]),
+    ...(hits.length === 0 ? [] : [`${variant}: not verified, because bounds excluded some steps: ${hits.join(", ")}`]),
     ...(stopReason === null
       ? []
-      : [`${variant}: search incomplete: stopped by ${stopReason}; what is violated or unbounded remains so`]),
+      : [`${variant}: search incomplete (stop reason: ${stopReason}); violations found are valid`]),
   ];
 }

@@ -1,6 +1,7 @@
 /** Every property by name: invariants, bounds on counts, and progress. */
 
 import type { SeenEnvironment } from "../../model/cluster/environment.ts";
+import type { NetworkModel } from "../../model/cluster/regime.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterProperty } from "./invariants.ts";
 
@@ -40,7 +41,7 @@ const bounds: readonly Bound[] = [
     description: "The step-downs of leaders in an execution are at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
     count: ({ stepDowns }) => stepDowns,
-    reason: (count) => `leaders were deposed ${count} time${count === 1 ? "" : "s"}`,
+    reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
   },
 ];
 
@@ -91,6 +92,10 @@ export type LivenessName = (typeof livenessNames)[number];
 export const livenessGroup: readonly string[] = [
   "EventuallyStableLeader", "StableLeaderReachable", "ElectionRounds", "StepDowns", "TimeToStableLeader",
 ];
+
+/** Returns what `check` checks by default. Liveness needs bounds on message delay and clock skew. */
+export const defaultProperties = ({ delay, skew }: NetworkModel): readonly string[] =>
+  delay === "async" || skew === "async" ? ["safety"] : ["safety", "EventuallyStableLeader", "ElectionRounds"];
 
 export interface ProgressProperty {
   readonly name: string;

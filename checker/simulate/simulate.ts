@@ -34,6 +34,8 @@ export interface Walks {
   readonly steps: number;
   /** Called after each step: the reason to stop now, or null. */
   readonly stop: () => Simulated["stopReason"];
+  /** Whether the violations found so far, by property, end the simulation. */
+  readonly isDone: (found: Simulated["found"]) => boolean;
   readonly onWalk: (walks: number, steps: number) => void;
 }
 
@@ -41,12 +43,12 @@ export interface Walks {
 export async function simulate(
   machineOf: () => Machine,
   violations: readonly Judge[],
-  { seed, walks, steps, stop, onWalk }: Walks,
+  { seed, walks, steps, stop, isDone, onWalk }: Walks,
 ): Promise<Simulated> {
   const found = new Array<FoundViolation | null>(violations.length).fill(null);
   let [begun, taken] = [0, 0];
   let stopReason: Simulated["stopReason"] = null;
-  while (begun < walks && stopReason === null && found.includes(null)) {
+  while (begun < walks && stopReason === null && !isDone(found)) {
     const own = seed + begun;
     const machine = machineOf();
     const path: MachineStep[] = [];
@@ -58,7 +60,7 @@ export async function simulate(
           found[at] = { seed: own, path: [...path] };
       });
       stopReason = stop();
-      if (path.length >= steps || stopReason !== null || !found.includes(null)) break;
+      if (path.length >= steps || stopReason !== null || isDone(found)) break;
     }
     begun += 1;
     taken += path.length;

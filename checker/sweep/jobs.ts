@@ -15,7 +15,7 @@ import { progressRowOf, rowOf } from "../check/row.ts";
 import { limitsOf, traceWriter } from "../check/run.ts";
 import type { LimitOptions, SearchRun } from "../check/run.ts";
 import { argumentsOf } from "../check/flags.ts";
-import { flatIn, picked, regimeText, setupOf, setupOptions, withReadsFor } from "../check/setup.ts";
+import { flatIn, picked, regimeText, setupOptions, setupForCheck } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
@@ -41,10 +41,7 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   const isOdds = ask === "odds";
   if (!isOdds && ask !== "compare") propertiesNamed(ask.split(","));
   const [flat, limits] = [flatIn(options), picked(options, limitNames) as LimitOptions];
-  const isOpen = (flat.network ?? flat.delay) === undefined;
-  const isRow = ask === "compare" || ask === "progress";
-  const given = setupOf(variant, withReadsFor(ask.split(","), setupOptions(isOpen && isRow ? { ...flat, delay: "sync" } : flat)));
-  const asked = isOpen && !isRow && !isOdds ? { ...given, isNetworkOpen: true } : given;
+  const asked = setupForCheck(variant, ask.split(","), setupOptions(flat));
   // Odds are always for a prompt network without faults.
   const scenario = { ...asked.scenario, budgets: noFaults };
   const setup = isOdds ? { ...asked, scenario, regime: overrideConfig(lanRegime, { delay: "sync" }) } : asked;

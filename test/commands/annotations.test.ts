@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { githubOf } from "../../checker/commands/report.ts";
+import { formatGithub } from "../../checker/report/github.ts";
 import { lanRegime } from "../../model/cluster/regime.ts";
 import type { Report, Result } from "../../traces/formats/document.ts";
 
@@ -45,11 +45,11 @@ test("annotations say what is not as asked, and no text of theirs ends or begins
       result({ property: "TermMonotonic", expected: "violated" }),
     ],
   };
-  const lines = githubOf(report).split("\n").map(annotation);
+  const lines = formatGithub(report).split("\n").map(annotation);
   assert.deepEqual(lines.map(({ level }) => level), ["error", "warning", "error", "notice"]);
   const [first, , third, sum] = lines;
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
-  assert.equal(first?.message, `ElectionSafety is violated after 7 steps\n${reason}\ntrace: t.json`);
-  assert.equal(third?.message, "TermMonotonic is holds\nexpected: violated");
-  assert.equal(sum?.message, "2 hold, 2 violated, 1 unknown; 3 not as expected");
+  assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
+  assert.equal(third?.message, "TermMonotonic: holds\nexpected: violated");
+  assert.equal(sum?.message, "2 violated, 1 unknown, 2 hold; 3 not as expected");
 });

@@ -25,7 +25,7 @@ test("unknown names are one error that lists the known ones, with exit code 2", 
     [["check", "etcd-3.4", "--scenario", "dawn"], /no scenario "dawn"\. Known: rejoin/],
     [["check", "etcd-3.4", "--property", "Luck"], /no property "Luck"\. Known: safety, liveness, ElectionSafety/],
     [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
-    [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /give NAME=VERDICT/],
+    [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
     [["list", "colours"], /no topic "colours"/],
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [["check", "etcd-3.4", "--delay", "soon"], /'soon' is invalid\. Give a whole number, 0 or more/],
@@ -50,7 +50,7 @@ test("times take units, and a version of etcd is a variant", async () => {
   const [one, other] = [await quorate("odds", "3.5.9", ...asked, "3s"), await quorate("odds", "etcd-3.5", ...asked, "3")];
   assert.equal(one.code, 0, one.err);
   assert.equal(one.out.replace("etcd-3.5.9", "etcd-3.5"), other.out);
-  assert.match(other.out, /^etcd-3\.5, rejoin, instant messages, heartbeat 100 ms, timeout 500 ms\n/);
+  assert.match(other.out, /^etcd-3\.5, rejoin, synchronous network, heartbeat 100 ms, timeout 500 ms\n/);
   for (const name of ["2.3", "etcd-3.7", "3.10.1"]) assert.equal((await quorate("odds", name)).code, 2, name);
 });
 
@@ -67,17 +67,17 @@ test("an option with several values that is repeated keeps them all", async () =
   assert.notDeepEqual(await ask("--broken", "mn-1--sn-2"), both);
 });
 
-test("help begins with explain, lists every command in a group, and says what exit codes mean", async () => {
+test("help begins with the main commands, lists every command in a group, and says what exit codes mean", async () => {
   const { code, out } = await quorate("--help");
   assert.equal(code, 0);
-  assert.match(out, /\nYou have an incident:\n {2}explain /);
+  assert.match(out, /\nMain commands:\n {2}incident .*\n {2}check .*\n {2}compare .*\n {2}validate .*\n {2}export /);
   assert.doesNotMatch(out, /\nCommands:/);
   assert.match(out, /Exit codes: 0 /);
   assert.deepEqual(out.split("\n").filter((line) => line.length > 80), []);
 });
 
 test("a report is one valid document, and the same one again but for its run", async () => {
-  const args = ["check", "etcd-3.4", "--network", "sync", "--election-tick", "5", "--format", "json", "--quiet"];
+  const args = ["check", "etcd-3.4", "--network", "sync", "--property", "safety", "--no-out", "--format", "json", "--quiet"];
   const [first, second] = [await quorate(...args), ofItsOwn(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
@@ -94,7 +94,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   const ask = ["check", "etcd-3.1.4", "--network", "sync", "--property", "ElectionRounds:3", "--out", out];
   assert.equal((await quorate(...ask, "--quiet")).code, 1);
   assert.equal((await quorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code, 0);
-  const [name = "", ...others] = readdirSync(out);
+  const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
   assert.deepEqual(others, [], "a trace is written whole, under its name alone");
   const path = join(out, name);
   const trace = readDocument("quorate-trace", readFileSync(path, "utf8"));
@@ -137,7 +137,7 @@ test("progress is judged with its worst case, and lassos are written as traces",
     ["NoDisruption", "violated", 1],
     ["TimeToStableLeader:10", "holds", 10],
   ]);
-  const lassos = readdirSync(out).filter((name) => name.startsWith("etcd-3.1.4."));
+  const lassos = readdirSync(out).filter((name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"));
   for (const name of lassos) {
     const replayed = await quorate("replay", join(out, name));
     assert.equal(replayed.code, 0, replayed.out);
@@ -166,7 +166,7 @@ export const property = { name: "Telling", description: "Nothing is wrong.", che
 test("Ctrl-C ends a search with what is known", async (context) => {
   const path = join(folder(context), "telling.mjs");
   writeFileSync(path, telling);
-  const asked = ["check", "etcd-3.1.4+prevote", "--property", path, "--format", "json"];
+  const asked = ["check", "etcd-3.1.4+prevote", "--delay", "0", "--property", path, "--format", "json"];
   const { child, ended, out } = ofItsOwn(asked);
   child.stderr?.once("data", () => child.kill("SIGINT"));
   assert.equal(await ended, 3);
@@ -189,7 +189,7 @@ test("compare does not search a looser network after the search of a stricter on
   const limits = ["--max-states", "500", "--jobs", "1"];
   const { code, out } = await quorate("compare", "etcd-3.4", "--network", "sync", "--delay", "0", ...limits, "--quiet");
   assert.equal(code, 3);
-  assert.match(out, /stopped by states;/);
-  assert.match(out, /stopped by states on a stricter network;/);
+  assert.match(out, /stop reason: states\)/);
+  assert.match(out, /stop reason: states on a stricter network/);
   assert.match(out, /Safety is not decided in 2 of 2 rows/);
 });

@@ -12,7 +12,9 @@ export interface Said {
 /** Say `--quiet` where there is progress to tell: that goes to the standard error of this process. */
 export async function quorate(...args: readonly string[]): Promise<Said> {
   const said = { out: "", err: "" };
-  const code = await main(args, {
+  // Tests must not write traces into the working directory.
+  const savesByDefault = ["check", "simulate"].includes(args[0] ?? "") && !args.includes("--out");
+  const code = await main(savesByDefault ? [...args, "--no-out"] : args, {
     out: (line) => (said.out += `${line}\n`),
     err: (text) => (said.err += text),
   });

@@ -119,5 +119,5 @@ test("a search that fills the heap is cut, and the process goes on", { skip: whe
     { encoding: "utf8" },
   );
   assert.equal(status, 3);
-  assert.match(stdout, /cut by memory/);
+  assert.match(stdout, /reached the memory limit/);
 });

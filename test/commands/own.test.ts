@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
-import { stripVTControlCharacters } from "node:util";
 
 import { overrideConfig } from "../../model/cluster/regime.ts";
 import { explore, noLimits } from "../../checker/explore/explore.ts";
@@ -16,7 +15,6 @@ import { propertiesIn } from "../../checker/check/user-files.ts";
 import { unreduced } from "../../checker/check/searches.ts";
 import { adapted, observedWhole } from "../../checker/properties/user-property.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
-import { linesOf } from "../../checker/commands/report.ts";
 import type { Regime } from "../../model/cluster/regime.ts";
 
 const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
@@ -78,13 +76,7 @@ test("built-in properties keep their reductions beside one of one's own", async 
   const { results, explorations } = await check(prompt, asked);
   const labels = results.map(({ property, reductions }) => [property, reductions.termNormalization]);
   assert.deepEqual(labels, [["ElectionSafety", true], ["TermsBelow153", false]]);
-  const report = { format: "quorate-report", version: 2, results, explorations } as const;
-  const order = linesOf(report, null).flatMap((line) => {
-    const [first = ""] = stripVTControlCharacters(line).trim().split(/[ ,]/);
-    return ["etcd-3.4+prevote", "ElectionSafety", "TermsBelow153"].includes(first) ? [first] : [];
-  });
-  const variant = "etcd-3.4+prevote";
-  assert.deepEqual(order, [variant, "ElectionSafety", variant, "TermsBelow153"]);
+  assert.equal(explorations.length, 2);
 });
 
 test("a verdict that a bound on campaigns limits says so", async () => {

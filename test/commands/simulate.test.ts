@@ -59,7 +59,7 @@ test("a walk is the same again, takes every kind of action, and each is enabled"
 });
 
 const usual: SimulateOptions = {
-  seed: 1, walks: 60, steps: 200, property: [], expect: [], format: "json", quiet: true,
+  seed: 1, walks: 60, steps: 200, property: [], expect: [], format: "json", quiet: true, out: false,
 };
 
 async function simulated(variant: string, options: Partial<SimulateOptions>) {
@@ -134,12 +134,12 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
   }
 });
 
-test("walks that find nothing are cut, exit code 3, the same bytes again, and never hold", async () => {
+test("walks that find nothing exit 0, the same bytes again, and never hold", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
   const [first, second] = [await simulated("etcd-3.4", options), await simulated("etcd-3.4", options)];
   const withoutRun = ({ text }: { text: string }): unknown =>
     ({ ...(JSON.parse(text) as object), run: null });
-  assert.equal(first.code, 3);
+  assert.equal(first.code, 0);
   assert.deepEqual(withoutRun(first), withoutRun(second));
   const read = readDocument("quorate-simulation", first.text);
   assert.ok(read.ok);
@@ -151,7 +151,7 @@ test("walks that find nothing are cut, exit code 3, the same bytes again, and ne
   const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
   assert.equal((await simulated("etcd-3.4", expected)).code, 0);
   const { text } = await simulated("etcd-3.4", { ...options, format: "text" });
-  assert.match(text, /not violated; that proves nothing/);
+  assert.match(text, /No violation in 3 walks \(seed 1, 180 steps\)/);
 });
 
 test("what a walk cannot judge is refused with what it can", async () => {
@@ -159,4 +159,10 @@ test("what a walk cannot judge is refused with what it can", async () => {
     assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
   await refusal("Luck", /no safety property "Luck".*Known: safety, ElectionSafety/);
   await refusal("ElectionRounds:3", /is a bound, which no walk keeps/);
+});
+
+test("stops at the first violation", async () => {
+  const { code, text } = await simulated("mutant:two-votes-in-one-term", { seed: 3, format: "text" });
+  assert.equal(code, 1);
+  assert.match(text, /Found 1 violation in 1 walk /);
 });

@@ -119,7 +119,7 @@ test("where nothing may be written, a command says so once", async (context) => 
 /** The first is violated soon, and its trace is written; the second would take minutes. */
 const asked = [
   "check", "mutant:two-votes-in-one-term", "etcd-3.1.4+prevote", "--property", "ElectionSafety",
-  "--max-seconds", "60", "--quiet",
+  "--delay", "0", "--max-seconds", "60", "--quiet",
 ];
 
 /** Sends the signal once the first document is there, in the midst of the second search. */
@@ -131,7 +131,7 @@ async function signalled(signal: NodeJS.Signals, out: string): Promise<Ended> {
 }
 
 const documentsIn = (out: string): readonly string[] =>
-  readdirSync(out).filter((name) => !name.startsWith("."));
+  readdirSync(out).filter((name) => name.endsWith(".json"));
 
 function assertWhole(out: string): void {
   const names = documentsIn(out);
@@ -148,7 +148,7 @@ for (const signal of isDeep ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as
     const { status, stdout, stderr } = await signalled(signal, out);
     // What is violated weighs more than what is cut.
     assert.deepEqual([status, stderr], [1, ""]);
-    assert.match(stdout, /cut by interrupted/);
+    assert.match(stdout, /Search incomplete: interrupted/);
     assertWhole(out);
   });
 }

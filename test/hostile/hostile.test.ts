@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import test from "node:test";
 
-import { githubOf } from "../../checker/commands/report.ts";
+import { formatGithub } from "../../checker/report/github.ts";
 import { UsageError, terminalText } from "../../checker/usage-error.ts";
 import { invalidPart } from "../../traces/formats/parse-json.ts";
 import { explain } from "../../traces/explain/explain.ts";
@@ -66,8 +66,8 @@ test("JSON that nests beyond all need is refused, and says where", () => {
 
 test("a report's lines for GitHub hold no command of a name's", () => {
   const result = { variant: "v\n::error::x", scenario: "s", property: "p,a:b", verdict: "violated", network: {} };
-  const report = { results: [result], explorations: [] } as unknown as Parameters<typeof githubOf>[0];
-  const lines = githubOf(report).split("\n");
+  const report = { results: [result], explorations: [] } as unknown as Parameters<typeof formatGithub>[0];
+  const lines = formatGithub(report).split("\n");
   assert.equal(lines.length, 2);
   assert.match(lines[0] ?? "", /^::error title=quorate%3A p%2Ca%3Ab violated \(v%0A%3A%3Aerror/);
 });

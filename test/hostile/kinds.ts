@@ -15,7 +15,9 @@ import { terminalText } from "../../checker/usage-error.ts";
 import { scenarioIn, variantIn } from "../../checker/check/user-files.ts";
 import type { Random } from "../../checker/simulate/simulate.ts";
 import { readPlan } from "../../checker/sweep/jobs.ts";
-import { githubOf, junitOf, linesOf } from "../../checker/commands/report.ts";
+import { formatResult, formatSavedFiles } from "../../checker/report/check.ts";
+import { formatGithub } from "../../checker/report/github.ts";
+import { formatJunit } from "../../checker/report/junit.ts";
 import type { Report } from "../../traces/formats/document.ts";
 import { breachOf, endOf } from "./judge.ts";
 import { mutatedBytes, mutatedJson, one, strangeTexts } from "./mutate.ts";
@@ -137,11 +139,11 @@ async function reported(random: Random): Promise<string | null> {
     trace: text(), depth: 3, notes: [text()], network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   };
   const report = { format: "quorate-report", version: 2, explorations: [], results: [result] } as unknown as Report;
-  const github = githubOf(report);
+  const github = formatGithub(report);
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0) return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
-  const xml = breachOf({ exit: 0, out: terminalText(junitOf(report)), error: "" }, [0], "xml");
-  const plain = { exit: 0, out: terminalText(linesOf(report, text()).join("\n")), error: "" };
+  const xml = breachOf({ exit: 0, out: terminalText(formatJunit(report)), error: "" }, [0], "xml");
+  const plain = { exit: 0, out: terminalText([...report.results.flatMap(formatResult), ...formatSavedFiles(report.results, text())].join("\n")), error: "" };
   return xml ?? breachOf(plain, [0], "terminal");
 }

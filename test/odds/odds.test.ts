@@ -100,7 +100,7 @@ test("the text answers first and fits on a screen", () => {
   const { text, exit } = printed({ atLeast: [3, 13] });
   const lines = text.split("\n");
   assert.equal(exit, 0);
-  assert.equal(lines[0], "etcd-3.1.4, rejoin, instant messages, heartbeat 300 ms, timeout 900 ms");
+  assert.equal(lines[0], "etcd-3.1.4, rejoin, synchronous network, heartbeat 300 ms, timeout 900 ms");
   assert.match(lines[1] ?? "", /^ {2}3 s or more has probability \d+\.\d+ % \(1 in \d+/);
   assert.match(lines[2] ?? "", /^ {2}13 s or more has probability /);
   assert.ok(lines.length <= 36, `${lines.length} lines`);

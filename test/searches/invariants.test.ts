@@ -296,6 +296,6 @@ test("bounds on counts are broken just beyond their number", () => {
   assert.equal(rounds?.checkState?.(seen(4, 0)), "there have been 4 campaigns");
   const stepDowns = propertyNamed("StepDowns:0");
   assert.equal(stepDowns?.checkState?.(seen(9, 0)), null);
-  assert.equal(stepDowns?.checkState?.(seen(0, 1)), "leaders were deposed 1 time");
+  assert.equal(stepDowns?.checkState?.(seen(0, 1)), "leaders stepped down 1 time");
   assert.equal(stepDowns?.relevant(seen(0, 0)), false);
 });

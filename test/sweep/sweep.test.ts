@@ -113,11 +113,11 @@ test("the stored answers are what the checker finds now", async () => {
 test("with pre-vote the wait is at most two election timeouts, and four less two ticks if a message is lost", () => {
   for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
-    if (row.get("loss") === "0") assert.equal(row.get("seconds, worst"), (electionTick / 5).toFixed(1));
+    if (row.get("loss") === "0") assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
     else if (row.get("TimeToStableLeader") !== "unknown") assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
   }
   const without = stored.filter((row) => /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""));
-  for (const row of without.filter((one) => one.get("loss") === "0")) assert.equal(row.get("seconds, worst"), "∞");
+  for (const row of without.filter((one) => one.get("loss") === "0")) assert.equal(row.get("recovery, worst (s)"), "unbounded");
 });
 
 /* Plans: a matrix becomes cells, each named by what it asks. */

@@ -114,6 +114,8 @@ const resultFields = {
   depth: optional(count),
   /** The name of the trace's file. */
   trace: optional(name),
+  /** The name of the counterexample's HTML report. */
+  html: optional(name),
   /** The verdict that `--expect` asked for. */
   expected: optional(verdict),
   /** What limits the verdict, in words: a bound that was hit, or a property that nothing exercised. */
@@ -141,7 +143,39 @@ const exploration = whole({
 });
 export type Exploration = Document<typeof exploration>;
 
+/** The header of a text report. */
+const assumptions = whole({
+  model: text,
+  scenario: text,
+  network: text,
+  clocks: text,
+  bounds: Type.Array(text),
+  /** The faults and client requests that may occur. */
+  faults: Type.Array(text),
+  excludedFaults: Type.Array(text),
+  /** Null if no checked property depends on fairness. */
+  fairness: textOrNull,
+});
+export type Assumptions = Document<typeof assumptions>;
+
+const checkSummary = whole({
+  variant: name,
+  scenario: name,
+  /** Members, timing, fault budgets and fault targets. */
+  scenarioSettings: scenario,
+  network: configFields.network,
+  bounds: configFields.bounds,
+  assumptions,
+  /** Whether every search visited every state within the bounds. */
+  complete: Type.Boolean(),
+});
+export type CheckSummary = Document<typeof checkSummary>;
+
 export const report = document("quorate-report", "report", "What quorate check found.", {
+  /** One entry for each combination of variant, scenario and network that the results refer to. */
+  checks: optional(Type.Array(checkSummary)),
+  /** The directory that contains the files named by the results. */
+  traceDirectory: optional(text),
   results: Type.Array(result),
   explorations: Type.Array(exploration),
   run: optional(run),
@@ -411,6 +445,7 @@ export const simulation = document("quorate-simulation", "simulation", "What quo
   ...configFields,
   /** The seed of the first walk; each further walk adds 1. */
   seed: count,
+  assumptions,
   walksAsked: count,
   /** The most steps of a walk. */
   stepsOfWalk: count,

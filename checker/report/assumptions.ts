@@ -1,0 +1,177 @@
+/** Describes what a check assumed, so that no report shows a verdict without its bounds. */
+
+import type { Budgets } from "../../model/cluster/regime.ts";
+import { titleOf } from "../../model/cluster/scenarios.ts";
+import type { Link } from "../../model/cluster/scenarios.ts";
+import { wrapped } from "../../traces/explain/text.ts";
+import type { Assumptions, CheckSummary, Exploration } from "../../traces/formats/document.ts";
+import { duration, times } from "../../traces/trace/narrate.ts";
+import { searchBounds } from "../analysis/progress.ts";
+import type { AskedProperties } from "../check/searches.ts";
+import { machineOf } from "../check/machine.ts";
+import { clusterOf } from "../check/setup.ts";
+import type { Setup } from "../check/setup.ts";
+
+/** A budget of this size is never exhausted by a simulation, and is printed as unlimited. */
+export const unlimitedBudget = 1_000_000;
+
+const budgetNouns: Readonly<Record<keyof Budgets, readonly [singular: string, plural: string]>> = {
+  crashes: ["crash", "crashes"],
+  restarts: ["restart", "restarts"],
+  partitions: ["partition", "partitions"],
+  heals: ["heal", "heals"],
+  soloCampaigns: ["campaign while partitioned", "campaigns while partitioned"],
+  proposals: ["client write", "client writes"],
+  transfers: ["leader transfer", "leader transfers"],
+  reads: ["read", "reads"],
+  readRetries: ["read retry", "read retries"],
+  expiries: ["election timeout", "election timeouts"],
+  heartbeats: ["periodic heartbeat", "periodic heartbeats"],
+};
+
+const fairness = "every running member ticks; every message that is not lost arrives";
+
+/** Records what was checked, and whether its searches visited every state within the bounds. */
+export function buildCheckSummary(setup: Setup, asked: AskedProperties, explorations: readonly Exploration[]): CheckSummary {
+  const isComplete = ({ stopReason, endedEarly, boundHits }: Exploration): boolean =>
+    stopReason === null && endedEarly !== true && searchBounds.every((bound) => !boundHits[bound]);
+  return {
+    variant: setup.variant.name,
+    scenario: titleOf(setup.scenario),
+    scenarioSettings: setup.scenario,
+    network: setup.regime.network,
+    bounds: setup.regime.bounds,
+    assumptions: describeAssumptions(setup, asked.progress.length > 0),
+    complete: explorations.every(isComplete),
+  };
+}
+
+/** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
+export function describeAssumptions(setup: Setup, checksProgress: boolean): Assumptions {
+  const { scenario } = setup;
+  const names = machineOf(clusterOf(setup)).members.map(({ name }) => name);
+  return {
+    model: describeModel(setup, names),
+    scenario: `${titleOf(scenario)}: ${scenario.description}`,
+    network: describeNetwork(setup),
+    clocks: describeClocks(setup),
+    bounds: listBounds(setup),
+    faults: listFaults(setup, names),
+    excludedFaults: listExcludedFaults(setup),
+    fairness: checksProgress ? fairness : null,
+  };
+}
+
+function describeModel({ variant, scenario }: Setup, names: readonly string[]): string {
+  const { checkQuorum, preVote } = variant.rules;
+  const options = `CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`;
+  const parts = [`${variant.name} (${options}), ${scenario.members} members`];
+  for (const [id, rules] of Object.entries(scenario.memberOverrides ?? {})) {
+    const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
+    parts.push(`${names[Number(id) - 1]} has ${settings.join(", ")}`);
+  }
+  return parts.join("; ");
+}
+
+function describeNetwork({ regime: { network } }: Setup): string {
+  const order = network.order === "fifo" ? "FIFO" : "any order";
+  switch (network.delay) {
+    case "sync":
+      return `synchronous (messages arrive before any member's next tick), ${order}`;
+    case "async":
+      return `asynchronous (messages take any time), ${order}`;
+    case "lockstep":
+      return `lockstep (members tick in turn; messages take one tick), ${order}`;
+    case 0:
+      return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
+    default:
+      return `bounded delay (up to ${times(network.delay, "tick")} of the receiver), ${order}`;
+  }
+}
+
+function describeClocks({ scenario: { tickMs, electionTick }, regime: { network } }: Setup): string {
+  const skew = network.skew === "async" ? "unbounded skew" : `skew up to ${times(network.skew, "tick")}`;
+  const timeout = `${duration(tickMs * electionTick)} (${electionTick} ticks)`;
+  return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
+}
+
+function listBounds({ scenario, regime: { bounds } }: Setup): string[] {
+  const list = [
+    `${times(bounds.capacity, "message")} per channel`,
+    bounds.maxCampaigns === null ? "any number of election rounds" : times(bounds.maxCampaigns, "election round"),
+  ];
+  if (scenario.oneEntryPerAppend) list.push("one entry per append");
+  return list;
+}
+
+/** Lists the faults and client requests that may occur. */
+function listFaults({ scenario, regime: { network } }: Setup, names: readonly string[]): string[] {
+  const { budgets, targets, broken = [], flappingLinks = [], pauseTicks, unlimitedFaults, steps } = scenario;
+  const counts: string[] = [];
+  const unlimited: string[] = [];
+  const add = (count: number, [singular, plural]: readonly [string, string]): void => {
+    if (count >= unlimitedBudget) unlimited.push(plural);
+    else if (count > 0) counts.push(`${count} ${count === 1 ? singular : plural}`);
+  };
+  for (const [name, nouns] of Object.entries(budgetNouns)) {
+    const isUnlimited = unlimitedFaults === true && (name === "partitions" || name === "heals");
+    add(isUnlimited ? unlimitedBudget : (budgets[name as keyof Budgets] ?? 0), nouns);
+  }
+  add(network.loss, ["lost message", "lost messages"]);
+  add(network.dup, ["duplicated message", "duplicated messages"]);
+
+  const formatLink = ({ from, to, oneWay }: Link): string => `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
+  const faults: string[] = [];
+  if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
+  if (unlimited.length > 0) faults.push(`any number of ${unlimited.join(", ")}`);
+  if (budgets.crashes + budgets.partitions > 0 || (unlimitedFaults === true && flappingLinks.length === 0)) {
+    faults.push(`members that may fail: ${targets.flatMap((id) => names[id - 1] ?? []).join(", ") || "none"}`);
+  }
+  if (pauseTicks !== undefined) faults.push(`a pause of ${times(pauseTicks, "tick")} replaces each partition`);
+  if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
+  if (flappingLinks.length > 0) faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
+  if (steps !== undefined) faults.push(`membership changes: ${steps.join(", ")}`);
+  return faults;
+}
+
+function listExcludedFaults({ scenario, regime: { network } }: Setup): string[] {
+  const { budgets, targets, broken = [], flappingLinks = [], pauseTicks, unlimitedFaults, steps } = scenario;
+  const mayIsolate = targets.length > 0 && (budgets.partitions > 0 || unlimitedFaults === true);
+  const isIncluded = {
+    crashes: targets.length > 0 && budgets.crashes > 0,
+    partitions: (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
+    // With unbounded skew and delay, any member may stand still for any time.
+    pauses: (mayIsolate && pauseTicks !== undefined) || network.skew === "async",
+    "message loss": network.loss > 0,
+    duplication: network.dup > 0,
+    reordering: network.order === "any",
+    "client writes": budgets.proposals > 0,
+    reads: (budgets.reads ?? 0) > 0,
+    "leader transfers": budgets.transfers > 0,
+    "membership changes": steps !== undefined,
+  };
+  return Object.entries(isIncluded).flatMap(([name, included]) => (included ? [] : [name]));
+}
+
+/** Formats a labeled paragraph of a report, wrapped to 80 columns. */
+const formatField = (label: string, text: string): readonly string[] =>
+  wrapped(text, label.padEnd(10), " ".repeat(10), 80);
+
+/** Formats the header of a report. Empty fields are omitted. */
+export function formatAssumptions(assumptions: Assumptions): string[] {
+  const fields = {
+    Model: assumptions.model,
+    Scenario: assumptions.scenario,
+    Network: assumptions.network,
+    Clocks: assumptions.clocks,
+    Bounds: assumptions.bounds.join(", "),
+    Faults: assumptions.faults.join("; "),
+    Excluded: assumptions.excludedFaults.join(", "),
+    Fairness: assumptions.fairness,
+  };
+  return Object.entries(fields).flatMap(([label, text]) => (text ? formatField(label, text) : []));
+}
+
+/** Returns the header and the completeness of a check as one text, for CI formats. */
+export const summarizeCheck = ({ assumptions, complete }: CheckSummary): string =>
+  [...formatAssumptions(assumptions), ...formatField("Search", complete ? "complete" : "incomplete")].join("\n");

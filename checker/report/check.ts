@@ -1,0 +1,153 @@
+/** Formats the text report of `quorate check`: assumptions, verdicts, counterexamples and search statistics. */
+
+import { join } from "node:path";
+
+import { wrapped } from "../../traces/explain/text.ts";
+import type { CheckSummary, Exploration, Result, Trace } from "../../traces/formats/document.ts";
+import { colours } from "../commands/terminal.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import { formatAssumptions } from "./assumptions.ts";
+import { formatCounterexample } from "./counterexample.ts";
+import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
+
+/** Results that share one variant, scenario and network model. */
+export interface CheckSection {
+  readonly summary: CheckSummary;
+  readonly results: readonly Result[];
+  readonly explorations: readonly Exploration[];
+  /** The traces of the violated properties. */
+  readonly counterexamples: readonly Trace[];
+}
+
+export interface TextOptions {
+  /** The directory that the results' file names are relative to; null if nothing was saved. */
+  readonly directory: string | null;
+  /** Lists every invariant, every counterexample and each search's statistics. */
+  readonly verbose: boolean;
+}
+
+const pageWidth = 80;
+
+export const formatCount = (value: number): string => value.toLocaleString("en");
+
+/** Returns the lines of the report. */
+export function formatCheckReport(sections: readonly CheckSection[], options: TextOptions): string[] {
+  const results = sections.flatMap((section) => section.results);
+  const paragraphs = [
+    ...sections.flatMap((section) => formatSection(section, options.verbose)),
+    [formatConclusion(results), ...formatSavedFiles(results, options.directory)],
+  ];
+  return paragraphs.flatMap((lines) => ["", ...lines]).slice(1);
+}
+
+function formatSection(section: CheckSection, verbose: boolean): (readonly string[])[] {
+  const { summary, results, counterexamples } = section;
+  return [
+    formatAssumptions(summary.assumptions),
+    (verbose ? results : collapseSafety(results)).flatMap(formatResult),
+    ...(verbose ? counterexamples : selectCounterexamples(counterexamples)).map(formatCounterexample),
+    [...formatSearch(section), ...(verbose ? section.explorations.flatMap(formatStatistics) : []), ...formatNetworkNote(section)],
+  ];
+}
+
+/** Counterexamples of one kind usually show the same fault, so only the shortest of each kind is printed. */
+function selectCounterexamples(traces: readonly Trace[]): Trace[] {
+  const sorted = traces.toSorted((a, b) => a.steps.length - b.steps.length);
+  return sorted.filter((trace) => trace === sorted.find(({ kind }) => kind === trace.kind));
+}
+
+/** Merges the rows of safety invariants that are not violated and have the same verdict and notes. */
+function collapseSafety(results: readonly Result[]): readonly Result[] {
+  const safety = results.filter(({ property }) => safetyProperties.some(({ name }) => name === property));
+  if (safety.length < safetyProperties.length) return results;
+  const keyOf = ({ verdict, reason, notes, expected }: Result): string => JSON.stringify([verdict, reason, notes, expected]);
+  const candidates = safety.filter(({ verdict }) => verdict !== "violated");
+  const groups = candidates.map((a) => candidates.filter((b) => keyOf(a) === keyOf(b)));
+  const [largest = []] = groups.sort((a, b) => b.length - a.length);
+  const [first] = largest;
+  if (first === undefined || largest.length === 1) return results;
+  const count = largest.length === safety.length ? `${safety.length} invariants` : `${largest.length} of ${safety.length}`;
+  return [{ ...first, property: `Safety (${count})` }, ...results.filter((result) => !largest.includes(result))];
+}
+
+/** Formats one row of the verdict table, followed by its notes. */
+export function formatResult(result: Result): string[] {
+  const { property, verdict, reason, expected, notes = [] } = result;
+  let paint = verdict === "unknown" ? colours.yellow : colours.red;
+  if (isAsExpected(result)) paint = colours.green;
+  const details = reason === undefined ? [] : [reason];
+  if (expected !== undefined) details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
+  const name = `  ${property.padEnd(24)} `;
+  const indent = " ".repeat(name.length + 10);
+  const [first = "", ...rest] = wrapped(details.join(" "), indent, indent, pageWidth);
+  return [
+    `${name}${paint(verdict)}${first.slice(name.length + verdict.length)}`.trimEnd(),
+    ...rest,
+    ...notes.flatMap((note) => wrapped(`Note: ${note}`, "    ", "      ", pageWidth)),
+  ];
+}
+
+const stopReasons: Readonly<Record<string, string>> = {
+  states: "reached --max-states",
+  time: "reached --max-seconds",
+  memory: "reached the memory limit",
+};
+
+/** Turns a `stopReason` into a phrase such as "reached --max-states" or "interrupted". */
+export const describeStopReason = (reason: string): string => stopReasons[reason] ?? reason;
+
+function formatSearch({ summary, explorations }: CheckSection): readonly string[] {
+  const sum = (field: "states" | "transitions" | "frontier"): string =>
+    formatCount(explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0));
+  const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
+  const size = `${sum("states")} states, ${sum("transitions")} transitions, depth ${depth}`;
+  if (summary.complete) return [`Search complete: ${size}.`];
+  const reasons = [...new Set(explorations.flatMap(({ stopReason }) => stopReason ?? []))].map(describeStopReason);
+  let text = `Search incomplete: a bound excluded some steps (${size}).`;
+  if (reasons.length > 0) {
+    text = `Search incomplete: ${reasons.join(", ")} (${sum("states")} states found, ${sum("frontier")} unexplored).`;
+  } else if (explorations.some(({ endedEarly }) => endedEarly === true)) {
+    text = `Search stopped at the counterexample: ${size}.`;
+  }
+  return wrapped(text, "", "  ", pageWidth);
+}
+
+function formatStatistics({ states, transitions, depth, boundHits, actions }: Exploration, i: number): string[] {
+  const listCounts = (counts: Exploration["actions"]): string =>
+    Object.entries(counts).flatMap(([name, count]) => (count > 0 ? [`${name} ${formatCount(count)}`] : [])).join(", ");
+  const unused = Object.keys(actions).filter((kind) => actions[kind] === 0).join(", ");
+  const details = { "actions taken": listCounts(actions), "actions never taken": unused, "steps excluded by": listCounts(boundHits) };
+  return [
+    `  Search ${i + 1}: ${formatCount(states)} states, ${formatCount(transitions)} transitions, depth ${depth}`,
+    ...Object.entries(details).flatMap(([label, text]) => wrapped(`${label}: ${text || "none"}`, "    ", "      ", pageWidth)),
+  ];
+}
+
+/** Explains how far a liveness verdict depends on the network model, without claiming a result for another one. */
+function formatNetworkNote({ summary, results, counterexamples }: CheckSection): readonly string[] {
+  if (summary.assumptions.fairness === null) return [];
+  const adversary =
+    "Raft relies on random timeouts, so a scheduler that controls both timeouts and delays can prevent an " +
+    "election from succeeding, with or without PreVote.";
+  if (summary.network.delay === "sync" && results.every(({ verdict }) => verdict === "holds")) {
+    return wrapped(`Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`, "", "  ", pageWidth);
+  }
+  if (summary.network.delay !== "sync" && counterexamples.some(({ kind }) => kind === "lasso")) {
+    return wrapped(`Not checked: whether the cycle needs delayed messages (use --network sync). ${adversary}`, "", "  ", pageWidth);
+  }
+  return [];
+}
+
+function formatConclusion(results: readonly Result[]): string {
+  const totals = `Result: ${summarizeVerdicts(results)}`;
+  if (results.every(({ verdict }) => verdict === "holds")) return colours.bold(`${totals} within the bounds above.`);
+  const isViolated = results.some(({ verdict }) => verdict === "violated");
+  return colours.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);
+}
+
+/** Lists the saved traces, one unwrapped path per line so that a terminal can open it. */
+export function formatSavedFiles(results: readonly Result[], directory: string | null): string[] {
+  if (directory === null) return [];
+  const names = results.flatMap(({ trace, html }) => [html ?? [], trace ?? []].flat());
+  return names.map((name, i) => `${i === 0 ? "Traces:" : "       "} ${join(directory, name)}`);
+}

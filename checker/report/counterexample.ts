@@ -1,0 +1,169 @@
+/** Formats a counterexample as a table: one row per event, with each member's role and term. */
+
+import { wrapped } from "../../traces/explain/text.ts";
+import type { Trace } from "../../traces/formats/document.ts";
+import type { Fields } from "../../traces/history/life.ts";
+import { headline, narrate, times } from "../../traces/trace/narrate.ts";
+import type { Fact, MembersAt, Story, StoryMoment } from "../../traces/trace/story.ts";
+import { storyOfTrace } from "../../traces/trace/tell.ts";
+
+const pageWidth = 80;
+const minEventWidth = 32;
+const timeWidth = 6;
+
+const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: "L" } as const;
+const legend = "F follower, P pre-candidate, C candidate, L leader, with its term; . unchanged";
+
+interface Row {
+  /** Index of the event's first step. */
+  readonly step: number;
+  readonly time: string;
+  readonly text: string;
+  /** The members after the event. */
+  readonly members: MembersAt;
+  /** Whether to print unchanged members too. */
+  readonly isHeading?: true;
+}
+
+/** Returns the lines of the table. A lasso's cycle is shown once, although the trace holds it twice. */
+export function formatCounterexample(trace: Trace): string[] {
+  const story = storyOfTrace(trace);
+  // With unsynchronized clocks there is no common time, so rows are numbered by step.
+  const isTimed = trace.network.skew !== "async";
+  const events = listEvents(story, isTimed, trace.kind === "counterexample");
+  const start = isTimed ? "0.0" : "0";
+  const rows: Row[] = [
+    { step: 0, time: start, text: "initial state", members: story.initial, isHeading: true },
+    ...markCycle(story, events),
+  ];
+  return [
+    `Counterexample for ${trace.property}: ${describeLength(story)}`,
+    ...formatRows(rows, isTimed ? "time/s" : "step"),
+    `  ${legend}`,
+  ];
+}
+
+function describeLength({ moments, loop }: Story): string {
+  if (loop === null) return moments.length === 0 ? "the initial state" : times(moments.length, "step");
+  const cycle = `a cycle of ${times(loop.lap, "step")}`;
+  return loop.from === 0 ? cycle : `${times(loop.from, "step")}, then ${cycle}`;
+}
+
+/** Lists election events, faults and client requests, and optionally changes to logs. */
+function listEvents(story: Story, isTimed: boolean, includesLogs: boolean): Row[] {
+  const rows: Row[] = [];
+  const addRow = (first: StoryMoment, last: StoryMoment, text: string): void => {
+    const time = isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.at + 1}`;
+    rows.push({ step: first.at, time, text, members: last.after });
+  };
+  for (const passage of narrate({ ...story, loop: null })) {
+    const moments = story.moments.slice(passage.at, passage.to + 1);
+    const [first, last] = [moments[0], moments.at(-1)];
+    if (first === undefined || last === undefined) continue;
+    if (passage.kind === "event") {
+      const details = moments.flatMap((moment) => describeSilentEffects(moment, includesLogs));
+      const facts = moments.flatMap((moment) => moment.facts);
+      const clauses = [...new Set(facts.flatMap((fact) => abbreviateFact(fact, facts) ?? [])), ...details];
+      addRow(first, last, clauses.length > 0 ? clauses.join("; ") : withoutPeriod(passage.says));
+      continue;
+    }
+    for (const moment of moments) {
+      const details = describeSilentEffects(moment, includesLogs);
+      if (details.length > 0) addRow(moment, moment, details.join("; "));
+    }
+  }
+  return rows;
+}
+
+/**
+ * Describes a fact briefly, leaving terms to the table's columns. Equal responses of several members yield the
+ * same text. Returns null if the other facts of the event make this one redundant.
+ */
+function abbreviateFact(fact: Fact, event: readonly Fact[]): string | null {
+  const { member } = fact;
+  const has = (name: string, ...kinds: readonly Fact["kind"][]): boolean =>
+    event.some((other) => other.member === name && kinds.includes(other.kind));
+  if ("candidate" in fact) {
+    const { kind, candidate, isBehind } = fact;
+    if (has(candidate, "elected")) return null;
+    const alike = event.filter(
+      (other) => "candidate" in other && other.kind === kind && other.candidate === candidate && other.isBehind === isBehind,
+    );
+    const voters = [...new Set(alike.map((other) => other.member))].join(", ");
+    const subject = has(candidate, "campaign", "preCampaign") ? "" : `${candidate}'s request `;
+    const responses = {
+      granted: `granted by ${voters}`,
+      rejected: `rejected by ${voters}${isBehind ? " (stale log)" : ""}`,
+      heldLease: `ignored by ${voters} (lease)`,
+      wasAhead: `ignored by ${voters} (old term)`,
+    };
+    return subject + responses[kind];
+  }
+  if (fact.kind === "campaign") return `${member} campaigns`;
+  if (fact.kind === "preCampaign") return `${member} requests pre-votes`;
+  if (fact.kind === "elected") {
+    const subject = has(member, "campaign") ? "" : `${member} is `;
+    return `${subject}elected by ${fact.voters?.join(", ") || "its own vote"}`;
+  }
+  if (fact.kind === "deposed" && fact.by !== null) return `${member} steps down (${fact.by.type} from ${fact.by.from})`;
+  if (fact.kind === "falseLead") return `${member} wrongly treats ${fact.lead} as leader`;
+  if (fact.kind === "follows" || fact.kind === "violated") return null;
+  return withoutPeriod(headline([fact]));
+}
+
+/** Describes the effects of a step that can matter although etcd logs nothing about them. */
+function describeSilentEffects(moment: StoryMoment, includesLogs: boolean): string[] {
+  const { member, step, facts } = moment;
+  const details: string[] = [];
+  const kind = step?.action.kind;
+  if (facts.length === 0 && (kind === "lose" || kind === "duplicate" || kind === "propose")) {
+    details.push(withoutPeriod(moment.says));
+  }
+  const [before, after] = [moment.before.get(member), moment.after.get(member)];
+  if (!includesLogs || before === undefined || after === undefined) return details;
+  if (before.log !== after.log && !facts.some((fact) => fact.kind === "elected")) {
+    details.push(`${member}'s log now ends at index ${after.index}, term ${after.logTerm}`);
+  }
+  if (before.commit !== after.commit) details.push(`${member} sets commit to ${after.commit}`);
+  return details;
+}
+
+const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
+
+/** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
+function markCycle({ loop, moments }: Story, events: readonly Row[]): readonly Row[] {
+  if (loop === null) return events;
+  const start = events.find(({ step }) => step >= loop.from && step < loop.from + loop.lap)?.step ?? loop.from;
+  const end = start + loop.lap;
+  const [before, after] = [moments[start]?.before, moments[end - 1]?.after];
+  if (before === undefined || after === undefined) throw new Error("the trace ends inside its cycle");
+  const cycle = events.filter(({ step }) => step >= start && step < end);
+  const growth = Math.max(...[...after].map(([name, { term = 0 }]) => term - (before.get(name)?.term ?? term)));
+  let text = "Cycle (repeats forever)";
+  if (cycle.length === 0) text = "Cycle (time passes with no further event)";
+  else if (growth > 0) text = `Cycle (terms increase by ${growth} each time)`;
+  const heading: Row = { step: start, time: "-----", text, members: before, isHeading: true };
+  return [...events.filter(({ step }) => step < start), heading, ...cycle];
+}
+
+function formatMember({ up, role, term }: Fields): string {
+  return up === false || role === undefined ? "down" : `${roleLetters[role]} ${term}`;
+}
+
+function formatRows(rows: readonly Row[], timeTitle: string): string[] {
+  const names = [...(rows[0]?.members.keys() ?? [])];
+  const states = rows.map(({ members }) => [...members.values()].map(formatMember));
+  const cellWidth = 2 + Math.max(...[...names, ...new Set(states.flat())].map(({ length }) => length));
+  const eventWidth = Math.max(minEventWidth, pageWidth - timeWidth - 3 - names.length * cellWidth);
+  const formatLine = (time: string, text: string, cells: readonly string[]): string => {
+    const members = cells.map((cell) => cell.padEnd(cellWidth)).join("");
+    return ` ${time.padStart(timeWidth)}  ${text.padEnd(eventWidth)}  ${members}`.trimEnd();
+  };
+  const lines = [formatLine(timeTitle, "event", names)];
+  for (const [i, { time, text, isHeading }] of rows.entries()) {
+    const cells = (states[i] ?? []).map((cell, j) => (isHeading || cell !== states[i - 1]?.[j] ? cell : "."));
+    const [first = "", ...rest] = wrapped(text, "", "  ", eventWidth);
+    lines.push(formatLine(time, first, cells), ...rest.map((line) => formatLine("", line, [])));
+  }
+  return lines;
+}

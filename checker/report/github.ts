@@ -1,0 +1,28 @@
+/** Formats a report as GitHub Actions annotations. */
+
+import type { Report, Result } from "../../traces/formats/document.ts";
+import { summarizeCheck } from "./assumptions.ts";
+import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
+
+/** Emits an error per unexpected verdict (a warning if it is unknown), then a notice with totals and bounds. */
+export function formatGithub({ results, checks = [] }: Report): string {
+  const unexpected = results.filter((result) => !isAsExpected(result));
+  const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
+  const notice = [totals, ...checks.map(summarizeCheck)].join("\n\n");
+  return [...unexpected.map(formatAnnotation), `::notice title=quorate::${escapeData(notice)}`].join("\n");
+}
+
+function formatAnnotation({ variant, scenario, property, verdict, reason, expected, trace }: Result): string {
+  const lines = [`${property}: ${verdict}`];
+  if (reason !== undefined) lines.push(reason);
+  if (expected !== undefined) lines.push(`expected: ${expected}`);
+  if (trace !== undefined) lines.push(`trace: ${trace}`);
+  // A comma or a colon would end the title.
+  const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scenario})`)
+    .replaceAll(":", "%3A")
+    .replaceAll(",", "%2C");
+  return `::${verdict === "unknown" ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
+}
+
+const escapeData = (text: string): string =>
+  text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");

@@ -1,0 +1,35 @@
+/** Formats a report as JUnit XML, with one test case per property. */
+
+import type { Report, Result } from "../../traces/formats/document.ts";
+import { summarizeCheck } from "./assumptions.ts";
+import { isAsExpected } from "./expectations.ts";
+
+export function formatJunit({ results, checks = [] }: Report): string {
+  const failures = results.filter((result) => !isAsExpected(result)).length;
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites tests="${results.length}" failures="${failures}">`,
+    `  <testsuite name="quorate" tests="${results.length}" failures="${failures}">`,
+    ...results.flatMap(formatTestCase),
+    `    <system-out>${escapeXml(checks.map(summarizeCheck).join("\n\n"))}</system-out>`,
+    "  </testsuite>",
+    "</testsuites>",
+  ].join("\n");
+}
+
+function formatTestCase(result: Result): readonly string[] {
+  const { variant, scenario, property, verdict, reason } = result;
+  const start = `    <testcase classname="${escapeXml(`${variant}.${scenario}`)}" name="${escapeXml(property)}"`;
+  if (isAsExpected(result)) return [`${start}/>`];
+  const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
+  return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];
+}
+
+/**
+ * XML 1.0 forbids some characters even when escaped, so they are replaced. Line endings are escaped because
+ * parsers would otherwise normalize them to spaces in attributes.
+ */
+const escapeXml = (text: string): string =>
+  text
+    .replaceAll(/[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, "?")
+    .replaceAll(/[&<>"\t\n\r]/g, (character) => `&#${character.charCodeAt(0)};`);

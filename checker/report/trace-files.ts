@@ -1,0 +1,46 @@
+/** Saves the traces of a command as JSON and HTML. */
+
+import { join } from "node:path";
+
+import type { Trace } from "../../traces/formats/document.ts";
+import { documentText, traceFileName, writeWhole } from "../../traces/formats/write.ts";
+import { UsageError } from "../usage-error.ts";
+
+/** A failed write does not throw, so that the command can print its results before it reports the error. */
+export class TraceFiles {
+  /** The output directory, or null if nothing is saved. */
+  readonly directory: string | null;
+  #error: string | null = null;
+
+  /** @param out - The value of `--out`: false for `--no-out`, undefined for the default directory. */
+  constructor(out: string | false | undefined) {
+    this.directory = out === false ? null : (out ?? "traces-out");
+  }
+
+  /** Returns the name of the file within the directory, or null if it was not saved. */
+  saveJson(trace: Trace): string | null {
+    return this.#save(traceFileName(trace), documentText(trace));
+  }
+
+  /** Returns the name of the file within the directory, or null if it was not saved. */
+  async saveHtml(trace: Trace): Promise<string | null> {
+    if (this.directory === null || this.#error !== null) return null;
+    const { tracePage } = await import("../../traces/viewer/page.tsx");
+    const name = traceFileName(trace);
+    const html = await tracePage(trace, { jsonPath: join(this.directory, name) });
+    return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
+  }
+
+  /** @throws UsageError for the first file that could not be written. */
+  throwIfFailed(): void {
+    if (this.#error !== null) throw new UsageError(this.#error);
+  }
+
+  #save(name: string, text: string): string | null {
+    if (this.directory === null) return null;
+    const written = writeWhole(this.directory, name, text);
+    if (written.ok) return name;
+    this.#error ??= written.error;
+    return null;
+  }
+}
