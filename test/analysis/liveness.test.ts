@@ -79,7 +79,7 @@ test("a good state stays possible unless only a fault leads there", () => {
   assert.deepEqual(holds, { kind: "holds" });
   const found = alwaysEventuallyPossible(graph, good, { without: fault });
   const path = { states: [0, 1], edges: [0] };
-  assert.deepEqual(found, { kind: "violated", states: 1, path });
+  assert.deepEqual(found, { kind: "violated", canReach: Uint8Array.of(1, 0, 1), states: 1, path });
 });
 
 /** The same by brute force, over pairs of states. */

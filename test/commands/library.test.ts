@@ -25,7 +25,7 @@ test("check gives results, what shows them, and what was explored", async () => 
   );
   assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
   assert.equal(explorations[0]?.stopReason, null);
-  assert.equal((await quorate.check(prompt)).results.length, 10, "by default all of safety");
+  assert.equal((await quorate.check(prompt)).results.length, 12, "by default safety, liveness and election rounds");
 });
 
 test("a search is cut by its limits and by its signal, and tells its progress", async () => {

@@ -130,7 +130,7 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
     ["b.mjs", "export const properties = [{ name: 'B', description: 's', checkTransition: () => null }];", "B"],
     ["c.cjs", "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };", "C"],
     ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
-    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Mend the file/],
+    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
     ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: is no object with name/],
     ["i.ts", "export const property = { name: 'I', description: 's', broken: () => null };", /broken: is not one of name/],

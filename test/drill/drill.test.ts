@@ -236,7 +236,7 @@ test("the table has a line per setting, and says what does not hold", () => {
   const [, , row = ""] = markdownTable(drillTable(drill.rows)).split("\n");
   assert.equal(
     row,
-    "| rejoin | etcd-3.4 | 1 of 2 | 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
+    "| rejoin | etcd-3.4 | 1 of 2 | 2 of 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
   );
   assert.deepEqual(failedChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
 });
