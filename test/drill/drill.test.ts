@@ -253,7 +253,7 @@ test("many runs are told as a table of their own, with what they cannot show", (
   assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so this is a real difference/);
   assert.match(textOf([run]), /^Servers and model agree, as far as 1 run can show\.\n/);
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
-  assert.match(other, /^Not everything could be compared[^]*while the machine is idle/);
+  assert.match(other, /^Not everything could be compared[^]*1 run not compared, because the member returned/);
 });
 
 /* What a drill refuses: anything that could lead it to a cluster that is not its own. */
