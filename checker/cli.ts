@@ -137,7 +137,6 @@ const addCompare: Add = (quorate, setExit, out) => {
   withQuiet(quorate.command("incident"))
     .description("reproduce the etcd 3.1.4 incident, verify the fix")
     .option("--out <dir>", "folder for traces and pages", join("traces-out", "incident"))
-    .option("--full", "search again for what is recorded, in some minutes", false)
     .action(async (options: IncidentOptions) => {
       const { incident } = await import("./commands/incident.ts");
       setExit(await incident(options, out));

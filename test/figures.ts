@@ -1,16 +1,12 @@
-/**
- * The figures and tables of the README, from what the checker finds: `npm run figures` makes them
- * anew and writes them into the README; a test compares what stands there.
- */
+/** Results of long searches, stored in test/golden. `npm run figures` computes them again. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { incidentVariants } from "../checker/commands/compare.ts";
-import { compared, rarity } from "../checker/commands/incident.ts";
 import { variants } from "../model/cluster/variants.ts";
-import type { Comparison, ComparisonRow } from "../traces/formats/document.ts";
+import type { Comparison } from "../traces/formats/document.ts";
 import { readDocument } from "../traces/formats/validate-document.ts";
 import { quorate } from "./commands/in-process.ts";
 import { writeReductions } from "./searches/reductions-figure.ts";
@@ -79,33 +75,6 @@ function read(text: string, name: string): Comparison {
   return { format, version, rows };
 }
 
-/** How long it takes until a leader stays, after a higher term has come back. */
-function incidentTable(rows: readonly ComparisonRow[]): string {
-  const shown = compared.flatMap(({ variant, title }) =>
-    rows.filter((row) => row.variant === variant).map((row) => ({ title, row })),
-  );
-  return [
-    "| until a leader stays | on average | at worst | 13 s or more |",
-    "| --- | --- | --- | --- |",
-    ...shown.map(({ title, row: { ticks, tickMs, meanSeconds, atLeast13s } }) => {
-      const worst = typeof ticks === "number" ? `${((ticks * tickMs) / 1000).toFixed(1)} s` : "no bound";
-      return `| ${[title, `${meanSeconds?.toFixed(1)} s`, worst, rarity(atLeast13s ?? 0)].join(" | ")} |`;
-    }),
-  ].join("\n");
-}
-
-/** The README with its table as it should be. */
-export const withFigures = (readme: string): string =>
-  replaced(readme, "incident", incidentTable(stored("prompt").rows));
-
-function replaced(readme: string, name: string, text: string): string {
-  const [start, end] = [`<!-- figure: ${name} -->`, `<!-- end: ${name} -->`];
-  const from = readme.indexOf(start);
-  const to = readme.indexOf(end);
-  if (from === -1 || to < from) throw new Error(`the README has no place for the figure ${name}`);
-  return `${readme.slice(0, from + start.length)}\n\n${text}\n\n${readme.slice(to)}`;
-}
-
 async function main(names: readonly string[]): Promise<void> {
   const wanted = names.length === 0 ? figures : figures.filter(({ name }) => names.includes(name));
   for (const figure of wanted) {
@@ -113,8 +82,6 @@ async function main(names: readonly string[]): Promise<void> {
     writeFileSync(golden(figure.name), `${JSON.stringify(await computed(figure), null, 1)}\n`);
   }
   if (names.length === 0 || names.includes("reductions")) await writeReductions();
-  const path = join(root, "README.md");
-  writeFileSync(path, withFigures(readFileSync(path, "utf8")));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) await main(process.argv.slice(2));

@@ -48,15 +48,14 @@ test("the command line begins with little code", () => {
   assert.ok(bytes < 110_000, `${bytes} bytes in ${[...reached].join(", ")}`);
 });
 
-const readme = ["README.md", join("checker", "README.md")]
+const examples = join(root, "checker", "examples");
+const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
   .map((path) => readFileSync(join(root, path), "utf8"))
   .join("\n");
 
 test("each command that the README shows with its output prints that", { skip: whenDeep }, () => {
   cpSync(join(root, "test", "logs", "samples"), join(folder, "test", "logs", "samples"), { recursive: true });
-  for (const [, name = "", text = ""] of readme.matchAll(/`(my-[\w.-]+)`[^\n]*\n(?:[^`\n][^\n]*\n)*\n```\w+\n([^]*?)\n```/g)) {
-    writeFileSync(join(folder, name), `${text}\n`);
-  }
+  cpSync(examples, join(folder, "checker", "examples"), { recursive: true });
   const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(([, block = ""]) => block);
   for (const part of blocks.flatMap((block) => block.split(/^\$ /m).slice(1))) {
     const [line = "", ...expected] = part.trimEnd().split("\n");
@@ -76,7 +75,7 @@ function shows(printed: readonly string[], [first, ...rest]: readonly string[]):
 }
 
 test("pages and threads work there, and a queue needs what it names", { skip: whenDeep }, () => {
-  const [trace = ""] = readdirSync(join(folder, "traces-out"));
+  const [trace = ""] = readdirSync(join(folder, "traces-out"), { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".trace.json"));
   assert.match(quorate("export", join("traces-out", trace), "--to", "html"), /^exit 0\n<!doctype html>/i);
   const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
   const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
@@ -85,10 +84,12 @@ test("pages and threads work there, and a queue needs what it names", { skip: wh
   assert.match(quorate("worker", "--queue", "redis://127.0.0.1"), /^exit 2\nquorate: .*npm install bullmq ioredis\n$/);
 });
 
-const programs = [...readme.matchAll(/^```ts\n(import \{[^}]*\} from "quorate";[^]*?)\n```$/gm)];
+const programs = readdirSync(examples)
+  .map((name) => readFileSync(join(examples, name), "utf8"))
+  .filter((text) => /^import .* from "quorate";$/m.test(text));
 
-test("each program of the README prints what its comments say", { skip: whenDeep }, () => {
-  for (const [, program = ""] of programs) {
+test("each example program prints what its comments say", { skip: whenDeep }, () => {
+  for (const program of programs) {
     writeFileSync(join(folder, "example.mjs"), program);
     const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], { cwd: folder, encoding: "utf8" });
     const expected = [...program.matchAll(/^\/\/ (.*)$/gm)].map(([, line = ""]) => line);
@@ -98,10 +99,10 @@ test("each program of the README prints what its comments say", { skip: whenDeep
 
 test("they fit the types of the package", { skip: isDeep ? false : "only in npm run test:deep" }, () => {
   const names = programs.map((_, at) => `example-${at}.mts`);
-  programs.forEach(([, program = ""], at) => writeFileSync(join(folder, names[at] ?? ""), program));
+  programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
   const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
-  const strict = ["--noEmit", "--strict", "--exactOptionalPropertyTypes", "--module", "nodenext"];
+  const strict = ["--noEmit", "--strict", "--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes", "--module", "nodenext"];
   const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
   assert.equal(spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout, "");
 });

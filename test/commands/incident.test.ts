@@ -1,49 +1,76 @@
-/** The first screen that a user sees: short, computed, and true. */
+/** `quorate incident`, the committed traces that it regenerates, and the README's table of its results. */
 
 import assert from "node:assert/strict";
-import { existsSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 
-import { recorded } from "../../checker/commands/incident.ts";
+import { replay } from "../../checker/api.ts";
+import { valid } from "../../checker/usage-error.ts";
+import type { Trace } from "../../traces/formats/document.ts";
 import { readDocument } from "../../traces/formats/validate-document.ts";
-import { stored } from "../figures.ts";
+import { root } from "../figures.ts";
+import { historyIn } from "../validate/asking.ts";
+import { assertMatchesLogs } from "../validate/matching.ts";
 import { quorate } from "./in-process.ts";
-import { whenDeep } from "../deep.ts";
 
-test("the incident is one screen, with pages that are there", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const { code, out } = await quorate("incident", "--out", folder, "--quiet");
+const examples = join(root, "traces/examples");
+const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
+const readExample = (file: string): Trace => valid(readDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
+
+test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const { code, out } = await quorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
   assert.ok(lines.length <= 32, `${lines.length} lines`);
-  assert.deepEqual(lines.filter((line) => line.length > 80 && !line.includes(folder)), []);
-  assert.match(out, /deposed 3 leaders\s+in 5 s\. Then it lost 3 elections/);
-  assert.match(out, /etcd 3\.1\.4 +3\.7 s +no bound +1 in 900\n/);
-  assert.match(out, /etcd 3\.4 --pre-vote +2\.4 s +3\.0 s +never\n/);
-  const index = readFileSync(join(folder, "index.html"), "utf8");
-  const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(([, to = ""]) => to);
-  assert.equal(links.length, 7);
-  assert.deepEqual(links.filter((to) => !existsSync(join(folder, to))), []);
-  for (const name of readdirSync(folder).filter((one) => one.endsWith(".json"))) {
-    assert.ok(readDocument("quorate-trace", readFileSync(join(folder, name), "utf8")).ok, name);
+  assert.deepEqual(lines.filter((line) => line.length > 80 && !line.includes(directory)), []);
+  assert.match(out.replaceAll(/\s+/g, " "), /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election/);
+
+  const readme = readFileSync(join(root, "README.md"), "utf8").replaceAll(/ +/g, " ");
+  const rows = lines.filter((line) => /^ {2}(Safety|Liveness|Election|Recovery|Chance)/.test(line));
+  assert.equal(rows.length, 6);
+  for (const row of rows) assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
+
+  const index = readFileSync(join(directory, "index.html"), "utf8");
+  const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(([, target = ""]) => target);
+  assert.equal(new Set(links).size, 7);
+  assert.deepEqual(links.filter((target) => !existsSync(join(directory, target))), []);
+
+  for (const file of exampleFiles) {
+    if (process.env["UPDATE"] === "1") copyFileSync(join(directory, file), join(examples, file));
+    const isCurrent = readFileSync(join(directory, file)).equals(readFileSync(join(examples, file)));
+    assert.ok(isCurrent, `${file} has changed: run this test with UPDATE=1 and review the diff`);
   }
 });
 
-test("what the incident calls recorded is what the long searches found", () => {
-  const late = stored("incident").rows.find(
-    ({ variant, network }) => variant === "etcd-3.4+prevote" && network.delay !== "sync",
-  );
-  assert.equal(recorded.isBounded, late?.eventuallyStableLeader === "holds");
+test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
+  const log = join(root, "test/logs/samples/incident.txt");
+  const trace = readExample("incident.trace.json");
+  assertMatchesLogs(trace, await historyIn(log));
+
+  // The first line is the restart itself. etcd 3.1 sends its vote requests in random order.
+  const logged = [...readFileSync(log, "utf8").matchAll(/05:51:\d\d (\S+) etcd\S+ ((?:raft\.node: )?[0-9a-f]{16} .*)/g)].slice(1);
+  const normalize = (line: string): string => line.trim().replace(/request to \w+/, "request");
+  assert.deepEqual([logged.length, trace.history?.lines.length], [125, 125]);
+  for (const { name } of trace.members) {
+    assert.deepEqual(
+      trace.steps.filter(({ member }) => member === name).flatMap((step) => step.log.map(normalize)),
+      logged.filter(([, member]) => member === name).map(([, , line = ""]) => normalize(line)),
+    );
+  }
+  assert.equal(trace.property, "ElectionRounds:8");
+  assert.equal(Math.round(trace.history!.stepTimesMs.at(-1)! / 1000), 13);
+  assert.equal(replay({ ...trace, violatedAt: 0 }).ok, false);
 });
 
-test("the long searches find it again", { skip: whenDeep }, async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const { code, out } = await quorate("incident", "--full", "--out", folder, "--quiet");
-  assert.equal(code, 0);
-  assert.equal(/with messages a tick late\./.test(out.replaceAll(/\s+/g, " ")), recorded.isProved);
-  assert.equal(!/no bound with PreVote either\./.test(out.replaceAll(/\s+/g, " ")), recorded.isBounded);
+test("the example traces replay, and each of their fields is documented", () => {
+  const format = readFileSync(join(examples, "README.md"), "utf8");
+  for (const trace of exampleFiles.map(readExample)) {
+    assert.ok(replay(trace).ok);
+    const fields = Object.keys({ ...trace, ...trace.steps[0], ...trace.history });
+    assert.deepEqual(fields.filter((field) => !format.includes(`\`${field}\``)), []);
+  }
 });

@@ -5,14 +5,10 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 
-import { computed, figures, root, stored, withFigures } from "../figures.ts";
+import { computed, figures, root, stored } from "../figures.ts";
 import { whenDeep } from "../deep.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
-
-test("the README shows the stored figures", () => {
-  assert.equal(read("README.md"), withFigures(read("README.md")), "run npm run figures, and read the difference");
-});
 
 for (const figure of figures) {
   test(`the figure ${figure.name} is what the checker finds now`, { skip: whenDeep }, async () => {
@@ -34,11 +30,11 @@ test("the README has exactly the two commands for set-up, and a minute's length"
 });
 
 test("what a README links or names in a table exists", () => {
-  for (const file of ["README.md", ...["model", "checker", "traces", "test"].map((folder) => `${folder}/README.md`)]) {
+  for (const file of ["README.md", ...["model", "checker", "checker/validate", "checker/examples", "traces", "traces/examples", "test"].map((folder) => `${folder}/README.md`)]) {
     const text = read(file);
     const links = [...text.matchAll(/\]\(([^)#:]+)\)/g)].map(([, to = ""]) => to);
     const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [...cell.matchAll(/`([^`]+)`/g)]);
-    const named = rows.map(([, name = ""]) => name);
+    const named = rows.map(([, name = ""]) => name).filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
     // In a row the files after the first are its neighbours.
     const folder = (at: string): string => join(root, dirname(file), at);
     for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);

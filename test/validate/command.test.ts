@@ -35,10 +35,10 @@ test("auto takes the version of the log, and exits 0", async () => {
 test("what no variant so named can print exits 1 and names line and guard", async () => {
   const { code, out } = await run([incident], { variant: "etcd-3.4" });
   assert.equal(code, 1);
-  assert.match(out, /^etcd-3\.4: unexplained\./);
-  assert.match(out, /The first line that cannot be is of sn-2, .*incident\.txt:\d+:/);
+  assert.match(out, /^The logs do not conform to etcd-3\.4:/);
+  assert.match(out, /First impossible line \(sn-2, .*incident\.txt:\d+\):/);
   assert.match(out, /higherTermLead is "leadersOnly"/);
-  assert.match(out, /Explained by: etcd-3\.1\.4,/);
+  assert.match(out, /They conform to: etcd-3\.1\.4,/);
 });
 
 test("a search that runs out of time is cut and exits 3", async () => {

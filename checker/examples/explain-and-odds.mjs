@@ -1,0 +1,12 @@
+/** Explains the incident, and computes the recovery time with PreVote. */
+
+import { explain, odds, parseLogs } from "quorate";
+
+const history = await parseLogs(["test/logs/samples/incident.txt"]);
+const { episodes } = await explain(history, { model: false });
+console.log(episodes.at(-1)?.stable);
+const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });
+for (const ticks of [meanTicks, p99Ticks]) console.log((((ticks ?? 0) * tickMs) / 1000).toFixed(1));
+// { leader: 'mn-0', term: 159 }
+// 2.4
+// 3.0

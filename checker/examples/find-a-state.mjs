@@ -1,0 +1,22 @@
+/** Finds a path to a state by claiming that there is none. */
+
+import { check, exportTrace } from "quorate";
+
+const { traces } = await check(
+  { variant: "etcd-3.4+prevote", regime: { delay: "sync" } },
+  {
+    properties: [
+      {
+        name: "NeverLeads",
+        description: "mn-0 never leads.",
+        checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
+      },
+    ],
+  },
+);
+const trace = traces["NeverLeads"];
+if (trace === undefined) throw new Error("mn-0 cannot become leader");
+console.log(trace.reason, "after", trace.steps.at(-1)?.action.kind);
+console.log(JSON.parse(await exportTrace(trace, "json")).format);
+// mn-0 leads after deliver
+// quorate-trace

@@ -1,0 +1,99 @@
+/** Runs the searches behind `quorate incident`. */
+
+import { basename } from "node:path";
+
+import type { Odds, Report, Trace } from "../../traces/formats/document.ts";
+import type { History } from "../../traces/history/history.ts";
+import { evaluateAll } from "../check/evaluate.ts";
+import { oddsOf } from "../check/odds.ts";
+import type { SearchRun } from "../check/run.ts";
+import { setupOf } from "../check/setup.ts";
+import type { Setup } from "../check/setup.ts";
+import { propertiesNamed } from "../check/user-files.ts";
+import { jobFor } from "../sweep/jobs.ts";
+import { threadOf } from "../sweep/threads.ts";
+import { splitIntoEpisodes } from "../validate/episodes.ts";
+import type { LogEpisode } from "../validate/episodes.ts";
+import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
+import type { Reproduction } from "../validate/reproduce.ts";
+
+export interface CheckedSetup extends Pick<Report, "results" | "explorations"> {
+  readonly setup: Setup;
+  /** Counterexamples and worst cases, by property. */
+  readonly traces: ReadonlyMap<string, Trace>;
+}
+
+export interface CheckedRejoin extends CheckedSetup {
+  /** Null if the command was interrupted first. */
+  readonly odds: Odds | null;
+}
+
+export interface IncidentAnalysis {
+  readonly episode: LogEpisode;
+  readonly reproduction: Reproduction;
+  /** The incident's version from the post-reboot state. */
+  readonly withoutPreVote: CheckedRejoin;
+  /** The same, with PreVote as the only change. */
+  readonly withPreVote: CheckedRejoin;
+  /** The first release with a --pre-vote flag, from before the partition. */
+  readonly prevention: CheckedSetup;
+}
+
+const progressProperties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns", "TimeToStableLeader"];
+
+/** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
+export async function analyzeIncident(history: History, run: SearchRun, signal: AbortSignal): Promise<IncidentAnalysis> {
+  const regime = { delay: "sync" } as const;
+  // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
+  const original = setupOf("etcd-3.1.4", { regime });
+  const [episode] = splitIntoEpisodes(history);
+  if (episode === undefined) throw new Error("the incident's log contains no rejoin");
+
+  // The largest search runs on a second core while this thread does the rest.
+  const thread = threadOf({ share: 0.5 });
+  signal.addEventListener("abort", thread.interrupt, { once: true });
+  try {
+    const safety = thread.answer(jobFor("safety", original.variant.name, { scenario: "rejoin", network: "sync" }));
+    run.progress.note("Reproducing the log");
+    const limits = { maxStates: defaultMatchStates, isTimeUp: run.isInterrupted };
+    const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
+    const progress = await checkRejoin(original, progressProperties, run);
+    const withPreVote = await checkRejoin(setupOf("etcd-3.1.4+prevote", { regime }), ["safety", ...progressProperties], run);
+    const prevention = await checkSetup(
+      setupOf("etcd-3.4+prevote", { scenario: "partition", regime }),
+      ["EventuallyStableLeader", "ElectionRounds", "StepDowns"],
+      run,
+    );
+    const { answer, failed } = await safety;
+    if (answer?.format !== "quorate-report") throw new Error(`the safety search failed: ${failed}`);
+    const withoutPreVote = {
+      ...progress,
+      results: [...answer.results, ...progress.results],
+      explorations: [...answer.explorations, ...progress.explorations],
+    };
+    return { episode, reproduction: { match, trace: stripDirectories(trace) }, withoutPreVote, withPreVote, prevention };
+  } finally {
+    await thread.end();
+  }
+}
+
+async function checkRejoin(setup: Setup, properties: readonly string[], run: SearchRun): Promise<CheckedRejoin> {
+  const checked = await checkSetup(setup, properties, run);
+  return { ...checked, odds: run.isInterrupted() ? null : oddsOf(setup) };
+}
+
+async function checkSetup(setup: Setup, properties: readonly string[], run: SearchRun): Promise<CheckedSetup> {
+  const traces = new Map<string, Trace>();
+  const report = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
+    traces.set(trace.property, trace);
+    return null;
+  });
+  return { ...report, setup, traces };
+}
+
+/** Makes a trace independent of where quorate is installed. */
+function stripDirectories(trace: Trace): Trace {
+  if (trace.history === undefined) return trace;
+  const lines = trace.history.lines.map((line) => ({ ...line, file: basename(line.file) }));
+  return { ...trace, history: { ...trace.history, lines } };
+}

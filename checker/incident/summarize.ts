@@ -1,0 +1,180 @@
+/** Puts the analysis of the incident into words, for both the terminal and the HTML report. */
+
+import type { Result, Trace } from "../../traces/formats/document.ts";
+import { timeOfDay } from "../../traces/history/timestamps.ts";
+import { numberIn, textIn } from "../../traces/validate/lines.ts";
+import type { Awaited } from "../../traces/validate/lines.ts";
+import type { IncidentReport, ReportTrace, VerdictCell, VerdictTable } from "../../traces/viewer/incident-report.tsx";
+import { incidentSeconds } from "../check/odds.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import { commandHint } from "../usage-error.ts";
+import { episodeLines, restartedMember } from "../validate/episodes.ts";
+import type { LogEpisode } from "../validate/episodes.ts";
+import type { Reproduction } from "../validate/reproduce.ts";
+import type { CheckedRejoin, CheckedSetup, IncidentAnalysis } from "./analyze.ts";
+
+export type IncidentSummary = Omit<IncidentReport, "history" | "explanation">;
+
+export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
+  const { episode, reproduction, withoutPreVote, withPreVote, prevention } = analysis;
+  const { members, tickMs, electionTick } = withoutPreVote.setup.scenario;
+  const attach = (name: string, title: string, trace: Trace | undefined): ReportTrace | null =>
+    trace === undefined ? null : { name, title, trace };
+  const matching = reproduction.match.stopReason === null ? reproduction.trace : undefined;
+  const livelock = attach("livelock", "Livelock in etcd 3.1.4", withoutPreVote.traces.get("StepDowns"));
+  return {
+    ...describeCause(episode),
+    reproduction: describeReproduction(reproduction),
+    verdicts: tabulateVerdicts([withoutPreVote, withPreVote]),
+    bounds: [
+      {
+        label: "Bounds",
+        text:
+          `${members} members, synchronous network, no further faults or writes, ` +
+          `heartbeat ${tickMs} ms, election timeout ${formatSeconds(tickMs * electionTick)}.`,
+      },
+      {
+        label: "Not checked",
+        text: "delayed or lost messages, more faults, writes.",
+        command: commandHint(`check ${withPreVote.setup.variant.name} --delay 0`),
+      },
+    ],
+    fix: describePrevention(prevention),
+    matching: attach("incident", "The matching trace", matching),
+    preVote: attach("prevote", "Worst case with PreVote", withPreVote.traces.get("TimeToStableLeader")),
+    otherTraces: livelock === null ? [] : [livelock],
+  };
+}
+
+/** Tests whether the searches were complete and found neither an election nor a step-down. */
+export const isPrevented = ({ results }: CheckedSetup): boolean =>
+  results.every(({ verdict, worst = 0 }) => verdict === "holds" && worst === 0);
+
+/** Formats a probability as "1 in 900". */
+const formatChance = (probability: number): string =>
+  probability === 0 ? "never" : `1 in ${Number((1 / probability).toPrecision(2)).toLocaleString("en")}`;
+
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+const formatStates = ({ explorations }: CheckedSetup): string =>
+  explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
+
+/** Reads the names, terms, counts and times of the root cause from the log. */
+function describeCause(episode: LogEpisode): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
+  const lines = episodeLines(episode);
+  const rejoiner = restartedMember(episode);
+  const ofKind = (kind: string): Awaited[] => lines.filter((line) => line.kind === kind);
+  const causedByRejoiner = (kind: string): Awaited[] => ofKind(kind).filter((line) => textIn(line, "from") === rejoiner?.id);
+  const stepDowns = causedByRejoiner("higherTerm").filter((line) => textIn(line, "type") === "MsgAppResp");
+  const rejections = causedByRejoiner("rejectedVote");
+  const [first] = stepDowns;
+  const election = ofKind("becameLeader").at(-1);
+  const winner = episode.members.find(({ id }) => id === election?.fields["node"]);
+  if (!rejoiner || !winner || !first?.line.stamp || !election?.line.stamp) {
+    throw new Error("the incident's log does not show a rejoin that deposes a leader");
+  }
+  const timeOf = (expected: Awaited | undefined): string => timeOfDay(expected?.line.stamp ?? null) ?? "";
+  const seconds = (election.line.stamp.ms - first.line.stamp.ms) / 1000;
+  const lostElections = new Set(rejections.map((line) => numberIn(line, "term"))).size;
+  const { name } = rejoiner;
+  return {
+    title: `etcd 3.1.4: no stable leader for ${seconds} s after ${name} rejoined`,
+    causeSummary:
+      `${name} rejoined with a higher term (${numberIn(first, "messageTerm")} > ${numberIn(first, "term")}) ` +
+      "and a stale log.",
+    cause: [
+      {
+        time: timeOf(first),
+        text:
+          `The term in its MsgAppResp made ${stepDowns.length} leaders step down. Each took the sender for the leader ` +
+          `(a bug fixed in 3.3), and the CheckQuorum lease made its peers ignore ` +
+          `${causedByRejoiner("leaseNotExpired").length} of its vote requests.`,
+      },
+      {
+        time: timeOf(rejections[0]),
+        text: `${name} lost ${lostElections} elections; each reset its peers' election timers.`,
+      },
+      {
+        time: timeOf(election),
+        text: `${winner.name} timed out first and won term ${numberIn(election, "term")}, in election round ${ofKind("becameCandidate").length}.`,
+      },
+    ],
+  };
+}
+
+function describeReproduction({ match, trace }: Reproduction): string {
+  if (match.stopReason !== null) {
+    return `Not reproduced: the longest trace matches ${match.matchedLines} of ${match.lines} post-reboot Raft log lines.`;
+  }
+  return (
+    `Reproduced: a ${trace.steps.length}-step trace of the model matches all ${match.lines} post-reboot Raft ` +
+    `log lines and their timestamps. It violates ${trace.property}.`
+  );
+}
+
+const unknown: VerdictCell = { text: "unknown", status: "unknown" };
+
+function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
+  const row = (label: string, cell: (column: CheckedRejoin) => VerdictCell) => ({ label, cells: columns.map(cell) });
+  const safetyNames = safetyProperties.map(({ name }) => name);
+  const inSeconds = ({ setup }: CheckedRejoin, ticks: number): string => formatSeconds(ticks * setup.scenario.tickMs);
+  return {
+    caption: "From the post-reboot state",
+    columns: ["etcd 3.1.4", "with PreVote"],
+    rows: [
+      row(`Safety (${safetyNames.length} invariants)`, (column) => verdictCell(column, safetyNames)),
+      row("Liveness (a stable leader)", (column) => verdictCell(column, ["EventuallyStableLeader"])),
+      row("Election rounds, worst case", (column) => worstCaseCell(column, "ElectionRounds", String)),
+      row("Recovery time, worst case", (column) =>
+        worstCaseCell(column, "TimeToStableLeader", (ticks) => inSeconds(column, ticks)),
+      ),
+      row("Recovery time, mean", (column) =>
+        column.odds?.meanTicks == null ? unknown : { text: inSeconds(column, column.odds.meanTicks) },
+      ),
+      row(`Chance of ${incidentSeconds} s or more`, ({ odds }) =>
+        odds?.atLeast?.[0] === undefined ? unknown : { text: formatChance(odds.atLeast[0].probability) },
+      ),
+      row("States explored", (column) => {
+        const isComplete = column.explorations.every(({ stopReason }) => stopReason === null);
+        return { text: `${formatStates(column)} (${isComplete ? "complete" : "incomplete"})` };
+      }),
+    ],
+  };
+}
+
+function findResult({ results }: CheckedSetup, property: string): Result {
+  const result = results.find((candidate) => candidate.property === property);
+  if (result === undefined) throw new Error(`${property} was not checked`);
+  return result;
+}
+
+function verdictCell(checked: CheckedSetup, properties: readonly string[]): VerdictCell {
+  const results = properties.map((property) => findResult(checked, property));
+  const violation = results.find(({ verdict }) => verdict === "violated");
+  if (violation !== undefined) {
+    const isLivelock = checked.traces.get(violation.property)?.kind === "lasso";
+    return { text: isLivelock ? "FAIL (livelock)" : "FAIL", status: "fail" };
+  }
+  return results.every(({ verdict }) => verdict === "holds") ? { text: "pass", status: "pass" } : unknown;
+}
+
+function worstCaseCell(checked: CheckedSetup, property: string, format: (worst: number) => string): VerdictCell {
+  const { worst, verdict } = findResult(checked, property);
+  if (worst === undefined || verdict === "unknown") return unknown;
+  return worst === "unbounded" ? { text: worst, status: "fail" } : { text: format(worst), status: "pass" };
+}
+
+function describePrevention(prevention: CheckedSetup): string {
+  const { partitions, restarts, proposals } = prevention.setup.scenario.budgets;
+  const bounds = `${partitions} partition, ${restarts} reboot, ${proposals} writes; ${formatStates(prevention)} states`;
+  if (isPrevented(prevention)) {
+    return (
+      "Run etcd 3.4 or later with --pre-vote. If it is on before the partition, the rejoin causes no election " +
+      `and no step-down (synchronous network, ${bounds}, complete).`
+    );
+  }
+  const isRefuted = prevention.results.some(({ verdict, worst = 0 }) => verdict === "violated" || worst !== 0);
+  return isRefuted
+    ? `PreVote does not prevent the disruption, even if it is on before the partition (${bounds}).`
+    : `Unknown: the search with PreVote on before the partition was incomplete (${bounds}).`;
+}
