@@ -1,19 +1,25 @@
-/** The picture of the README, made by the tool: `npm run pictures` writes it anew. */
+/** Regenerates the README's screenshots in traces/examples. Run `npm run pictures`; it needs Chromium. */
 
-import { writeFileSync } from "node:fs";
+import assert from "node:assert/strict";
 import { join } from "node:path";
 
 import { root } from "./figures.ts";
-import { smallPng } from "./small-png.ts";
 import { closeBrowser, opened } from "./viewer/browser.ts";
-import { incidentPage } from "./viewer/incident.ts";
+import { generateIncidentReport } from "./viewer/report.ts";
 
-/** bytes, so that the README loads at once */
-const bytesMax = 150_000;
-
-const { page } = await opened(await incidentPage(), { width: 1280, height: 760 });
-const small = smallPng(await page.screenshot({ animations: "disabled" }));
-await closeBrowser();
-writeFileSync(join(root, "test", "golden", "pictures", "explanation.png"), small);
-console.log(`explanation.png ${small.length} bytes`);
-if (small.length > bytesMax) throw new Error(`it has more than ${bytesMax} bytes`);
+const report = generateIncidentReport();
+const pictures = [
+  { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
+  { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },
+];
+try {
+  for (const { file, html, selector, width } of pictures) {
+    assert.ok(html !== undefined, `the report has no page for ${file}`);
+    const { page } = await opened(html, { width, height: 860 });
+    const path = join(root, "traces", "examples", file);
+    await page.locator(selector).screenshot({ path });
+    console.log(path);
+  }
+} finally {
+  await closeBrowser();
+}

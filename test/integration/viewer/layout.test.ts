@@ -1,0 +1,151 @@
+/** Checks the rendered geometry of the HTML reports in Chromium, at desktop and phone widths. */
+
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+
+import type { Page } from "playwright-core";
+
+import { check } from "../../../checker/api.ts";
+import type { ScenarioFile } from "../../../checker/api.ts";
+import { tracePage } from "../../../traces/viewer/page.tsx";
+import { closeBrowser, opened } from "../../viewer/browser.ts";
+import { once } from "../../viewer/once.ts";
+import { generateIncidentReport } from "../../viewer/report.ts";
+
+const report = once(async () => generateIncidentReport());
+
+async function openReport(name: string, width: number): Promise<Page> {
+  const html = (await report())[name];
+  assert.ok(html !== undefined, `the report has no ${name}`);
+  const { page, errors } = await opened(html, { width });
+  assert.deepEqual(errors, []);
+  return page;
+}
+
+/** Asserts that no two visible labels or icons intersect by more than a pixel. */
+async function assertNoOverlap(page: Page, selector: string): Promise<void> {
+  const boxes = await page.$$eval(selector, (elements) =>
+    elements.flatMap((element) => {
+      const { left, right, top, bottom } = element.getBoundingClientRect();
+      const isClipped = top >= (element.closest(".bar")?.getBoundingClientRect().bottom ?? Infinity);
+      return isClipped ? [] : [{ name: element.textContent || "icon", left, right, top, bottom }];
+    }),
+  );
+  assert.ok(boxes.length > 5, `too few elements match ${selector}`);
+  const overlaps = boxes.flatMap((a, i) =>
+    boxes
+      .slice(i + 1)
+      .filter((b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1)
+      .filter((b) => Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1)
+      .map((b) => `${a.name} and ${b.name} at (${a.left}, ${a.top})`),
+  );
+  assert.deepEqual(overlaps, []);
+}
+
+/** Asserts that arrows point downwards and that each response starts below the request it answers. */
+async function assertCausalArrows(page: Page): Promise<void> {
+  const arrows = await page.$$eval(".drawing .arrow", (elements) =>
+    elements.map((element) => {
+      const [type = "", from, , to] = element.textContent.split(" ");
+      const path = element.firstElementChild as SVGPathElement;
+      const [start, end] = [0, path.getTotalLength()].map((length) => Math.round(path.getPointAtLength(length).y));
+      return { type, from, to, start: Number(start), end: Number(end), isInferred: element.querySelector(".inferred") !== null };
+    }),
+  );
+  for (const arrow of arrows) assert.ok(arrow.start <= arrow.end, JSON.stringify(arrow));
+  const responses = arrows.filter(({ type }) => type.endsWith("Resp"));
+  assert.ok(responses.length > 0);
+  for (const response of responses) {
+    // A member with a higher term answers a heartbeat with MsgAppResp.
+    const types = response.type === "MsgAppResp" ? ["MsgApp", "MsgHeartbeat"] : [response.type.replace("Resp", "")];
+    const hasRequest = arrows.some(
+      ({ type, from, to, end }) => types.includes(type) && from === response.to && to === response.from && end === response.start,
+    );
+    // If the request was not logged, the response must start no earlier than it arrives.
+    assert.ok(hasRequest || (response.isInferred && response.start === response.end), JSON.stringify(response));
+  }
+}
+
+const chartLabels = ".bar span, .icons, .mark";
+
+describe("HTML report layout", () => {
+  after(closeBrowser);
+
+  for (const width of [1366, 390]) {
+    test(`the front page has verdicts and three timelines on one axis at ${width} px`, async () => {
+      const page = await openReport("index.html", width);
+      assert.match(await page.innerText(".verdicts"), /livelock/);
+      assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+      await assertNoOverlap(page, chartLabels);
+      const bars = await page.$$eval(".track .outage", (elements) =>
+        elements.map((element) => {
+          const box = element.getBoundingClientRect();
+          return { left: box.left, pixelsPerSecond: box.width / Number.parseFloat(element.textContent) };
+        }),
+      );
+      const [log] = bars;
+      assert.ok(log !== undefined && bars.length === 3);
+      for (const { left, pixelsPerSecond } of bars) {
+        assert.equal(left, log.left);
+        assert.ok(Math.abs(pixelsPerSecond / log.pixelsPerSecond - 1) < 0.02);
+      }
+      for (const link of await page.locator("a").all()) {
+        assert.ok(decodeURIComponent(String(await link.getAttribute("href"))) in (await report()));
+      }
+      await page.close();
+    });
+
+    for (const name of ["logs.html", "incident.html", "livelock.html", "prevote.html"]) {
+      test(`${name} has no overlapping label and no response before its request at ${width} px`, async () => {
+        const page = await openReport(name, width);
+        assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+        assert.ok(Number((await page.locator(".titles").boundingBox())?.width) > 0.8 * width);
+        await assertNoOverlap(page, chartLabels);
+        await assertNoOverlap(page, ".drawing text, .drawing .sign");
+        await assertCausalArrows(page);
+        await page.getByRole("button", { name: "Every step" }).click();
+        await assertNoOverlap(page, ".drawing text, .drawing .sign");
+        await assertCausalArrows(page);
+        await page.close();
+      });
+    }
+
+    test(`the overview of a livelock marks every step-down and the cycle at ${width} px`, async () => {
+      const page = await openReport("livelock.html", width);
+      const stepDowns = await page.locator('.drawing [data-sign="deposed"]').count();
+      assert.ok(stepDowns > 0);
+      assert.equal(await page.locator('.chart [data-sign="deposed"]').count(), stepDowns);
+      assert.equal(await page.locator(".chart .iteration").count(), 2);
+      await page.close();
+    });
+  }
+
+  test("a liveness violation caused by broken links shows the links and a cycle of campaigns", async () => {
+    const scenario: ScenarioFile = {
+      format: "quorate-scenario",
+      version: 2,
+      name: "no-quorum",
+      extends: "leader-crash",
+      electionTick: 2,
+      budgets: { crashes: 0, restarts: 0, proposals: 0 },
+      broken: ["mn-0--mn-1", "mn-0--sn-2", "mn-1->sn-2"],
+    };
+    const { traces } = await check({ variant: "etcd-3.5", scenario }, { properties: ["StableLeaderReachable"] });
+    const trace = traces["StableLeaderReachable"];
+    assert.ok(trace !== undefined);
+    const { page } = await opened(await tracePage(trace));
+    assert.match(await page.innerText(".topology p"), /mn-0 ↔ mn-1, mn-0 ↔ sn-2, mn-1 → sn-2/);
+    assert.equal(await page.locator(".drawing .cycle").count(), 2);
+    assert.ok((await page.locator('.drawing [data-sign="preCampaign"]').count()) > 0);
+    await page.close();
+  });
+
+  test("the outage has the same duration everywhere", async () => {
+    const places = { "index.html": ["h1", ".track .outage"], "logs.html": ["h1", ".longest", ".episode h2"] };
+    for (const [name, selectors] of Object.entries(places)) {
+      const page = await openReport(name, 1366);
+      for (const selector of selectors) assert.match(await page.locator(selector).first().innerText(), /\b13(\.0)? s/);
+      await page.close();
+    }
+  });
+});
