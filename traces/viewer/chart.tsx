@@ -141,18 +141,25 @@ function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
   );
 }
 
-/**
- * Draws one strip per member. Steps at negative positions only determine the state at the left edge.
- * `iconSpacing` is the minimum distance between icons, as a fraction of the axis.
- */
-export function MemberStrips({ timeline, scale, iconSpacing }: StripProps & { readonly iconSpacing: number }) {
-  const positionOf = (step: number): number => (step < 0 ? 0 : Math.max(0, scale.positions[step] ?? 1));
+interface MemberStripsProps extends StripProps {
+  /** The minimum distance between icons, as a fraction of the axis. */
+  readonly iconSpacing: number;
+  /** The events to mark, most important first. By default, all that have an icon. */
+  readonly markedKinds?: readonly FactKind[];
+  /** The position at which the strips end. By default, the end of the axis. */
+  readonly end?: number;
+}
+
+/** Draws one strip per member. Steps at negative positions only determine the state at the left edge. */
+export function MemberStrips(props: MemberStripsProps) {
+  const { timeline, scale, end = 1 } = props;
+  const positionOf = (step: number): number => (step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end));
   return timeline.members.map(({ name }) => {
     const intervals = runsOf(timeline, name, ({ term, role, up }) => {
       if (up === false) return { kind: "stopped", label: "" };
       return { kind: `${role === "leader" ? "leader" : "running"} ${termClass(term)}`, label: String(term ?? "") };
     });
-    const icons = placeIcons({ timeline, scale }, name, iconSpacing);
+    const icons = placeIcons(props, name);
     const obstacles = [...scale.breaks, ...icons.map(({ position }) => ({ from: position, to: position }))];
     obstacles.sort((a, b) => a.from - b.from);
     return (
@@ -176,15 +183,15 @@ export function MemberStrips({ timeline, scale, iconSpacing }: StripProps & { re
  * Chooses a member's icons, most important kind first, omitting those that would overlap. An election
  * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
  */
-function placeIcons({ timeline, scale }: StripProps, member: string, spacing: number) {
+function placeIcons({ timeline, scale, iconSpacing, markedKinds = signKinds }: MemberStripsProps, member: string) {
   const groups: { readonly kinds: FactKind[]; readonly position: number; readonly step: number }[] = [];
   const steps = timeline.moments.filter((step) => step.member === member);
-  for (const kind of signKinds) {
+  for (const kind of markedKinds) {
     for (const { at: step, facts } of steps) {
       const position = scale.positions[step] ?? -1;
       if (position < 0 || !facts.some((fact) => fact.kind === kind)) continue;
       const neighbour = groups.find(
-        (group) => Math.abs(group.position - position) < (spacing * (group.kinds.length + 1)) / 2,
+        (group) => Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,
       );
       if (neighbour === undefined) groups.push({ kinds: [kind], position, step });
       else if (pairedKinds.has(kind) && neighbour.kinds.length === 1 && neighbour.kinds[0] !== kind) {

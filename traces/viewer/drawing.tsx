@@ -239,12 +239,14 @@ function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): r
     .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
     .map(({ arrow, x1, y1, x2, y2 }) => {
       const width = Math.abs(x2 - x1);
+      // A label would hide a short arrow, so it goes above it.
+      const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
       const gapCentres: number[] = [];
       for (let offset = (lane - band) / 2; offset < width; offset += lane) gapCentres.unshift(offset);
       const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
         gapCentres.map((offset) => {
           const fraction = (offset + shift) / width;
-          return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction };
+          return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction - lift };
         }),
       );
       return { text: visible(arrow.type.replace(/^Msg/, "")), kind: "message", candidates };

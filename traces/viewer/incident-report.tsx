@@ -84,7 +84,7 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
           ))}
         </section>
       </div>
-      <h2>Reproduction</h2>
+      <h2>Timelines</h2>
       <p>{visible(report.reproduction)}</p>
       <Comparison report={report} />
       {report.otherTraces.length > 0 && <h2>More traces</h2>}
@@ -167,9 +167,12 @@ function buildTracks({ history, explanation, matching, preVote }: IncidentReport
   return tracks;
 }
 
+const markedKinds: readonly FactKind[] = ["deposed", "elected", "campaign", "preCampaign"];
+
 /** Draws all tracks on one linear time axis. */
 function Comparison({ report }: { readonly report: IncidentReport }) {
   const tracks = buildTracks(report);
+  const resolutionMs = Math.max(...report.history.members.map(({ raft }) => raft[0]?.stamp?.resolutionMs ?? 0));
   const lengthsMs = tracks.map(({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs);
   const longestMs = Math.max(1000, ...lengthsMs);
   // The margins show the state before the outage and after the last election.
@@ -191,7 +194,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
       </div>
       <figcaption>
         <ul class="legend">
-          {(["campaign", "elected", "deposed"] as const).map((kind) => (
+          {markedKinds.toReversed().map((kind) => (
             <li key={kind}>
               <SignIcon kind={kind} /> {wordOf(kind)}
             </li>
@@ -199,8 +202,14 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
           <li>
             <i class="swatch" /> no stable leader
           </li>
-          <li>Numbers and colours are terms. Time counts from the rejoin.</li>
+          <li>Numbers and colours are terms.</li>
         </ul>
+        <p>
+          {"Time counts from the start of the outage in the log, and from the restart in the traces. "}
+          {resolutionMs > 0 && `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
+          {report.preVote !== null &&
+            "The PreVote trace also starts after the term was raised, so it shows recovery, not prevention."}
+        </p>
       </figcaption>
     </figure>
   );
@@ -218,6 +227,8 @@ function TrackView({ track: { title, timeline, firstStep, originMs, links }, mar
   const positions = timeline.moments.map(({ at, atMs }) =>
     at < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
   );
+  // The state of the members is unknown after the last step, so their strips end just beyond it.
+  const end = Math.min(1, (positions.at(-1) ?? 0) + 0.07);
   const election = stepsWith("elected").at(-1);
   const winner = election && steps.at(-1)?.after.get(election.member);
   const hasRecovered = election !== undefined && winner?.role === "leader" && timeline.loop === null;
@@ -251,7 +262,7 @@ function TrackView({ track: { title, timeline, firstStep, originMs, links }, mar
               <Bar kind="recovered" from={positionOf(outageMs)} to={1} label={election.member} />
             </div>
           )}
-          <MemberStrips timeline={timeline} scale={{ positions, marks, breaks: [] }} iconSpacing={0.04} />
+          <MemberStrips timeline={timeline} scale={{ positions, marks, breaks: [] }} iconSpacing={0.04} {...{ markedKinds, end }} />
         </div>
       </div>
     </section>

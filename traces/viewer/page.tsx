@@ -41,10 +41,10 @@ export async function writeIncidentReport(folder: string, report: IncidentReport
   const links = [{ text: "← Incident report", href: "index.html" }];
   const files = new Map<string, string>();
   const traces = [report.matching, report.preVote, ...report.otherTraces].filter((entry) => entry !== null);
-  for (const { name, title, trace } of traces) {
+  for (const { name, trace } of traces) {
     const jsonName = `${name}.trace.json`;
     files.set(jsonName, documentText(trace));
-    files.set(`${name}.html`, await tracePage(trace, { title, links, jsonPath: join(folder, jsonName) }));
+    files.set(`${name}.html`, await tracePage(trace, { links, jsonPath: join(folder, jsonName) }));
   }
   const logs = explainedRun(report.history, report.explanation);
   files.set("logs.html", await renderInteractivePage({ ...logs, frame: { links } }, []));

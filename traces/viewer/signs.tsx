@@ -35,7 +35,7 @@ const icons: Partial<Readonly<Record<FactKind, Icon>>> = {
   restarted: { label: "start", path: play, tone: "plain" },
   starts: { label: "start", path: play, tone: "plain" },
   campaign: { label: "campaign", path: flag, tone: "plain" },
-  preCampaign: { label: "pre-vote", path: flag, tone: "plain" },
+  preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
 };
 
 export const signKinds = Object.keys(icons) as FactKind[];
