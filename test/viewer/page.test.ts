@@ -120,7 +120,8 @@ test("the search goes from match to match", { skip }, async () => {
 test("the drawing has the bands, signs and arrows of the trace", { skip }, async () => {
   await on(await page, { hash: "#step=5" }, async ({ page }) => {
     assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
-    assert.equal(await page.locator('.drawing [data-sign="falseLead"]').first().count(), 1);
+    assert.equal(await page.locator('.drawing [data-sign="deposed"]').first().count(), 1);
+    assert.equal(await page.locator('.row [data-sign="falseLead"]').first().count(), 1);
     assert.ok((await page.locator(".drawing .lead.false").count()) > 0);
     assert.ok((await page.locator(".drawing .lead.lease").count()) > 0);
     assert.ok((await page.locator(".drawing .arrow.ignored").count()) > 0);

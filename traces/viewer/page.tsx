@@ -174,39 +174,6 @@ const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
 export const museumPage = (props: KnownBugsProps): Promise<string> =>
   renderDocument("Known Raft bugs", renderToString(<KnownBugsView {...props} />), "", []);
 
-/* A first page for some traces. */
-
-export interface LinkOnPage {
-  readonly title: string;
-  readonly says: string;
-  /** Files beside the first page; `json`: null if there is none. */
-  readonly page: string;
-  readonly json: string | null;
-}
-
-export const linksPage = (title: string, links: readonly LinkOnPage[]): Promise<string> => {
-  const sections = links.map((link) => (
-    <section key={link.page}>
-      <h2>
-        <a href={link.page}>{link.title}</a>
-      </h2>
-      <p>{link.says}</p>
-      {link.json !== null && (
-        <p class="subtitle">
-          <a href={link.json}>as JSON</a>
-        </p>
-      )}
-    </section>
-  ));
-  const view = (
-    <main class="known-bugs">
-      <h1>{title}</h1>
-      {sections}
-    </main>
-  );
-  return renderDocument(title, renderToString(view), "", []);
-};
-
 /* Scripts and style. */
 
 /** The entry point of each bundle, relative to the repository root. */
