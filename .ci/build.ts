@@ -62,15 +62,28 @@ const example = (): { readonly name: string; readonly text: string } => ({
 });
 
 /** Licences that ask for no more than to be passed on with the code. */
-const allowed = ["MIT", "ISC", "Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "0BSD", "BlueOak-1.0.0"];
+const allowed = [
+  "MIT",
+  "ISC",
+  "Apache-2.0",
+  "BSD-2-Clause",
+  "BSD-3-Clause",
+  "0BSD",
+  "BlueOak-1.0.0",
+];
 
 function writeLicences({ inputs }: Metafile): void {
   const folders = new Set(
-    Object.keys(inputs).flatMap((path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
+    Object.keys(inputs).flatMap(
+      (path) => /^node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],
+    ),
   );
   const texts = [...folders].sort().map((folder) => {
-    const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as { license: string };
-    if (!allowed.includes(license)) throw new Error(`${folder} is bundled and has the licence ${license}`);
+    const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as {
+      license: string;
+    };
+    if (!allowed.includes(license))
+      throw new Error(`${folder} is bundled and has the licence ${license}`);
     const [file] = readdirSync(join(root, folder)).filter((name) => /^licen[cs]e/i.test(name));
     if (file === undefined) throw new Error(`${folder} is bundled and has no licence`);
     return `${folder.replace("node_modules/", "")}\n\n${readFileSync(join(root, folder, file), "utf8").trim()}\n`;

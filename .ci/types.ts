@@ -11,7 +11,13 @@ export function writeTypes(root: string, folder: string): void {
   const entry = join(root, "checker", "api.ts");
   const program = ts.createProgram([entry], {
     ...options,
-    ...{ noEmit: false, declaration: true, emitDeclarationOnly: true, noCheck: true, rootDir: root },
+    ...{
+      noEmit: false,
+      declaration: true,
+      emitDeclarationOnly: true,
+      noCheck: true,
+      rootDir: root,
+    },
   });
   const texts = new Map<string, string>();
   program.emit(undefined, (path, text) => texts.set(path, text));
@@ -20,14 +26,18 @@ export function writeTypes(root: string, folder: string): void {
   for (const path of waiting) {
     const file = program.getSourceFile(path);
     const emitted = texts.get(path.replace(/\.tsx?$/, ".d.ts"));
-    if (file === undefined || emitted === undefined) throw new Error(`${path}: has no declarations`);
+    if (file === undefined || emitted === undefined)
+      throw new Error(`${path}: has no declarations`);
     const text = spelledOut(program, file, emitted);
-    const found = text.replaceAll(sourceImport, (_, start: string, name: string, extension: string) => {
-      const to = join(dirname(path), `${name}${extension}`);
-      if (!reached.has(to)) waiting.push(to);
-      reached.add(to);
-      return `${start}"${name}.js"`;
-    });
+    const found = text.replaceAll(
+      sourceImport,
+      (_, start: string, name: string, extension: string) => {
+        const to = join(dirname(path), `${name}${extension}`);
+        if (!reached.has(to)) waiting.push(to);
+        reached.add(to);
+        return `${start}"${name}.js"`;
+      },
+    );
     const target = join(folder, relative(root, path).replace(/\.tsx?$/, ".d.ts"));
     mkdirSync(dirname(target), { recursive: true });
     writeFileSync(target, found);
@@ -47,11 +57,14 @@ function spelledOut(program: ts.Program, file: ts.SourceFile, emitted: string): 
   const lines = file.statements.flatMap((statement) => {
     const text = statement.getText();
     if (/TSchema|shared-types/.test(text)) return [];
-    if (ts.isInterfaceDeclaration(statement) || /^import type .* from "\./s.test(text)) return [text];
+    if (ts.isInterfaceDeclaration(statement) || /^import type .* from "\./s.test(text))
+      return [text];
     if (!ts.isTypeAliasDeclaration(statement)) return [];
     if (!text.includes("typeof ")) return [text];
     const type = checker.getTypeAtLocation(statement.name);
-    return [`export type ${statement.name.text} = ${checker.typeToString(type, statement, asAlias)};`];
+    return [
+      `export type ${statement.name.text} = ${checker.typeToString(type, statement, asAlias)};`,
+    ];
   });
   return `${lines.join("\n")}\nexport {};\n`;
 }

@@ -41,12 +41,23 @@ import { valid } from "./usage-error.ts";
 export type { Budgets, Regime } from "../model/cluster/regime.ts";
 export type { Explanation } from "../traces/explain/explanation.ts";
 export type { Exploration, Odds, Result, ScenarioFile } from "../traces/formats/document.ts";
-export type { Trace, TraceStep, Validation, VariantFile, Verdict } from "../traces/formats/document.ts";
+export type {
+  Trace,
+  TraceStep,
+  Validation,
+  VariantFile,
+  Verdict,
+} from "../traces/formats/document.ts";
 export type { History, MemberName } from "../traces/history/history.ts";
 export type { LogSource } from "../traces/history/read-history.ts";
 export type { SetupOptions } from "./check/setup.ts";
 export type { SearchProgress } from "./explore/explore.ts";
-export type { EnvironmentView, MemberView, StateView, UserProperty } from "./properties/user-property.ts";
+export type {
+  EnvironmentView,
+  MemberView,
+  StateView,
+  UserProperty,
+} from "./properties/user-property.ts";
 export { exportTrace } from "./commands/export.ts";
 export { UsageError } from "./usage-error.ts";
 
@@ -99,14 +110,20 @@ export interface CheckResult {
 }
 
 /** Explores and evaluates, as `quorate check` does. */
-export async function check({ variant, ...start }: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
+export async function check(
+  { variant, ...start }: ModelConfig,
+  options: CheckOptions = {},
+): Promise<CheckResult> {
   const names = (options.properties ?? []).map((one) => (typeof one === "string" ? one : one.name));
   const setup = setupForCheck(variant, names, start);
   const given = options.properties ?? defaultProperties(setup.regime.network);
   const users = given.flatMap((one, at) =>
     typeof one === "string" ? [] : [adapted(checkedProperty(one, `properties[${at}]`), one.name)],
   );
-  const asked = propertiesNamed(given.filter((one) => typeof one === "string"), users);
+  const asked = propertiesNamed(
+    given.filter((one) => typeof one === "string"),
+    users,
+  );
   refuseReductions(asked, setup.regime, start.regime ?? {});
   const traces: Record<string, Trace> = {};
   const keep = (trace: Trace): null => {
@@ -186,7 +203,8 @@ export type Replayed =
  * violate its property at the end. Your own property is evaluated if it is given.
  */
 export function replay(trace: Trace, property: UserProperty | null = null): Replayed {
-  const own = property === null ? null : adapted(checkedProperty(property, "the property"), property.name);
+  const own =
+    property === null ? null : adapted(checkedProperty(property, "the property"), property.name);
   const found = replayed(trace, own ?? propertyNamed(trace.property));
   if (!found.ok) return found;
   return { ok: true, states: found.states.map((state) => viewOf(state, trace.members)) };

@@ -78,7 +78,8 @@ type Add = (quorate: Command, setExit: (code: number) => void, out: Streams["out
 
 const variant = "a name (quorate list variants) or a .json file";
 
-const expectHelp = "a property's expected verdict, such as ElectionSafety=violated; may be repeated";
+const expectHelp =
+  "a property's expected verdict, such as ElectionSafety=violated; may be repeated";
 const output = "Output:";
 
 const addCheck: Add = (quorate, setExit, out) => {
@@ -94,7 +95,10 @@ const addCheck: Add = (quorate, setExit, out) => {
     )
     .option("--expect <name=verdict>", expectHelp, collect, []);
   withQuiet(withLimits(withSetupOptions(check)).optionsGroup(output))
-    .option("--out <dir>", "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out")
+    .option(
+      "--out <dir>",
+      "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
+    )
     .option("--no-out", "do not save traces")
     .addOption(formats("report", "text", "json", "junit", "github"))
     .option("--verbose", "print every invariant, every counterexample and search statistics", false)
@@ -109,10 +113,19 @@ const addLinks: Add = (quorate, setExit, out) => {
     .description("analyze every pattern of broken links")
     .argument("[variant...]", "names or .json files; default: etcd-3.5 with pre-vote and without")
     .option("--nodes, --members <n>", "3; or 5, which takes a minute", wholeNumber(1), 3)
-    .option("--election-tick <ticks>", "in ticks; default: 10, or 5 for five members", wholeNumber(1))
+    .option(
+      "--election-tick <ticks>",
+      "in ticks; default: 10, or 5 for five members",
+      wholeNumber(1),
+    )
     .option("--broken <links>", "only these links: 1--2 both ways, '1->2' one way", listOf(String))
     .option("--one-way", "also links that are broken one way; three members only", false)
-    .option("--max-states <n>", "stop after so many states for each pattern (verdict unknown)", wholeNumber(1), 200_000)
+    .option(
+      "--max-states <n>",
+      "stop after so many states for each pattern (verdict unknown)",
+      wholeNumber(1),
+      200_000,
+    )
     .addOption(formats("table", "text", "json", "md"))
     .action(async (names: string[], options: LinksOptions) => {
       const { links } = await import("./commands/links.ts");
@@ -128,8 +141,14 @@ const addCompare: Add = (quorate, setExit, out) => {
       .addOption(formats("table", "text", "json", "md"));
   withRows(quorate.command("compare"))
     .description("compare variants side by side")
-    .argument("[variant...]", "names or .json files; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5")
-    .option("--property <name>", "LinearizableReads: only which way to read is safe in which network")
+    .argument(
+      "[variant...]",
+      "names or .json files; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
+    )
+    .option(
+      "--property <name>",
+      "LinearizableReads: only which way to read is safe in which network",
+    )
     .action(async (names: string[], options: CompareOptions) => {
       const { compare } = await import("./commands/compare.ts");
       setExit(await compare(names, options, out));
@@ -158,7 +177,11 @@ const addOdds: Add = (quorate, setExit, out) => {
       severalSeconds,
       [],
     )
-    .option("--max-states <n>", "stop after so many states for each order of ticks", wholeNumber(1));
+    .option(
+      "--max-states <n>",
+      "stop after so many states for each order of ticks",
+      wholeNumber(1),
+    );
   withStartOptions(odds)
     .option("--election-tick <ticks>", "election timeout in ticks", wholeNumber(0))
     .optionsGroup(output)
@@ -184,7 +207,12 @@ const addSimulate: Add = (quorate, setExit, out) => {
     .option("--walks <n>", "number of walks", wholeNumber(1), 200)
     .option("--steps <n>", "maximum steps per walk", wholeNumber(1), 400)
     .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", seconds)
-    .option("--property <names>", "safety properties, with commas between; default: all", collect, [])
+    .option(
+      "--property <names>",
+      "safety properties, with commas between; default: all",
+      collect,
+      [],
+    )
     .option("--expect <name=verdict>", expectHelp, collect, []);
   withQuiet(withSetupOptions(simulate).optionsGroup(output))
     .option("--out <dir>", "directory for counterexamples; default: traces-out")
@@ -200,8 +228,16 @@ const addSimulate: Add = (quorate, setExit, out) => {
 const addLogs: Add = (quorate, setExit, out) => {
   withQuiet(quorate.command("explain"))
     .description("diagnose etcd, Consul, Nomad or Vault logs")
-    .argument("[log...]", "files (also gzip) or folders; default: what is piped in, or this machine's logs")
-    .option("--member <name=id>", "a member's name, if the logs do not have it; may be repeated", collect, [])
+    .argument(
+      "[log...]",
+      "files (also gzip) or folders; default: what is piped in, or this machine's logs",
+    )
+    .option(
+      "--member <name=id>",
+      "a member's name, if the logs do not have it; may be repeated",
+      collect,
+      [],
+    )
     .option("--etcd-version <version>", "etcd's version, if the logs do not have it")
     .option("--full", "add a timeline, the evidence by file and line, and the model's odds", false)
     .option("--model", "add the model's odds")
@@ -221,11 +257,28 @@ const addLogs: Add = (quorate, setExit, out) => {
       collect,
       [],
     )
-    .option("--election-tick <ticks>", "election timeout in ticks, if the logs do not have it", wholeNumber(2))
+    .option(
+      "--election-tick <ticks>",
+      "election timeout in ticks, if the logs do not have it",
+      wholeNumber(2),
+    )
     .option("--out <dir>", "search for the executions that produce the logs, and write them here")
-    .option("--heartbeat-interval <time>", "with --out: such as 100ms, if the logs do not have it", milliseconds(1))
-    .option("--max-states <n>", "with --out: state limit for each episode (default: 50000)", wholeNumber(1))
-    .option("--max-seconds <time>", "stop after this time (verdict unknown), such as 90s", seconds, 60)
+    .option(
+      "--heartbeat-interval <time>",
+      "with --out: such as 100ms, if the logs do not have it",
+      milliseconds(1),
+    )
+    .option(
+      "--max-states <n>",
+      "with --out: state limit for each episode (default: 50000)",
+      wholeNumber(1),
+    )
+    .option(
+      "--max-seconds <time>",
+      "stop after this time (verdict unknown), such as 90s",
+      seconds,
+      60,
+    )
     .addOption(formats("answer", "text", "json"))
     .action(async (paths: string[], options: ValidateOptions) => {
       const { validateLogs } = await import("./commands/validate.ts");
@@ -262,15 +315,26 @@ const addDrill: Add = (quorate, setExit, out) => {
         .default("rejoin"),
     )
     .option("--etcd <path>", "the server's program, 3.1 or newer", "etcd")
-    .option("--runs <n>", "runs of each setting; several clusters run side by side", wholeNumber(1), 3)
+    .option(
+      "--runs <n>",
+      "runs of each setting; several clusters run side by side",
+      wholeNumber(1),
+      3,
+    )
     .option("--heartbeat-interval, --heartbeat-ms <time>", "as etcd's flag", milliseconds(10), 100)
     .option("--election-timeout, --election-ms <time>", "as etcd's flag", milliseconds(50), 500)
     .addOption(choice("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
     .addOption(choice("--tick-advance <setting>", "its initial-election-tick-advance, from 3.4 on"))
     .addOption(
-      new Option("--logger <name>", "the server's logger").choices(["zap", "capnslog"]).default("zap"),
+      new Option("--logger <name>", "the server's logger")
+        .choices(["zap", "capnslog"])
+        .default("zap"),
     )
-    .option("--clients", "clients write and read meanwhile: who reads old data? (etcd 3.4 or newer)", false)
+    .option(
+      "--clients",
+      "clients write and read meanwhile: who reads old data? (etcd 3.4 or newer)",
+      false,
+    )
     .option("--out <dir>", "folder for the document, each run's logs, and what clients did")
     .addOption(formats("table", "text", "json", "md"))
     .addHelpText("after", drillHelp)
@@ -290,7 +354,10 @@ const addTraces: Add = (quorate, setExit, out) => {
       const { replayTrace } = await import("./commands/export.ts");
       setExit(await replayTrace(path, out, options));
     });
-  const to = new Option("--to, --format <format>", exporters.map(({ name, description }) => `${name}: ${description}`).join("; "));
+  const to = new Option(
+    "--to, --format <format>",
+    exporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
+  );
   quorate
     .command("export")
     .description("convert a trace to HTML, Markdown, logs or JSON")
@@ -304,9 +371,7 @@ const addTraces: Add = (quorate, setExit, out) => {
 
 const addSweeps: Add = (quorate, setExit, out) => {
   const queue = (): Option =>
-    new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env(
-      "QUORATE_QUEUE",
-    );
+    new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE");
   const jobs = [
     "--jobs <n>",
     "number of worker threads",
@@ -365,14 +430,23 @@ const addSources: Add = (quorate, setExit, out) => {
 };
 
 const commands = [
-  addCheck, addLinks, addCompare, addOdds, addSimulate, addLogs, addDrill, addTraces,
-  addSources, addSweeps,
+  addCheck,
+  addLinks,
+  addCompare,
+  addOdds,
+  addSimulate,
+  addLogs,
+  addDrill,
+  addTraces,
+  addSources,
+  addSweeps,
 ];
 
 /** Leaves out defaults that say nothing: false, and an empty list. */
 function withoutPlainDefault(option: Option): string {
   const { defaultValue } = option;
-  const isPlain = defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
+  const isPlain =
+    defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
   return isPlain ? option.description : new Help().optionDescription(option);
 }
 
@@ -432,7 +506,10 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
       visibleOptions: (one) => (one.parent === null ? [] : new Help().visibleOptions(one)),
     })
     .addHelpCommand(
-      new Command("help").argument("[command]").description("show the options of a command").helpGroup(further),
+      new Command("help")
+        .argument("[command]")
+        .description("show the options of a command")
+        .helpGroup(further),
     )
     .addHelpText("after", examples)
     .showHelpAfterError("(see: quorate --help)");

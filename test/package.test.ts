@@ -29,8 +29,13 @@ test("it brings nothing but itself", async () => {
   // `--install-links` packs the folder and installs that.
   const how = ["--install-links", "--ignore-scripts", "--offline", "--no-audit", "--no-fund"];
   execFileSync("npm", ["install", root, ...how], { cwd: folder });
-  assert.deepEqual(readdirSync(modules).filter((name) => !name.startsWith(".")), ["quorate"]);
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string };
+  assert.deepEqual(
+    readdirSync(modules).filter((name) => !name.startsWith(".")),
+    ["quorate"],
+  );
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+    version: string;
+  };
   assert.equal(quorate("--version"), `exit 0\n${version}\n`);
 });
 
@@ -54,13 +59,19 @@ const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
   .join("\n");
 
 test("each command that the README shows with its output prints that", { skip: whenDeep }, () => {
-  cpSync(join(root, "test", "logs", "samples"), join(folder, "test", "logs", "samples"), { recursive: true });
+  cpSync(join(root, "test", "logs", "samples"), join(folder, "test", "logs", "samples"), {
+    recursive: true,
+  });
   cpSync(examples, join(folder, "checker", "examples"), { recursive: true });
-  const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(([, block = ""]) => block);
+  const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
+    ([, block = ""]) => block,
+  );
   for (const part of blocks.flatMap((block) => block.split(/^\$ /m).slice(1))) {
     const [line = "", ...expected] = part.trimEnd().split("\n");
     const words = line.replace(/^quorate /, "").match(/"[^"]*"|\S+/g) ?? [];
-    const [, ...printed] = quorate(...words.map((word) => word.replaceAll('"', ""))).trimEnd().split("\n");
+    const [, ...printed] = quorate(...words.map((word) => word.replaceAll('"', "")))
+      .trimEnd()
+      .split("\n");
     assert.ok(shows(printed, expected), `${line}\n${printed.join("\n")}`);
   }
 });
@@ -68,20 +79,33 @@ test("each command that the README shows with its output prints that", { skip: w
 /** Is this what was printed? A line "…" stands for any lines, and at a line's end for the rest of it. */
 function shows(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
   if (first === undefined) return printed.length === 0;
-  if (first === "…") return rest.length === 0 || printed.some((_, at) => shows(printed.slice(at), rest));
+  if (first === "…")
+    return rest.length === 0 || printed.some((_, at) => shows(printed.slice(at), rest));
   const [line = ""] = printed;
   const isShown = first.endsWith("…") ? line.startsWith(first.slice(0, -1)) : line === first;
   return isShown && shows(printed.slice(1), rest);
 }
 
 test("pages and threads work there, and a queue needs what it names", { skip: whenDeep }, () => {
-  const [trace = ""] = readdirSync(join(folder, "traces-out"), { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".trace.json"));
-  assert.match(quorate("export", join("traces-out", trace), "--to", "html"), /^exit 0\n<!doctype html>/i);
+  const [trace = ""] = readdirSync(join(folder, "traces-out"), {
+    recursive: true,
+    encoding: "utf8",
+  }).filter((name) => name.endsWith(".trace.json"));
+  assert.match(
+    quorate("export", join("traces-out", trace), "--to", "html"),
+    /^exit 0\n<!doctype html>/i,
+  );
   const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
   const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
   writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
-  assert.match(quorate("sweep", "plan.json", "--format", "csv", "--quiet"), /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/);
-  assert.match(quorate("worker", "--queue", "redis://127.0.0.1"), /^exit 2\nquorate: .*npm install bullmq ioredis\n$/);
+  assert.match(
+    quorate("sweep", "plan.json", "--format", "csv", "--quiet"),
+    /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/,
+  );
+  assert.match(
+    quorate("worker", "--queue", "redis://127.0.0.1"),
+    /^exit 2\nquorate: .*npm install bullmq ioredis\n$/,
+  );
 });
 
 const programs = readdirSync(examples)
@@ -91,18 +115,39 @@ const programs = readdirSync(examples)
 test("each example program prints what its comments say", { skip: whenDeep }, () => {
   for (const program of programs) {
     writeFileSync(join(folder, "example.mjs"), program);
-    const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], { cwd: folder, encoding: "utf8" });
+    const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], {
+      cwd: folder,
+      encoding: "utf8",
+    });
     const expected = [...program.matchAll(/^\/\/ (.*)$/gm)].map(([, line = ""]) => line);
-    assert.deepEqual(stdout.trimEnd().split("\n").map((line) => line.trimEnd()), expected, stderr);
+    assert.deepEqual(
+      stdout
+        .trimEnd()
+        .split("\n")
+        .map((line) => line.trimEnd()),
+      expected,
+      stderr,
+    );
   }
 });
 
-test("they fit the types of the package", { skip: isDeep ? false : "only in npm run test:deep" }, () => {
-  const names = programs.map((_, at) => `example-${at}.mts`);
-  programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
-  const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
-  const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
-  const strict = ["--noEmit", "--strict", "--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes", "--module", "nodenext"];
-  const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
-  assert.equal(spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout, "");
-});
+test(
+  "they fit the types of the package",
+  { skip: isDeep ? false : "only in npm run test:deep" },
+  () => {
+    const names = programs.map((_, at) => `example-${at}.mts`);
+    programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
+    const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
+    const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
+    const strict = [
+      "--noEmit",
+      "--strict",
+      "--noUncheckedIndexedAccess",
+      "--exactOptionalPropertyTypes",
+      "--module",
+      "nodenext",
+    ];
+    const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
+    assert.equal(spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout, "");
+  },
+);

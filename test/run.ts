@@ -21,18 +21,30 @@ function main(): void {
   const processes = Array.from({ length: availableParallelism() + 1 }, (_, number) => {
     const path = join(folder, `${number + 1}.mjs`);
     const self = JSON.stringify(import.meta.url);
-    writeFileSync(path, `import { takeTurns } from ${self};\nawait takeTurns(${JSON.stringify(folder)});\n`);
+    writeFileSync(
+      path,
+      `import { takeTurns } from ${self};\nawait takeTurns(${JSON.stringify(folder)});\n`,
+    );
     return path;
   });
-  const args = ["--test", `--test-concurrency=${processes.length}`, ...process.argv.slice(2), ...processes];
-  const { status } = spawnSync(process.execPath, [...process.execArgv, ...args], { stdio: "inherit" });
+  const args = [
+    "--test",
+    `--test-concurrency=${processes.length}`,
+    ...process.argv.slice(2),
+    ...processes,
+  ];
+  const { status } = spawnSync(process.execPath, [...process.execArgv, ...args], {
+    stdio: "inherit",
+  });
   rmSync(folder, { recursive: true });
   process.exitCode = status ?? 1;
 }
 
 /** A folder named for the file, in `taken`, says that a process has it. */
 export async function takeTurns(taken: string): Promise<void> {
-  const files = readdirSync(here, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".test.ts"));
+  const files = readdirSync(here, { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith(".test.ts"),
+  );
   for (const name of new Set([...first, ...files.sort()])) {
     try {
       mkdirSync(join(taken, name.replaceAll("/", "-")));

@@ -49,7 +49,9 @@ test("the lock file names no registry and the packages' install scripts are know
   const packages = Object.entries(
     (JSON.parse(lock) as { packages: Record<string, { hasInstallScript?: boolean }> }).packages,
   );
-  const scripted = packages.filter(([, found]) => found.hasInstallScript === true).map(([name]) => name);
+  const scripted = packages
+    .filter(([, found]) => found.hasInstallScript === true)
+    .map(([name]) => name);
   // msgpackr's optional part in C: it comes ready in a package of its own, and bullmq does without.
   assert.deepEqual(scripted, ["node_modules/esbuild", "node_modules/msgpackr-extract"]);
 });

@@ -101,7 +101,7 @@ function fillLongest(
   counting: Counting,
 ): boolean {
   const nothing = counting.endsWith === 0 ? 0 : noEnd;
-  for (let at = 0; at < order.length; ) {
+  for (let at = 0; at < order.length;) {
     const component = componentOf[order[at] as number] as number;
     longest[component] = nothing;
     for (; at < order.length && componentOf[order[at] as number] === component; at += 1) {

@@ -191,7 +191,7 @@ export function flagWhatReaches(
   without: number,
   flags: Uint8Array,
 ): void {
-  for (let at = 0; at < order.length; ) {
+  for (let at = 0; at < order.length;) {
     const first = at;
     const component = componentOf[order[at] as number] as number;
     let isFlagged = false;

@@ -155,7 +155,8 @@ export function shortLasso(
   { without, isWanted, isTelling }: LassoOptions,
 ): Lasso | null {
   if (isTelling !== undefined) {
-    const isBoth = (edge: number, source: number): boolean => isTelling(source) && isWanted(edge, source);
+    const isBoth = (edge: number, source: number): boolean =>
+      isTelling(source) && isWanted(edge, source);
     const telling = shortLasso(graph, componentOf, { without, isWanted: isBoth });
     if (telling !== null) return telling;
   }

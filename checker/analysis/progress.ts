@@ -13,7 +13,12 @@ import type { Weights, Worst } from "./bounds.ts";
 import { alwaysEventually, alwaysEventuallyPossible, stableStates } from "./liveness.ts";
 import { Walker, isClosed } from "./paths.ts";
 import type { Lasso, Path } from "./paths.ts";
-import { hasUsableLeader, isDisturber, isFollowedByAll, isHeldByAll } from "../properties/invariants.ts";
+import {
+  hasUsableLeader,
+  isDisturber,
+  isFollowedByAll,
+  isHeldByAll,
+} from "../properties/invariants.ts";
 import { worstNames } from "../properties/properties.ts";
 import type { LivenessName, WorstName } from "../properties/properties.ts";
 import type { Verdict } from "../../traces/formats/document.ts";
@@ -54,7 +59,10 @@ export const searchBounds = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBound = (typeof searchBounds)[number];
 
 /** `asked`: which findings about all members to compute, as these look at every state. */
-export function progressOf(explored: ClusterExplored, asked: readonly string[] = []): ProgressFindings {
+export function progressOf(
+  explored: ClusterExplored,
+  asked: readonly string[] = [],
+): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
   const limitingBounds = searchBounds.flatMap((name): [string, number][] => {
@@ -193,7 +201,9 @@ function afOfEveryone(
   graph: Graph,
   isWhole: boolean,
 ): LivenessFinding {
-  const good = Uint8Array.from({ length: graph.states }, (_, at) => (isTrue(stateAt(at).parts) ? 1 : 0));
+  const good = Uint8Array.from({ length: graph.states }, (_, at) =>
+    isTrue(stateAt(at).parts) ? 1 : 0,
+  );
   return afOf(name, graph, good, { isWhole, never });
 }
 
@@ -210,7 +220,9 @@ function afOf(
   { isWhole, never = "livelock: no leader becomes stable", isTelling }: AfOptions,
 ): LivenessFinding {
   const found = alwaysEventually(graph, good, {
-    time: marks.time, faults: marks.fault, ...(isTelling && { isTelling }),
+    time: marks.time,
+    faults: marks.fault,
+    ...(isTelling && { isTelling }),
   });
   switch (found.kind) {
     case "holds": {
@@ -218,7 +230,12 @@ function afOf(
       return { name, verdict, reason: null, shown: null };
     }
     case "violated": {
-      return { name, verdict: "violated", reason: never, shown: { kind: "lasso", lasso: found.lasso } };
+      return {
+        name,
+        verdict: "violated",
+        reason: never,
+        shown: { kind: "lasso", lasso: found.lasso },
+      };
     }
     case "stuck": {
       const reason = `from ${found.states} states time cannot pass, as the environment's budgets are spent`;
@@ -241,7 +258,12 @@ function stableLeaderReachable(
   const verdict = isWhole ? "violated" : "unknown";
   // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a
   // cycle of them. There is none only if time cannot pass, for example because every member is down.
-  const trapped = alwaysEventually(graph, found.canReach, { time: marks.time, faults: marks.fault, isTelling });
-  if (trapped.kind === "violated") return { name, verdict, reason, shown: { kind: "lasso", lasso: trapped.lasso } };
+  const trapped = alwaysEventually(graph, found.canReach, {
+    time: marks.time,
+    faults: marks.fault,
+    isTelling,
+  });
+  if (trapped.kind === "violated")
+    return { name, verdict, reason, shown: { kind: "lasso", lasso: trapped.lasso } };
   return { name, verdict, reason, shown: { kind: "witness", path: found.path } };
 }

@@ -3,4 +3,6 @@
 import { choicesAfter } from "./live.ts";
 import type { LiveQuestion } from "../../traces/viewer/live-panel.tsx";
 
-addEventListener("message", ({ data }: MessageEvent<LiveQuestion>) => postMessage(choicesAfter(data)));
+addEventListener("message", ({ data }: MessageEvent<LiveQuestion>) =>
+  postMessage(choicesAfter(data)),
+);

@@ -13,7 +13,8 @@ export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): H
   const machine = machineOf(clusterIn(mayFail ? withFaults(trace) : trace));
   const start = stateAfter(trace, after);
   let state = mayFail ? mended(start, trace) : start;
-  const recorded = (step: MachineStep): TraceStep => recordStep(state, step, machine, trace.rules.wording);
+  const recorded = (step: MachineStep): TraceStep =>
+    recordStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];
   for (const choice of chosen) {
     const step = machine.successors(state)[choice];
@@ -21,7 +22,11 @@ export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): H
     taken.push(recorded(step));
     state = step.after;
   }
-  return { taken, choices: machine.successors(state).map(recorded), refused: machine.refusals(state) };
+  return {
+    taken,
+    choices: machine.successors(state).map(recorded),
+    refused: machine.refusals(state),
+  };
 }
 
 function stateAfter({ loop, loopIterations, ...trace }: Trace, after: number): MachineState {

@@ -45,7 +45,9 @@ export async function evaluateAll(
 ): Promise<Pick<Report, "results" | "explorations">> {
   if (asked.properties.includes(freshReads) && (setup.scenario.budgets.reads ?? 0) === 0) {
     const { scenario } = setup;
-    throw new UsageError(`LinearizableReads: nobody reads in ${titleOf(scenario)}. Add --reads 2, or use --scenario reads.`);
+    throw new UsageError(
+      `LinearizableReads: nobody reads in ${titleOf(scenario)}. Add --reads 2, or use --scenario reads.`,
+    );
   }
   const all = begun(given);
   const results: Result[] = [];
@@ -55,7 +57,14 @@ export async function evaluateAll(
     const own = { ...setup, regime };
     const run = nextOf(searches.length - at, all);
     const found = progress.length === 0 ? await evaluate(own, properties, false, run) : null;
-    const analyses = found === null ? await analysesOf(own, run, progress.map(({ finding }) => finding)) : [];
+    const analyses =
+      found === null
+        ? await analysesOf(
+            own,
+            run,
+            progress.map(({ finding }) => finding),
+          )
+        : [];
     run.progress.done();
     explorations.push(...[found ?? [], ...analyses].flat().map(({ exploration }) => exploration));
     const evaluated = [
@@ -92,17 +101,28 @@ export async function analysesOf(
   // An analysis takes about as long as its search.
   const analysed = async (regime: Regime, parts: number): Promise<Analysis> => {
     const found = await evaluate({ ...setup, regime }, [], true, nextOf(parts, all));
-    run.progress.note(`${setup.variant.name}: analysing ${found.explored.states.toLocaleString("en")} states`);
+    run.progress.note(
+      `${setup.variant.name}: analysing ${found.explored.states.toLocaleString("en")} states`,
+    );
     return { ...found, progress: confirmed(progressOf(found.explored, findings), found) };
   };
   const { regime } = setup;
-  const hasMore = (maxDelayTicks(regime.network) ?? 0) > 0 || regime.network.order === "any" || regime.network.loss > 0 || regime.network.dup > 0;
+  const hasMore =
+    (maxDelayTicks(regime.network) ?? 0) > 0 ||
+    regime.network.order === "any" ||
+    regime.network.loss > 0 ||
+    regime.network.dup > 0;
   const isLoose = hasMore && regime.network.delay !== "lockstep";
   const own = await analysed(regime, isLoose ? 3 : 2);
-  const isOpen = [...worstNames, "EventuallyStableLeader" as const].some((name) => isUndecided(name, own.progress));
+  const isOpen = [...worstNames, "EventuallyStableLeader" as const].some((name) =>
+    isUndecided(name, own.progress),
+  );
   if (!isOpen || !isLoose || run.isInterrupted()) return [own];
   const delay = regime.network.delay === "sync" ? "sync" : 0;
-  return [own, await analysed(overrideConfig(regime, { delay, order: "fifo", loss: 0, dup: 0 }), 2)];
+  return [
+    own,
+    await analysed(overrideConfig(regime, { delay, order: "fifo", loss: 0, dup: 0 }), 2),
+  ];
 }
 
 /** The analysis that decides a finding: the first, unless only the second one has a lasso for it. */
@@ -115,14 +135,22 @@ export function decidingFor(
   return isEndless(name, strict.progress) ? strict : own;
 }
 
-const isUndecided = (name: ProgressProperty["finding"], { worst, liveness }: ProgressFindings): boolean =>
+const isUndecided = (
+  name: ProgressProperty["finding"],
+  { worst, liveness }: ProgressFindings,
+): boolean =>
   worst.some((one) => one.name === name && one.worst === null) ||
   liveness.some((one) => one.name === name && one.verdict === "unknown");
 
 /** "StableLeaderReachable" is no such question: a looser network may have a way out. */
-const isEndless = (name: ProgressProperty["finding"], { worst, liveness }: ProgressFindings): boolean =>
+const isEndless = (
+  name: ProgressProperty["finding"],
+  { worst, liveness }: ProgressFindings,
+): boolean =>
   worst.some((one) => one.name === name && one.worst === "unbounded") ||
-  liveness.some((one) => one.name === name && name !== "StableLeaderReachable" && one.verdict === "violated");
+  liveness.some(
+    (one) => one.name === name && name !== "StableLeaderReachable" && one.verdict === "violated",
+  );
 
 /** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */
 export async function evaluate(
@@ -136,8 +164,11 @@ export async function evaluate(
   // If the search keeps less of a state, a violation is certain only once it is found among whole states.
   let isUnconfirmed = false;
   const explored = await explore(cluster, {
-    properties, keepsGraph, exploresAll: keepsGraph,
-    limits: limitsLeft(run), nowMs: run.nowMs,
+    properties,
+    keepsGraph,
+    exploresAll: keepsGraph,
+    limits: limitsLeft(run),
+    nowMs: run.nowMs,
     isInterrupted: () => isUnconfirmed || run.isInterrupted(),
     onProgress: (progress) => run.progress.show(label, progress),
     onViolation: (at, depth) => {
@@ -147,7 +178,10 @@ export async function evaluate(
   });
   run.progress.done();
   const searched = { setup, cluster, explored };
-  if (cluster.abstraction === "safety" && explored.violations.some((violation) => violation !== null)) {
+  if (
+    cluster.abstraction === "safety" &&
+    explored.violations.some((violation) => violation !== null)
+  ) {
     // The violation is searched for again among whole states, which its trace needs.
     const regime = overrideConfig(setup.regime, { abstraction: "none" });
     return await evaluate({ ...setup, regime }, properties, keepsGraph, run);
@@ -158,7 +192,12 @@ export async function evaluate(
     return found === null || property === undefined ? null : counterexample(found, property);
   });
   if (traces.some((trace, at) => trace === null && shortest[at] !== null)) {
-    return await evaluate({ ...setup, regime: withRealNumbers(setup.regime) }, properties, keepsGraph, run);
+    return await evaluate(
+      { ...setup, regime: withRealNumbers(setup.regime) },
+      properties,
+      keepsGraph,
+      run,
+    );
   }
   const evaluated = properties.map((property, at): Evaluated => {
     const trace = traces[at] ?? null;
@@ -166,7 +205,10 @@ export async function evaluate(
       ...(shortest[at]?.isShortest === false ? [mayBeLonger] : []),
       ...(explored.stopReason === "memory" && keepsGraph ? [graphInMemory] : []),
     ];
-    return { result: resultOf(searched, property, trace, explored.relevant[at] ?? 0, notes), trace };
+    return {
+      result: resultOf(searched, property, trace, explored.relevant[at] ?? 0, notes),
+      trace,
+    };
   });
   return { ...searched, exploration: explorationOf(setup, explored), evaluated };
 }
@@ -204,15 +246,21 @@ async function shortestViolations(
   const { setup, explored } = searched;
   const isInterleaved = !setup.regime.reductions.por;
   const first = explored.violations.map((violation): Counterexample | null =>
-    violation === null ? null : { ...searched, violation, isShortest: isInterleaved || violation.depth <= 1 },
+    violation === null
+      ? null
+      : { ...searched, violation, isShortest: isInterleaved || violation.depth <= 1 },
   );
   const unsure = properties.filter((_, at) => first[at]?.isShortest === false);
   if (unsure.length === 0) return first;
   const plain: Setup = { ...setup, regime: overrideConfig(setup.regime, { por: false }) };
   const cluster = clusterFor(plain, properties);
   const again = await explore(cluster, {
-    properties: unsure, keepsGraph: false, exploresAll: false, onProgress: () => undefined,
-    nowMs: run.nowMs, isInterrupted: run.isInterrupted,
+    properties: unsure,
+    keepsGraph: false,
+    exploresAll: false,
+    onProgress: () => undefined,
+    nowMs: run.nowMs,
+    isInterrupted: run.isInterrupted,
     limits: { ...limitsLeft(run), statesMax: Math.max(statesLeast, statesMore * explored.states) },
   });
   return first.map((one, at) => {
@@ -239,10 +287,13 @@ function counterexample(
   });
   if (path === null) {
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
-    throw new Error(`no steps of ${cluster.name} lead along the path to a violation of ${property.name}`);
+    throw new Error(
+      `no steps of ${cluster.name} lead along the path to a violation of ${property.name}`,
+    );
   }
   reason ??= violationOf(cluster, property, initial, initial);
-  if (reason === null) throw new Error(`the path to a violation of ${property.name} does not show it`);
+  if (reason === null)
+    throw new Error(`the path to a violation of ${property.name} does not show it`);
   const machine = machineOf(cluster);
   const about = { property: property.name, reason: inNames(reason, machine.members) };
   const trace = recordTrace({ ...setup, kind: "counterexample", ...about }, machine, path);
@@ -265,7 +316,11 @@ function resultOf(
     ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];
   return {
-    variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name, verdict,
+    variant: variant.name,
+    scenario: titleOf(scenario),
+    ...regime,
+    property: property.name,
+    verdict,
     ...(trace === null ? {} : { reason: trace.reason, depth: trace.steps.length }),
     ...(notes.length > 0 ? { notes } : {}),
   };
@@ -279,7 +334,11 @@ const hidingBounds = (explored: ClusterExplored, property: string): readonly Sea
     return (explored.boundHits[bound] ?? 0) > 0 && !isItsOwn;
   });
 
-function hidingNote(bound: SearchBound, hits: number, { bounds: { maxCampaigns: campaigns, capacity } }: Regime): string {
+function hidingNote(
+  bound: SearchBound,
+  hits: number,
+  { bounds: { maxCampaigns: campaigns, capacity } }: Regime,
+): string {
   const times = `${hits.toLocaleString("en")} times`;
   switch (bound) {
     case "campaigns":
@@ -303,8 +362,15 @@ function hidingNote(bound: SearchBound, hits: number, { bounds: { maxCampaigns: 
 function explorationOf({ variant, scenario }: Setup, explored: ClusterExplored): Exploration {
   const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {
-    variant: variant.name, scenario: titleOf(scenario), states, transitions, depth,
-    boundHits, actions, frontier,
-    endedEarly: explored.isDecided, stopReason,
+    variant: variant.name,
+    scenario: titleOf(scenario),
+    states,
+    transitions,
+    depth,
+    boundHits,
+    actions,
+    frontier,
+    endedEarly: explored.isDecided,
+    stopReason,
   };
 }

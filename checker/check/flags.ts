@@ -9,5 +9,7 @@ export const argumentsOf = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : flagOf(name);
     if (value === undefined) return [];
-    return typeof value === "boolean" ? [value ? `--${flag}` : `--no-${flag}`] : [`--${flag}`, String(value)];
+    return typeof value === "boolean"
+      ? [value ? `--${flag}` : `--no-${flag}`]
+      : [`--${flag}`, String(value)];
   });

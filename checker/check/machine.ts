@@ -137,7 +137,9 @@ export function walkGraph(
     const isArrival = ({ after }: MachineStep): boolean =>
       stateKey(cluster, canonicalOf(cluster, after)) === target;
     const taken: MachineStep[] = [];
-    let at = stepsFrom(cluster, kept).findIndex((one) => one.marks === marks && isArrival(one.step));
+    let at = stepsFrom(cluster, kept).findIndex(
+      (one) => one.marks === marks && isArrival(one.step),
+    );
     while (at !== -1) {
       const [found, alike] = [stepsFrom(real, state)[at], stepsFrom(real, kept)[at]];
       if (found === undefined || alike === undefined) break;
@@ -157,7 +159,9 @@ function freeDelivery(cluster: Cluster, state: MachineState): number {
   const free = state.parts.flatMap((part, slot) => {
     const { moves, ample } = cluster.moves(slot, part);
     const move = ample === null ? undefined : moves[ample];
-    return move !== undefined && move.demand === null && move.messages.length === 0 ? [move.action] : [];
+    return move !== undefined && move.demand === null && move.messages.length === 0
+      ? [move.action]
+      : [];
   });
   return stepsFrom(cluster, state).findIndex(({ step }) => same(step.action, free[0]));
 }
@@ -173,7 +177,8 @@ function standsFor(cluster: Cluster, canonical: MachineState): (state: MachineSt
   return (state) => {
     const form = canonicalOf(cluster, state);
     if (stateKey(cluster, form) === target) return true;
-    if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures) return false;
+    if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
+      return false;
     return symmetries.some((renaming) => {
       const renamed = canonicalOf(cluster, relabelled(state, renaming));
       return stateKey(cluster, renamed) === target;
@@ -189,5 +194,16 @@ function sortedSignatures({ canonical }: Cluster, { parts }: MachineState): stri
 /** What a trace says about its machine. */
 export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
 
-export const clusterIn = ({ variant, rules, scenarioSettings, network, bounds, reductions }: TraceSetup): Cluster =>
-  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, { network, bounds, reductions });
+export const clusterIn = ({
+  variant,
+  rules,
+  scenarioSettings,
+  network,
+  bounds,
+  reductions,
+}: TraceSetup): Cluster =>
+  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, {
+    network,
+    bounds,
+    reductions,
+  });

@@ -9,7 +9,11 @@ import type { Scenario } from "../../model/cluster/scenarios.ts";
  */
 export const instant = { delay: "sync" } as const;
 
-const networkNames = { sync: "synchronous network", async: "asynchronous network", lockstep: "lockstep network" };
+const networkNames = {
+  sync: "synchronous network",
+  async: "asynchronous network",
+  lockstep: "lockstep network",
+};
 
 /** Names the network model, followed by whatever differs from its defaults. */
 export function networkText({ network: { delay, order, loss, dup, skew } }: Regime): string {
@@ -17,10 +21,14 @@ export function networkText({ network: { delay, order, loss, dup, skew } }: Regi
   if (order === "any") parts.push("any order");
   if (loss > 0) parts.push(`up to ${loss} lost`);
   if (dup > 0) parts.push(`up to ${dup} duplicated`);
-  if (skew !== 1) parts.push(skew === "async" ? "unbounded clock skew" : `clock skew up to ${skew} ticks`);
+  if (skew !== 1)
+    parts.push(skew === "async" ? "unbounded clock skew" : `clock skew up to ${skew} ticks`);
   return parts.join(", ");
 }
 
 /** Of elections, in etcd's own terms. */
-export const timingText = ({ tickMs, electionTick }: Pick<Scenario, "tickMs" | "electionTick">): string =>
+export const timingText = ({
+  tickMs,
+  electionTick,
+}: Pick<Scenario, "tickMs" | "electionTick">): string =>
   `heartbeat ${tickMs} ms, timeout ${tickMs * electionTick} ms`;

@@ -5,7 +5,15 @@ import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.
 import { titleOf } from "../../model/cluster/scenarios.ts";
 import type { Odds } from "../../traces/formats/document.ts";
 import {
-  atLeast, distributionOf, isWhole, lastElectionOf, meanError, meanOf, mixed, quantileOf, scaled,
+  atLeast,
+  distributionOf,
+  isWhole,
+  lastElectionOf,
+  meanError,
+  meanOf,
+  mixed,
+  quantileOf,
+  scaled,
   ticksFrom,
 } from "../analysis/odds/distribution.ts";
 import type { LastElection } from "../analysis/odds/distribution.ts";
@@ -41,8 +49,14 @@ export function oddsOf(setup: Setup, options: OddsOptions = {}): Odds {
   const distribution = distributionOf(found);
   const isKnown = isWhole(found);
   return {
-    format: "quorate-odds", version: 2, variant: variant.name, scenario: titleOf(scenario),
-    members, term, electionTick, tickMs,
+    format: "quorate-odds",
+    version: 2,
+    variant: variant.name,
+    scenario: titleOf(scenario),
+    members,
+    term,
+    electionTick,
+    tickMs,
     distribution: distribution.pairs,
     meanTicks: meanOf(distribution),
     medianTicks: quantileOf(distribution, 0.5),

@@ -42,10 +42,15 @@ export function evaluateProgress(
       ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
       : []),
   ];
-  const trace = shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
+  const trace =
+    shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
   return {
     result: {
-      variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name, verdict,
+      variant: variant.name,
+      scenario: titleOf(scenario),
+      ...regime,
+      property: property.name,
+      verdict,
       ...(reason === null ? {} : { reason }),
       ...(worst === null ? {} : { worst }),
       ...(trace === null ? {} : { depth: trace.steps.length }),
@@ -80,7 +85,8 @@ function findingFor(
   if (max !== null && seen > max) {
     return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
   }
-  if (worst === null) return { verdict: "unknown", worst, reason: `${counted(seen)} found so far`, shown };
+  if (worst === null)
+    return { verdict: "unknown", worst, reason: `${counted(seen)} found so far`, shown };
   return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
 }
 
@@ -90,8 +96,13 @@ function findingFor(
  */
 export function confirmed(progress: ProgressFindings, searched: Searched): ProgressFindings {
   if (progress.limitingBounds["farGap"] === undefined) return progress;
-  const isReal = ({ name, shown }: { readonly name: string; readonly shown: WitnessPath | null }): boolean =>
-    shown === null || traceOf(searched, name, "", shown) !== null;
+  const isReal = ({
+    name,
+    shown,
+  }: {
+    readonly name: string;
+    readonly shown: WitnessPath | null;
+  }): boolean => shown === null || traceOf(searched, name, "", shown) !== null;
   return {
     ...progress,
     worst: progress.worst.map((one) =>
@@ -142,7 +153,8 @@ function traceOf(
     const path = steps.flat();
     const start = steps.slice(0, steps.length - 2 * cycle.edges.length).flat().length;
     const next = steps.slice(0, steps.length - cycle.edges.length).flat().length;
-    const keyAt = (at: number): string => machine.canonicalKey(path[at - 1]?.after ?? machine.initial);
+    const keyAt = (at: number): string =>
+      machine.canonicalKey(path[at - 1]?.after ?? machine.initial);
     if (keyAt(start) === keyAt(next)) return recordTrace(header, machine, path, start);
   }
   return unshown(`the cycle does not close in ${lapsMax} laps`);

@@ -27,7 +27,8 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
     return { ok: false, step: -1, why };
   }
   const made = clusterIn(trace);
-  const system = property !== null && isUserProperty(property) ? observedWhole(made, trace.members) : made;
+  const system =
+    property !== null && isUserProperty(property) ? observedWhole(made, trace.members) : made;
   const found = replay(trace, machineOf(system));
   if (!found.ok || (property === null && trace.propertyFrom !== undefined)) return found;
   // A walk claims only to be an execution.
@@ -45,16 +46,22 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
     };
   }
   const { states } = found;
-  const reasons = states.map((after, at) => violationOf(system, property, states[at - 1] ?? after, after));
+  const reasons = states.map((after, at) =>
+    violationOf(system, property, states[at - 1] ?? after, after),
+  );
   const first = reasons.findIndex((reason) => reason !== null);
   const refused = (why: string): Replayed => ({ ok: false, step: Math.max(-1, first - 1), why });
   if (first === -1) return refused(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
   if (first - 1 !== violatedAt) {
-    return refused(`every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`);
+    return refused(
+      `every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`,
+    );
   }
   const reason = inNames(reasons[first] ?? "", trace.members);
-  return reason === trace.reason ? found : refused(`its reason is not that of the model: ${reason}.`);
+  return reason === trace.reason
+    ? found
+    : refused(`its reason is not that of the model: ${reason}.`);
 }
 
 /* Progress: what an execution has, or what its cycle repeats for ever. */
@@ -68,14 +75,19 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
   if (kind === "witness") {
     const why = unseenIn(property, reason, countIn(property.finding, taken, states));
     if (why === null || property.finding !== "TimeToStableLeader") return why;
-    return unseenIn(property, reason, countIn("TimeToStableLeader", withoutCalm(taken, cluster, states), states));
+    return unseenIn(
+      property,
+      reason,
+      countIn("TimeToStableLeader", withoutCalm(taken, cluster, states), states),
+    );
   }
   const end = loop + (steps.length - loop) / loopIterations;
   const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
   const isShown =
     mayRepeat[property.finding](cycle, within) ||
     // A leader may also stay for any time, and still lose its place in the end.
-    (aboutStability.includes(property.finding) && mayEnd(cluster, states[loop] ?? cluster.initial[0]));
+    (aboutStability.includes(property.finding) &&
+      mayEnd(cluster, states[loop] ?? cluster.initial[0]));
   return isShown ? null : `nothing in its cycle breaks ${name}`;
 }
 
@@ -99,11 +111,16 @@ function marksAlong(
   const { hashOf } = machineOf(cluster);
   return steps.map(({ action, hash }, at) => {
     const ways = stepsFrom(cluster, states[at] ?? cluster.initial[0]);
-    return ways.find(({ step }) => same(step.action, action) && hashOf(step.after) === hash)?.marks ?? 0;
+    return (
+      ways.find(({ step }) => same(step.action, action) && hashOf(step.after) === hash)?.marks ?? 0
+    );
   });
 }
 
-const has = (mark: number) => (taken: readonly number[]): boolean => taken.some((own) => (own & mark) !== 0);
+const has =
+  (mark: number) =>
+  (taken: readonly number[]): boolean =>
+    taken.some((own) => (own & mark) !== 0);
 
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, at) => {
@@ -113,9 +130,14 @@ const disruptions = (taken: readonly number[], states: readonly MachineState[]):
 
 /** Somebody is elected or deposed in the cycle, or nobody leads a quorum at some time. */
 const isRestless: Repeats = (cycle, states) =>
-  has(marks.election | marks.deposition)(cycle) || states.some(({ parts }) => !hasUsableLeader(parts));
+  has(marks.election | marks.deposition)(cycle) ||
+  states.some(({ parts }) => !hasUsableLeader(parts));
 
-const aboutStability: readonly ProgressProperty["finding"][] = ["TimeToStableLeader", "EventuallyStableLeader", "StableLeaderReachable"];
+const aboutStability: readonly ProgressProperty["finding"][] = [
+  "TimeToStableLeader",
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+];
 
 /** Of a search for the end of a leadership. */
 const statesMax = 20_000;
@@ -139,10 +161,12 @@ function mayEnd(cluster: Cluster, from: MachineState): boolean {
 
 type Repeats = (cycle: readonly number[], states: readonly MachineState[]) => boolean;
 
-const neverShared = (name: LivenessName): Repeats => (_cycle, states) => {
-  const property = aboutEveryone.find((one) => one.name === name);
-  return states.every(({ parts }) => property?.isTrue(parts) === false);
-};
+const neverShared =
+  (name: LivenessName): Repeats =>
+  (_cycle, states) => {
+    const property = aboutEveryone.find((one) => one.name === name);
+    return states.every(({ parts }) => property?.isTrue(parts) === false);
+  };
 
 /** Would a cycle, repeated for ever, refute this? */
 const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
@@ -151,11 +175,11 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
   StepDowns: has(marks.deposition),
   Disruptions: (cycle, states) => disruptions(cycle, states) > 0,
   TimeToStableLeader: isRestless,
-  "EventuallyStableLeader": isRestless,
-  "EventuallyFollowed": neverShared("EventuallyFollowed"),
-  "EventuallyCaughtUp": neverShared("EventuallyCaughtUp"),
+  EventuallyStableLeader: isRestless,
+  EventuallyFollowed: neverShared("EventuallyFollowed"),
+  EventuallyCaughtUp: neverShared("EventuallyCaughtUp"),
   // Necessary but not sufficient: only a search shows that no other execution leaves the cycle.
-  "StableLeaderReachable": isRestless,
+  StableLeaderReachable: isRestless,
 };
 
 /** How much of what is counted an execution has; null: this finding is no count. */
@@ -184,9 +208,15 @@ function countIn(
 }
 
 /** A count must be the one in the reason. That nothing leads on from a state takes a search to see. */
-function unseenIn({ finding }: ProgressProperty, reason: string, count: number | null): string | null {
+function unseenIn(
+  { finding }: ProgressProperty,
+  reason: string,
+  count: number | null,
+): string | null {
   if (count === null) return null;
   const one = countedNouns[finding as WorstName];
   const isSaid = new RegExp(`\\b${count} (${one}s?|${finding.toLowerCase()})(?!\\w)`).test(reason);
-  return isSaid ? null : `it has ${count} ${one}${count === 1 ? "" : "s"}, not what its reason says`;
+  return isSaid
+    ? null
+    : `it has ${count} ${one}${count === 1 ? "" : "s"}, not what its reason says`;
 }

@@ -2,7 +2,12 @@
 
 import { titleOf } from "../../model/cluster/scenarios.ts";
 import type {
-  ComparisonRow, Exploration, Odds, Report, Result, Verdict,
+  ComparisonRow,
+  Exploration,
+  Odds,
+  Report,
+  Result,
+  Verdict,
 } from "../../traces/formats/document.ts";
 import { progressPropertyNamed, safetyProperties, worstNames } from "../properties/properties.ts";
 import type { LivenessName, WorstName } from "../properties/properties.ts";
@@ -47,18 +52,30 @@ export async function progressRowOf(
     decidingFor(name, analyses).progress.worst.find((found) => found.name === name);
   const worst = (name: WorstName) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessName) =>
-    decidingFor(name, analyses).progress.liveness.find((found) => found.name === name)?.verdict ?? "unknown";
-  const seconds = (ticks: number | null) => (ticks === null ? null : (ticks * scenario.tickMs) / 1000);
+    decidingFor(name, analyses).progress.liveness.find((found) => found.name === name)?.verdict ??
+    "unknown";
+  const seconds = (ticks: number | null) =>
+    ticks === null ? null : (ticks * scenario.tickMs) / 1000;
   const row: ComparisonRow = {
-    variant: variant.name, safety: "unknown",
-    rounds: worst("ElectionRounds"), elections: worst("Elections"), stepDowns: worst("StepDowns"),
-    ticks: worst("TimeToStableLeader"), disruptions: worst("Disruptions"),
-    eventuallyStableLeader: liveness("EventuallyStableLeader"), stableLeaderReachable: liveness("StableLeaderReachable"),
-    meanSeconds: seconds(odds.meanTicks), p99Seconds: seconds(odds.p99Ticks),
+    variant: variant.name,
+    safety: "unknown",
+    rounds: worst("ElectionRounds"),
+    elections: worst("Elections"),
+    stepDowns: worst("StepDowns"),
+    ticks: worst("TimeToStableLeader"),
+    disruptions: worst("Disruptions"),
+    eventuallyStableLeader: liveness("EventuallyStableLeader"),
+    stableLeaderReachable: liveness("StableLeaderReachable"),
+    meanSeconds: seconds(odds.meanTicks),
+    p99Seconds: seconds(odds.p99Ticks),
     atLeast13s: odds.atLeast?.[0]?.probability ?? null,
-    states: 0, transitions: 0, depth: 0,
-    scenario: titleOf(scenario), ...regime,
-    electionTick: scenario.electionTick, tickMs: scenario.tickMs,
+    states: 0,
+    transitions: 0,
+    depth: 0,
+    scenario: titleOf(scenario),
+    ...regime,
+    electionTick: scenario.electionTick,
+    tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),
     lowerBounds: Object.fromEntries(
       worstNames.flatMap((name) => {
@@ -66,15 +83,22 @@ export async function progressRowOf(
         return atLeast === null ? [] : [[name, atLeast]];
       }),
     ),
-    limitingBounds: progress.limitingBounds, stableStates: progress.stableStates,
+    limitingBounds: progress.limitingBounds,
+    stableStates: progress.stableStates,
     stopReason: one.stopReason,
     traces: write === null ? {} : written(shown(analyses), write),
   };
-  return withSearches(row, analyses.map(({ explored }) => explored));
+  return withSearches(
+    row,
+    analyses.map(({ explored }) => explored),
+  );
 }
 
 /** The row with the verdict on safety, which says itself where its search was cut. */
-export const withSafety = (row: ComparisonRow, { results, explorations }: Findings): ComparisonRow => ({
+export const withSafety = (
+  row: ComparisonRow,
+  { results, explorations }: Findings,
+): ComparisonRow => ({
   ...withSearches(row, explorations),
   safety: verdictOf(results),
   traces: { ...tracesOf(results), ...row.traces },
@@ -104,7 +128,10 @@ const hasOdds = ({ scenario }: Setup): boolean =>
   !scenario.oneEntryPerAppend &&
   Object.values(scenario.budgets).every((budget) => budget === 0);
 
-const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = { meanTicks: null, p99Ticks: null };
+const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = {
+  meanTicks: null,
+  p99Ticks: null,
+};
 
 function verdictOf(results: readonly Pick<Result, "verdict">[]): Verdict {
   const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);
@@ -119,7 +146,10 @@ const shown = (analyses: readonly [Analysis, ...Analysis[]]): readonly Evaluated
   });
 
 /** File names by the property that each trace shows. */
-const written = (evaluated: readonly Evaluated[], write: WriteTrace): Readonly<Record<string, string>> =>
+const written = (
+  evaluated: readonly Evaluated[],
+  write: WriteTrace,
+): Readonly<Record<string, string>> =>
   Object.fromEntries(
     evaluated.flatMap(({ result, trace }) => {
       const file = trace === null ? null : write(trace);

@@ -81,12 +81,18 @@ export function limitsLeft({ limits, startMs, nowMs }: SearchRun, count = 1): Li
 }
 
 /** The run of the next of `count` searches, with its share of the time. */
-export const nextOf = (count: number, run: SearchRun): SearchRun =>
-  ({ ...run, startMs: run.nowMs(), limits: limitsLeft(run, count) });
+export const nextOf = (count: number, run: SearchRun): SearchRun => ({
+  ...run,
+  startMs: run.nowMs(),
+  limits: limitsLeft(run, count),
+});
 
 /** Without progress or interrupts. */
 export const silentRun = (limits: Limits): SearchRun => ({
-  limits, progress: silent, nowMs: () => performance.now(), isInterrupted: () => false,
+  limits,
+  progress: silent,
+  nowMs: () => performance.now(),
+  isInterrupted: () => false,
 });
 
 const msBetweenPlainLines = 5000;
@@ -120,7 +126,13 @@ export function progressLine(isQuiet: boolean): ProgressLine {
   };
 }
 
-export function progressText({ states, statesPerSecond, depth, frontier, bytes }: SearchProgress): string {
+export function progressText({
+  states,
+  statesPerSecond,
+  depth,
+  frontier,
+  bytes,
+}: SearchProgress): string {
   const grouped = (value: number): string => Math.round(value).toLocaleString("en");
   return (
     `${grouped(states)} states, ${grouped(statesPerSecond)}/s, depth ${depth}, ` +

@@ -34,7 +34,11 @@ const forCounts = (regime: Regime): Regime => reduced(regime, { symmetry: true }
  * message that does nothing leaves at once.
  */
 const forReads = (regime: Regime): Regime =>
-  reduced(regime, { symmetry: true, abstraction: "reads", por: regime.reductions.por && regime.network.timers !== "free" });
+  reduced(regime, {
+    symmetry: true,
+    abstraction: "reads",
+    por: regime.reductions.por && regime.network.timers !== "free",
+  });
 /** A cycle of representatives may return with its members exchanged, so members keep their names. */
 export const forProgress = (regime: Regime): Regime =>
   reduced(regime, { symmetry: false, abstraction: "progress" });
@@ -49,7 +53,10 @@ const reduced = (regime: Regime, reductions: ConfigOverrides): Regime =>
 
 /** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
 export const withRealNumbers = (regime: Regime): Regime =>
-  overrideConfig(regime, { termNormalization: false, maxCampaigns: regime.bounds.maxCampaigns ?? 4 });
+  overrideConfig(regime, {
+    termNormalization: false,
+    maxCampaigns: regime.bounds.maxCampaigns ?? 4,
+  });
 
 /** Counting multiplies the states, so each property that counts gets its own search. */
 export function searchesFor(
@@ -66,16 +73,24 @@ export function searchesFor(
   const ofLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
   const ofLeaders = progress.filter((one) => !ofLogs.includes(one));
   const search = (asked: Partial<AskedProperties>, own: Regime): PlannedSearch => ({
-    properties: [], progress: [], ...asked, regime: own,
+    properties: [],
+    progress: [],
+    ...asked,
+    regime: own,
   });
   return [
     ...(safety.length > 0 ? [search({ properties: safety }, forSafety(regime))] : []),
     ...(ofReads.length > 0 ? [search({ properties: ofReads }, forReads(regime))] : []),
     ...(ofLeaders.length > 0 ? [search({ progress: ofLeaders }, forProgress(regime))] : []),
     // `abstraction: "progress"` would merge settled clusters with different logs.
-    ...(ofLogs.length > 0 ? [search({ progress: ofLogs }, overrideConfig(forProgress(regime), { abstraction: "none" }))] : []),
+    ...(ofLogs.length > 0
+      ? [search({ progress: ofLogs }, overrideConfig(forProgress(regime), { abstraction: "none" }))]
+      : []),
     ...counted.map((property) =>
-      search({ properties: [property] }, overrideConfig(forCounts(regime), countsFor(property.name))),
+      search(
+        { properties: [property] },
+        overrideConfig(forCounts(regime), countsFor(property.name)),
+      ),
     ),
     ...(users.length > 0 ? [search({ properties: users }, unreduced(regime))] : []),
   ];
@@ -86,7 +101,11 @@ export const unreduced = (regime: Regime): Regime =>
   overrideConfig(withRealNumbers(regime), { por: false, symmetry: false, abstraction: "none" });
 
 /** Throws if the user asks for a reduction that could hide what a search looks for. */
-export function refuseReductions(asked: AskedProperties, regime: Regime, given: ConfigOverrides): void {
+export function refuseReductions(
+  asked: AskedProperties,
+  regime: Regime,
+  given: ConfigOverrides,
+): void {
   for (const { properties, progress, regime: own } of searchesFor(asked, regime)) {
     for (const name of ["termNormalization", "por", "symmetry"] as const) {
       if (given[name] === undefined || given[name] === own.reductions[name]) continue;

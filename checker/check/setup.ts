@@ -3,11 +3,28 @@
 import { cluster } from "../../model/reductions/reduced.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import {
-  leaseReads, mutants, otherPrograms, releaseNamed, variants, withLeaseReads,
+  leaseReads,
+  mutants,
+  otherPrograms,
+  releaseNamed,
+  variants,
+  withLeaseReads,
 } from "../../model/cluster/variants.ts";
-import { clusterBudgets, lanRegime, overrideConfig, readBudgets, regimeSays } from "../../model/cluster/regime.ts";
+import {
+  clusterBudgets,
+  lanRegime,
+  overrideConfig,
+  readBudgets,
+  regimeSays,
+} from "../../model/cluster/regime.ts";
 import type { Budgets, ConfigOverrides, OperatorStep, Regime } from "../../model/cluster/regime.ts";
-import { identities, scenarioNames, scenarios, settingsOf, titleOf } from "../../model/cluster/scenarios.ts";
+import {
+  identities,
+  scenarioNames,
+  scenarios,
+  settingsOf,
+  titleOf,
+} from "../../model/cluster/scenarios.ts";
 import type { Breakages, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/formats/document.ts";
@@ -59,7 +76,8 @@ export function setupOf(given: string | VariantFile | Variant, options: SetupOpt
   const scenario = scenarioGiven(options.scenario ?? ownScenario(variant) ?? "rejoin");
   const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
   const { electionTimeout } = options;
-  const ticks = electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
+  const ticks =
+    electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
   const { electionTick = ticks } = options;
   refuseNumbers(scenario, options, { members, term, electionTick });
   const asked = { ...scenario.budgets, ...options.budgets };
@@ -84,7 +102,10 @@ export function setupOf(given: string | VariantFile | Variant, options: SetupOpt
   };
 }
 
-function breakagesAsked({ broken, flapping, pauseTicks }: SetupOptions, members: number): Breakages {
+function breakagesAsked(
+  { broken, flapping, pauseTicks }: SetupOptions,
+  members: number,
+): Breakages {
   const names = identities(members).map(({ name }) => name);
   const linksIn = (links: readonly string[], flag: string): readonly Link[] =>
     links.map((link) => linkIn(link, names, flag));
@@ -108,19 +129,26 @@ const scenarioGiven = (given: string | ScenarioFile): Scenario =>
 
 /** A variant or mutant by its name, a version of etcd such as 3.5.9, or the variant in a JSON file. */
 export function variantNamed(name: string): Variant {
-  if (name.endsWith(leaseReads)) return withLeaseReads(variantNamed(name.slice(0, -leaseReads.length)));
+  if (name.endsWith(leaseReads))
+    return withLeaseReads(variantNamed(name.slice(0, -leaseReads.length)));
   const found = variantsAndMutants.find((variant) => variant.name === name) ?? releaseNamed(name);
   if (found !== null) return found;
   if (isJsonFile(name)) return variantIn(name);
   const current = currentVariantName(name);
   if (current !== name) {
-    throw new UsageError(`variant "${name}" was renamed: use "${current}" (the feature is switched off)`);
+    throw new UsageError(
+      `variant "${name}" was renamed: use "${current}" (the feature is switched off)`,
+    );
   }
   const [, version = null] = /^(?:etcd-|v)?(3\.[1-6](?:\.\d+)?)$/.exec(name) ?? [];
   const byVersion = variantFor(version, { preVote: null, tickAdvance: null });
   const ofVersion = variants.find((one) => one.name === byVersion);
   if (ofVersion !== undefined) return ofVersion;
-  const unknown = unknownName("variant", name, variantsAndMutants.map((variant) => variant.name));
+  const unknown = unknownName(
+    "variant",
+    name,
+    variantsAndMutants.map((variant) => variant.name),
+  );
   throw new UsageError(`${unknown} List them: quorate list variants. Your own is a .json file.`);
 }
 
@@ -172,7 +200,9 @@ function refuseNumbers(
   if (electionTick < 2) {
     const { electionTimeout, tickMs = scenario.tickMs } = given;
     if (given.electionTick === undefined && electionTimeout !== undefined) {
-      refuse(`--election-timeout ${electionTimeout}ms: give at least two heartbeat intervals (${2 * tickMs}ms).`);
+      refuse(
+        `--election-timeout ${electionTimeout}ms: give at least two heartbeat intervals (${2 * tickMs}ms).`,
+      );
     }
     refuse(
       `--election-tick ${electionTick}: must be at least 2, as it must be above the heartbeat tick (1).`,
@@ -197,11 +227,19 @@ function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): Regime {
 }
 
 /** Applies the defaults of `check`: all properties share one network model, synchronous unless one is given. */
-export function setupForCheck(variant: string | VariantFile, properties: readonly string[], options: SetupOptions): Setup {
+export function setupForCheck(
+  variant: string | VariantFile,
+  properties: readonly string[],
+  options: SetupOptions,
+): Setup {
   const { regime = {}, ...start } = withReadsFor(properties, options);
   // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
-  const isOwnScenario = start.scenario === undefined && mutants.some(({ name }) => name === variant);
-  return setupOf(variant, { ...start, regime: { ...regime, delay: regime.delay ?? (isOwnScenario ? 0 : "sync") } });
+  const isOwnScenario =
+    start.scenario === undefined && mutants.some(({ name }) => name === variant);
+  return setupOf(variant, {
+    ...start,
+    regime: { ...regime, delay: regime.delay ?? (isOwnScenario ? 0 : "sync") },
+  });
 }
 
 /** By default reads are asked about where clients read, and messages and clocks may take any time. */
@@ -215,7 +253,8 @@ export function withReadsFor(properties: readonly string[], options: SetupOption
 
 /** The same options for the command line and for plans of sweeps: flat, with words for some values. */
 export interface FlatOptions
-  extends Omit<SetupOptions, "scenario" | "budgets" | "regime">,
+  extends
+    Omit<SetupOptions, "scenario" | "budgets" | "regime">,
     Partial<Budgets>,
     Omit<ConfigOverrides, "abstraction" | "countedStepDowns"> {
   readonly scenario?: string;
@@ -225,8 +264,17 @@ export interface FlatOptions
 }
 
 const startOptions = [
-  "scenario", "members", "term", "electionTick", "tickMs", "electionTimeout", "preVote",
-  "broken", "flapping", "pauseTicks", "changes",
+  "scenario",
+  "members",
+  "term",
+  "electionTick",
+  "tickMs",
+  "electionTimeout",
+  "preVote",
+  "broken",
+  "flapping",
+  "pauseTicks",
+  "changes",
 ];
 const regimeOptions = Object.keys(regimeSays);
 const budgetOptions = [...Object.keys(clusterBudgets), ...Object.keys(readBudgets)];
@@ -244,7 +292,9 @@ export const flatIn = (options: FlatOptions): FlatOptions =>
 export function setupOptions(flat: FlatOptions): SetupOptions {
   const { network, delay = network, skew, abstraction, ...options } = flat;
   if (network !== undefined && delay !== network) {
-    throw new UsageError(`--network ${network} conflicts with --delay ${delay}: expected one of the two`);
+    throw new UsageError(
+      `--network ${network} conflicts with --delay ${delay}: expected one of the two`,
+    );
   }
   const isAsync = skew === "async" || (skew === undefined && delay === "async");
   return {

@@ -17,7 +17,11 @@ import { reasonOf } from "../../traces/formats/write.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import {
-  allProperties, livenessGroup, progressPropertyNamed, propertyNamed, safetyProperties,
+  allProperties,
+  livenessGroup,
+  progressPropertyNamed,
+  propertyNamed,
+  safetyProperties,
 } from "../properties/properties.ts";
 import { adapted } from "../properties/user-property.ts";
 import type { AdaptedProperty, UserProperty } from "../properties/user-property.ts";
@@ -42,12 +46,19 @@ export function readText(path: string): string {
     return readFileSync(path, "utf8");
   } catch (error) {
     const why = reasonOf(error);
-    throw new UsageError(`${path}: cannot be read (${why}). Give the path of a file that you may read.`);
+    throw new UsageError(
+      `${path}: cannot be read (${why}). Give the path of a file that you may read.`,
+    );
   }
 }
 
 function madeVariant(text: string, where: string): Variant {
-  const { name, description, extends: extended, rules } = valid(readDocument("quorate-variant", text), where);
+  const {
+    name,
+    description,
+    extends: extended,
+    rules,
+  } = valid(readDocument("quorate-variant", text), where);
   const builtIn = [...variants, ...otherPrograms];
   const known = named(extended, builtIn, "variant", where);
   refuseTaken(name, [...builtIn, ...mutants], "variant", where);
@@ -67,7 +78,9 @@ function madeScenario(text: string, where: string): Scenario {
   const names = identities(size).map(({ name }) => name);
   const cluster = file.cluster === undefined ? null : clusterOf(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
-    throw new UsageError(`${where}: term: each member in "cluster" has its own; leave it out here.`);
+    throw new UsageError(
+      `${where}: term: each member in "cluster" has its own; leave it out here.`,
+    );
   }
   if (base.name === "figure-8" && file.term !== undefined) {
     throw new UsageError(
@@ -85,7 +98,8 @@ function madeScenario(text: string, where: string): Scenario {
     electionTick: electionTick ?? base.electionTick,
     tickMs: tickMs ?? base.tickMs,
     budgets: { ...base.budgets, ...budgets },
-    targets: targets?.map((name, at) => numberOf(name, names, `${where}: targets[${at}]`)) ?? base.targets,
+    targets:
+      targets?.map((name, at) => numberOf(name, names, `${where}: targets[${at}]`)) ?? base.targets,
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
     ...breakagesOf(file, names, where),
     ...(cluster === null ? {} : { cluster }),
@@ -101,13 +115,17 @@ function breakagesOf(
   names: readonly string[],
   where: string,
 ): Partial<Scenario> {
-  const own = Object.entries(memberOverrides ?? {}).map(([name, rules]): readonly [number, OwnRules] => [
-    numberOf(name, names, `${where}: memberOverrides`),
-    rules,
-  ]);
+  const own = Object.entries(memberOverrides ?? {}).map(
+    ([name, rules]): readonly [number, OwnRules] => [
+      numberOf(name, names, `${where}: memberOverrides`),
+      rules,
+    ],
+  );
   return {
     ...(broken && { broken: broken.map((text) => linkIn(text, names, `${where}: broken`)) }),
-    ...(flappingLinks && { flappingLinks: flappingLinks.map((text) => linkIn(text, names, `${where}: flappingLinks`)) }),
+    ...(flappingLinks && {
+      flappingLinks: flappingLinks.map((text) => linkIn(text, names, `${where}: flappingLinks`)),
+    }),
     ...(pauseTicks !== undefined && { pauseTicks }),
     ...(unlimitedFaults && { unlimitedFaults }),
     ...(memberOverrides && { memberOverrides: Object.fromEntries(own) }),
@@ -119,12 +137,17 @@ export function linkIn(text: string, names: readonly string[], where: string): L
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
-    throw new UsageError(`${where}: "${text}" is no link. Give one as ${example}, or with -> for one way.`);
+    throw new UsageError(
+      `${where}: "${text}" is no link. Give one as ${example}, or with -> for one way.`,
+    );
   }
   const [one, other] = [from, to].map((name) =>
-    /^[1-9]$/.test(name) && Number(name) <= names.length ? Number(name) : numberOf(name, names, where),
+    /^[1-9]$/.test(name) && Number(name) <= names.length
+      ? Number(name)
+      : numberOf(name, names, where),
   );
-  if (one === other) throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
+  if (one === other)
+    throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
   return { from: nodeId(one ?? 0), to: nodeId(other ?? 0), oneWay: arrow === "->" };
 }
 
@@ -139,20 +162,37 @@ function clusterOf(
   const cluster = given
     .toSorted((one, other) => names.indexOf(one.name) - names.indexOf(other.name))
     .map(
-      ({ name, condition = "up", role = "follower", term, commit = 0, log, vote, lead, compacted }): StartingMember => {
+      ({
+        name,
+        condition = "up",
+        role = "follower",
+        term,
+        commit = 0,
+        log,
+        vote,
+        lead,
+        compacted,
+      }): StartingMember => {
         const number = (
           member: string | null | undefined,
           otherwise: string | undefined,
           field: string,
         ): number => {
           const asked = member === undefined ? (otherwise ?? null) : member;
-          return asked === null ? 0 : numberOf(asked, names, `${where}: cluster (${name}).${field}`);
+          return asked === null
+            ? 0
+            : numberOf(asked, names, `${where}: cluster (${name}).${field}`);
         };
         const itself = role === "leader" ? name : undefined;
         const knowsLead = condition === "up" || condition === "isolated";
         const leader = knowsLead ? leaders.find((one) => one.term === term)?.name : undefined;
         return {
-          name, condition, role, term, commit, log,
+          name,
+          condition,
+          role,
+          term,
+          commit,
+          log,
           ...(compacted === undefined ? {} : { compacted }),
           vote: number(vote, itself, "vote"),
           lead: number(lead, itself ?? leader, "lead"),
@@ -171,7 +211,9 @@ function clusterOf(
 function numberOf(name: string, names: readonly string[], where: string): number {
   const at = names.indexOf(name);
   if (at !== -1) return at + 1;
-  throw new UsageError(`${where}: no member "${name}" is in this cluster; give one of ${names.join(", ")}.`);
+  throw new UsageError(
+    `${where}: no member "${name}" is in this cluster; give one of ${names.join(", ")}.`,
+  );
 }
 
 type Noun = "variant" | "scenario";
@@ -184,7 +226,13 @@ function named<Item extends { readonly name: string }>(
 ): Item {
   const found = items.find((item) => item.name === name);
   if (found !== undefined) return found;
-  throw new UsageError(`${where}: extends: ${unknownName(noun, name, items.map((item) => item.name))}`);
+  throw new UsageError(
+    `${where}: extends: ${unknownName(
+      noun,
+      name,
+      items.map((item) => item.name),
+    )}`,
+  );
 }
 
 /** Otherwise a trace or report could take one for the other. */
@@ -195,7 +243,9 @@ function refuseTaken(
   where: string,
 ): void {
   if (!known.some((one) => one.name === name)) return;
-  throw new UsageError(`${where}: name: "${name}" is a ${noun} of quorate's own; give another name.`);
+  throw new UsageError(
+    `${where}: name: "${name}" is a ${noun} of quorate's own; give another name.`,
+  );
 }
 
 /* Properties. */
@@ -204,29 +254,48 @@ function refuseTaken(
 export async function propertiesAsked(given: readonly string[]): Promise<AskedProperties> {
   const files = given.filter(isModule);
   const found = await Promise.all(
-    files.map(async (path) => (await propertiesIn(path)).map((property) => adapted(property, path))),
+    files.map(async (path) =>
+      (await propertiesIn(path)).map((property) => adapted(property, path)),
+    ),
   );
   const users = found.flat();
-  const twice = users.find(({ name }, at) => users.findIndex((other) => other.name === name) !== at);
+  const twice = users.find(
+    ({ name }, at) => users.findIndex((other) => other.name === name) !== at,
+  );
   if (twice !== undefined) {
-    throw new UsageError(`${twice.from}: name: "${twice.name}" is given twice; give each property its own.`);
+    throw new UsageError(
+      `${twice.from}: name: "${twice.name}" is given twice; give each property its own.`,
+    );
   }
-  return propertiesNamed(given.length === 0 ? ["safety"] : given.filter((name) => !isModule(name)), users);
+  return propertiesNamed(
+    given.length === 0 ? ["safety"] : given.filter((name) => !isModule(name)),
+    users,
+  );
 }
 
 export function propertiesNamed(
   given: readonly string[],
   users: readonly AdaptedProperty[] = [],
 ): AskedProperties {
-  const names = [...new Set(given.flatMap((name) => (name === "liveness" ? livenessGroup : [name])))];
+  const names = [
+    ...new Set(given.flatMap((name) => (name === "liveness" ? livenessGroup : [name]))),
+  ];
   const unknown = names.find(
-    (name) => name !== "safety" && propertyNamed(name) === null && progressPropertyNamed(name) === null,
+    (name) =>
+      name !== "safety" && propertyNamed(name) === null && progressPropertyNamed(name) === null,
   );
   if (unknown !== undefined) {
     const current = currentPropertyName(unknown);
-    if (current !== unknown) throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
-    const text = unknownName("property", unknown, ["safety", "liveness", ...allProperties.map((one) => one.name)]);
-    throw new UsageError(`${text} List them: quorate list properties. Your own is a .ts or .js file.`);
+    if (current !== unknown)
+      throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
+    const text = unknownName("property", unknown, [
+      "safety",
+      "liveness",
+      ...allProperties.map((one) => one.name),
+    ]);
+    throw new UsageError(
+      `${text} List them: quorate list properties. Your own is a .ts or .js file.`,
+    );
   }
   const builtIn = names.flatMap((name): readonly (ClusterProperty | null)[] =>
     name === "safety" ? safetyProperties : [propertyNamed(name)],
@@ -247,10 +316,15 @@ const isModule = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
 export async function propertiesIn(path: string): Promise<readonly UserProperty[]> {
   const exported = await imported(path);
   // Node gives what a CommonJS file exports as `default`.
-  const { property, properties }: typeof exported = { ...(exported["default"] as object), ...exported };
+  const { property, properties }: typeof exported = {
+    ...(exported["default"] as object),
+    ...exported,
+  };
   const found = [property, properties].flat().filter((value) => value !== undefined);
   if (found.length > 0) return found.map((value) => checkedProperty(value, path));
-  throw new UsageError(`${path}: exports no property. Export one: export const property = { name, description, checkState }`);
+  throw new UsageError(
+    `${path}: exports no property. Export one: export const property = { name, description, checkState }`,
+  );
 }
 
 async function imported(path: string): Promise<Readonly<Record<string, unknown>>> {
@@ -276,7 +350,10 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
 
 /** The value as a property, or a usage error that begins with `where`. */
 export function checkedProperty(value: unknown, where: string): UserProperty {
-  const wrong = typeof value === "object" && value !== null ? wrongIn(value) : "is no object with name, description, checkState";
+  const wrong =
+    typeof value === "object" && value !== null
+      ? wrongIn(value)
+      : "is no object with name, description, checkState";
   if (wrong === null) return value as UserProperty;
   throw new UsageError(`${where}: ${wrong}. Fix the property.`);
 }
@@ -284,7 +361,8 @@ export function checkedProperty(value: unknown, where: string): UserProperty {
 function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): string | null {
   const { name, description, checkState, checkTransition, relevant, ...others } = given;
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) return `${unknown}: is not one of name, description, checkState, checkTransition, relevant`;
+  if (unknown !== undefined)
+    return `${unknown}: is not one of name, description, checkState, checkTransition, relevant`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
     return `name: is ${shown(name)}, not letters, digits and inner spaces, 100 at most`;
   }
@@ -293,8 +371,12 @@ function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): s
   if (functions.some((one) => typeof one !== "function")) {
     return `${name}: checkState, checkTransition and relevant must be functions`;
   }
-  if (checkState === undefined && checkTransition === undefined) return `${name}: lacks checkState and checkTransition`;
-  const isTaken = name === "safety" || name === "liveness" || (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
+  if (checkState === undefined && checkTransition === undefined)
+    return `${name}: lacks checkState and checkTransition`;
+  const isTaken =
+    name === "safety" ||
+    name === "liveness" ||
+    (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
   return isTaken || allProperties.some((one) => one.name === name)
     ? `name: "${name}" is a property of quorate's own`
     : null;

@@ -36,14 +36,22 @@ export async function check(
 ): Promise<number> {
   const questions = await Promise.all(names.map((name) => questionOf(name, options)));
   const asked = questions.flatMap((one) => [...one.asked.properties, ...one.asked.progress]);
-  const expectations = parseExpectations(options.expect, asked.map(({ name }) => name));
+  const expectations = parseExpectations(
+    options.expect,
+    asked.map(({ name }) => name),
+  );
   const files = new TraceFiles(options.out);
   const startMs = performance.now();
   const sections: CheckSection[] = [];
   await watched(options, async (given) => {
     const all = begun(given);
     for (const [i, question] of questions.entries()) {
-      const section = await checkVariant(question, options, nextOf(questions.length - i, all), files);
+      const section = await checkVariant(
+        question,
+        options,
+        nextOf(questions.length - i, all),
+        files,
+      );
       sections.push({ ...section, results: applyExpectations(section.results, expectations) });
     }
   });
@@ -81,10 +89,19 @@ async function checkVariant(
     results.push(html === null ? result : { ...result, html });
   }
   const { explorations } = found;
-  return { summary: buildCheckSummary(setup, asked, explorations), results, explorations, counterexamples };
+  return {
+    summary: buildCheckSummary(setup, asked, explorations),
+    results,
+    explorations,
+    counterexamples,
+  };
 }
 
-function buildReport(sections: readonly CheckSection[], directory: string | null, elapsedMs: number): Report {
+function buildReport(
+  sections: readonly CheckSection[],
+  directory: string | null,
+  elapsedMs: number,
+): Report {
   const explorations = sections.flatMap((section) => section.explorations);
   const states = explorations.reduce((sum, exploration) => sum + exploration.states, 0);
   return {
@@ -119,12 +136,16 @@ function violationReporter(
   { progress }: SearchRun,
 ): NonNullable<SearchRun["onViolation"]> {
   return (property) => {
-    if (properties.length > 1) progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
+    if (properties.length > 1)
+      progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
   };
 }
 
 /** A mutant is checked for the property that catches it, unless others are given. */
-function propertiesFor({ variant, regime }: Setup, properties: readonly string[]): readonly string[] {
+function propertiesFor(
+  { variant, regime }: Setup,
+  properties: readonly string[],
+): readonly string[] {
   if (properties.length > 0) return properties;
   return variant.caughtBy === null ? defaultProperties(regime.network) : [variant.caughtBy];
 }

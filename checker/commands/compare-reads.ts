@@ -31,7 +31,10 @@ const timed = { scenario: "reads", electionTick: 3, reads: 1, readRetries: 0 } a
 const networks: readonly Network[] = [
   { title: "sync network", options: { ...timed, delay: "sync" } },
   { title: "bounded delay 0", options: { ...timed, delay: 0 } },
-  { title: "leader cut off", options: { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] } },
+  {
+    title: "leader cut off",
+    options: { ...timed, delay: "sync", broken: ["mn-0--sn-2", "mn-1--sn-2"] },
+  },
   { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
 ];
 
@@ -54,17 +57,36 @@ export async function compareReads(
     for (const variant of variants) {
       const cells: string[] = [];
       for (const network of networks) {
-        const found = await evaluateAll(setupOf(variant, setupOptions(network.options)), asked, run, write);
+        const found = await evaluateAll(
+          setupOf(variant, setupOptions(network.options)),
+          asked,
+          run,
+          write,
+        );
         results.push(...found.results);
         explorations.push(...found.explorations);
         cells.push(...found.results.map(cellOf));
       }
-      rows.push([variant.name.replace(leaseReads, ""), isByLease(variant) ? "lease" : "quorum", ...cells]);
+      rows.push([
+        variant.name.replace(leaseReads, ""),
+        isByLease(variant) ? "lease" : "quorum",
+        ...cells,
+      ]);
     }
   });
   const elapsedMs = Math.round(performance.now() - startMs);
-  const report: Report = { format: "quorate-report", version: 2, results, explorations, run: { elapsedMs } };
-  const table = { head: ["variant", "reads by", ...networks.map(({ title }) => title)], rows, naming: 2 };
+  const report: Report = {
+    format: "quorate-report",
+    version: 2,
+    results,
+    explorations,
+    run: { elapsedMs },
+  };
+  const table = {
+    head: ["variant", "reads by", ...networks.map(({ title }) => title)],
+    rows,
+    naming: 2,
+  };
   if (options.format === "json") out(JSON.stringify(report, null, 1));
   else if (options.format === "md") out(markdownTable(table));
   else out([...fitted(table, widthOfOutput()).map(terminalTable), legend.join("\n")].join("\n\n"));
@@ -81,13 +103,17 @@ const legend = [
 
 function refuseOthers({ property, ...others }: CompareReadsOptions): void {
   if (property !== "LinearizableReads") {
-    throw new UsageError(`compare --property ${property}: only LinearizableReads can be compared so. For others use check.`);
+    throw new UsageError(
+      `compare --property ${property}: only LinearizableReads can be compared so. For others use check.`,
+    );
   }
   const options: object = others;
   const [name] = Object.keys(flatIn(options));
   if (name !== undefined) {
     const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new UsageError(`--${flag}: compare --property LinearizableReads has its own networks. For yours use check.`);
+    throw new UsageError(
+      `--${flag}: compare --property LinearizableReads has its own networks. For yours use check.`,
+    );
   }
 }
 

@@ -15,7 +15,14 @@ import type { Ask } from "../sweep/threads.ts";
 import { same } from "../../traces/formats/parse-json.ts";
 import { UsageError, commandHint } from "../usage-error.ts";
 import { compareReads } from "./compare-reads.ts";
-import { fitted, groupedByRegime, hidingLines, markdownTable, tableOf, terminalTable } from "./table.ts";
+import {
+  fitted,
+  groupedByRegime,
+  hidingLines,
+  markdownTable,
+  tableOf,
+  terminalTable,
+} from "./table.ts";
 import type { RegimeRows } from "./table.ts";
 import { colours, widthOfOutput } from "./terminal.ts";
 
@@ -40,7 +47,11 @@ export interface CompareOptions extends Omit<FlatOptions, keyof Swept>, LimitOpt
 type Out = (text: string) => void;
 
 /** By default on a prompt network: it takes seconds to explore every built-in variant completely. */
-export async function compare(names: readonly string[], options: CompareOptions, out: Out): Promise<number> {
+export async function compare(
+  names: readonly string[],
+  options: CompareOptions,
+  out: Out,
+): Promise<number> {
   const { property } = options;
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
   const { rows } = await compared(jobsFor(names, options), options, out);
@@ -48,12 +59,21 @@ export async function compare(names: readonly string[], options: CompareOptions,
   return rows.some(({ stopReason, safety }) => stopReason !== null || safety === "unknown") ? 3 : 0;
 }
 
-export const incidentVariants = ["etcd-3.1.4", "etcd-3.1.4+lead-fix", "etcd-3.4", "etcd-3.4+prevote"];
+export const incidentVariants = [
+  "etcd-3.1.4",
+  "etcd-3.1.4+lead-fix",
+  "etcd-3.4",
+  "etcd-3.4+prevote",
+];
 
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
 
 /** Where a member is replaced, each of these orders gets a row, unless one is given. */
-const ordersOfChanges = [["remove", "add"], ["add", "remove"], ["learner", "promote", "remove"]];
+const ordersOfChanges = [
+  ["remove", "add"],
+  ["add", "remove"],
+  ["learner", "promote", "remove"],
+];
 
 /** One job for each row, by regime and then in the order of the variants. */
 export function jobsFor(names: readonly string[], options: CompareOptions): readonly Job[] {
@@ -61,10 +81,14 @@ export function jobsFor(names: readonly string[], options: CompareOptions): read
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
   const name = names.length === 0 ? defaultVariants : names;
-  const isReplaced = scenarios.some((one) => one.name === options.scenario && one.steps !== undefined);
+  const isReplaced = scenarios.some(
+    (one) => one.name === options.scenario && one.steps !== undefined,
+  );
   const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
   const swept = Object.entries({ delay, order, loss, name, electionTick, changes });
-  const values = swept.flatMap(([field, all]) => (all === undefined ? [] : [[field, all] as const]));
+  const values = swept.flatMap(([field, all]) =>
+    all === undefined ? [] : [[field, all] as const],
+  );
   return combinations(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
     const own = { ...options, network: undefined, ...(varied as FlatOptions) };
     return jobFor("compare", String(variant), own as FlatOptions & LimitOptions);
@@ -94,10 +118,15 @@ async function compared(
     some.flatMap((job) => found[jobs.indexOf(job)] ?? []);
   await watched(options, async (run, signal) => {
     const isAlone = jobs.length === 1 || atOnce === 1;
-    const ask = isAlone ? askHere(run, folder) : askThreads(atOnce, { out: folder, note: run.progress.note });
+    const ask = isAlone
+      ? askHere(run, folder)
+      : askThreads(atOnce, { out: folder, note: run.progress.note });
     const onRow = (row: FoundRow): void => {
       found[jobs.indexOf(row.job)] = row;
-      while (format === "text" && unprinted[0]?.every((one) => found[jobs.indexOf(one)] !== undefined)) {
+      while (
+        format === "text" &&
+        unprinted[0]?.every((one) => found[jobs.indexOf(one)] !== undefined)
+      ) {
         run.progress.done();
         for (const line of tablesOf(rowsOf(unprinted.shift() ?? []))) out(line);
       }
@@ -129,13 +158,16 @@ async function askForRows(
   signal: AbortSignal,
 ): Promise<void> {
   const searches = new Map(
-    jobs.flatMap((job) => ["progress", "safety"].map((part) => [{ ...job, ask: part }, job] as const)),
+    jobs.flatMap((job) =>
+      ["progress", "safety"].map((part) => [{ ...job, ask: part }, job] as const),
+    ),
   );
   const known = new Map<Job, readonly Answered[]>();
   const cut: Cut[] = [];
   const onOutcome: Parameters<Ask>[1] = (search, { answer, failed }, elapsedMs) => {
     const job = searches.get(search);
-    if (job === undefined || answer === null) throw new UsageError(`${search.command}: ${failed ?? "gave no row"}`);
+    if (job === undefined || answer === null)
+      throw new UsageError(`${search.command}: ${failed ?? "gave no row"}`);
     if (wasCut(answer)) cut.push({ search, answer });
     const both = [...(known.get(job) ?? []), { answer, elapsedMs }];
     known.set(job, both);
@@ -143,7 +175,9 @@ async function askForRows(
   };
   function* worthwhile(): Iterable<Job> {
     for (const search of searches.keys()) {
-      const before = cut.find((one) => one.search.ask === search.ask && isStricter(one.search, search));
+      const before = cut.find(
+        (one) => one.search.ask === search.ask && isStricter(one.search, search),
+      );
       if (before === undefined) yield search;
       else onOutcome(search, { answer: cutToo(before.answer, search) }, 0);
     }
@@ -168,15 +202,18 @@ interface Cut {
 const wasCut = (answer: SweepAnswer): boolean =>
   answer.format === "quorate-report"
     ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
-    : answer.format === "quorate-comparison" && answer.rows.some(({ stopReason }) => isLimit(stopReason));
+    : answer.format === "quorate-comparison" &&
+      answer.rows.some(({ stopReason }) => isLimit(stopReason));
 
-const isLimit = (cut: string | null): boolean => cut === "states" || cut === "time" || cut === "memory";
+const isLimit = (cut: string | null): boolean =>
+  cut === "states" || cut === "time" || cut === "memory";
 
 /** Do they differ only in the network, and is the first one's at least as strict? */
 function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
   const [a, b] = [strict.regime.network, loose.regime.network];
   const { delay, order, loss, dup } = b;
-  const hasLessDelay = delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
+  const hasLessDelay =
+    delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
   const onLoose = { ...strict, regime: overrideConfig(strict.regime, { delay, order, loss, dup }) };
   return hasNoMore && (a.order === "fifo" || order === "any") && same(onLoose, loose);
@@ -187,15 +224,25 @@ function cutToo(answer: SweepAnswer, { setup: { regime } }: Job): SweepAnswer {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
-    return { ...row, ...regime, stableLeaderReachable: "unknown", stopReason: `${row.stopReason} on a stricter network` };
+    return {
+      ...row,
+      ...regime,
+      stableLeaderReachable: "unknown",
+      stopReason: `${row.stopReason} on a stricter network`,
+    };
   });
   return { ...answer, rows };
 }
 
 function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
-  const [safety] = answered.flatMap(({ answer }) => (answer.format === "quorate-report" ? [answer] : []));
-  const [row] = answered.flatMap(({ answer }) => (answer.format === "quorate-comparison" ? answer.rows : []));
-  if (row === undefined) throw new UsageError(`${job.command}: was interrupted before it gave a row`);
+  const [safety] = answered.flatMap(({ answer }) =>
+    answer.format === "quorate-report" ? [answer] : [],
+  );
+  const [row] = answered.flatMap(({ answer }) =>
+    answer.format === "quorate-comparison" ? answer.rows : [],
+  );
+  if (row === undefined)
+    throw new UsageError(`${job.command}: was interrupted before it gave a row`);
   const elapsedMs = Math.round(answered.reduce((sum, one) => sum + one.elapsedMs, 0));
   return { job, row: safety === undefined ? row : withSafety(row, safety), elapsedMs };
 }
@@ -222,14 +269,20 @@ const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
     "",
   ]);
 
-function summaryOf(found: readonly FoundRow[], elapsedMs: number, folder: string | null): readonly string[] {
+function summaryOf(
+  found: readonly FoundRow[],
+  elapsedMs: number,
+  folder: string | null,
+): readonly string[] {
   const traces = found.reduce((sum, { row }) => sum + Object.keys(row.traces).length, 0);
   const undecided = found.filter(({ row }) => row.safety === "unknown");
   return [
-    ...undecided.slice(0, 1).flatMap(({ job, row }) => [
-      `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
-      `    ${commandHint(safetyOf(job))}`,
-    ]),
+    ...undecided
+      .slice(0, 1)
+      .flatMap(({ job, row }) => [
+        `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
+        `    ${commandHint(safetyOf(job))}`,
+      ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
     "Mean, p99 and probability assume a synchronous network.",
     ...(folder === null

@@ -65,7 +65,9 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
 function placeOf({ step, action }: ActionLine): string {
   const at = "node" in action ? ` at ${action.node}` : "";
   const type =
-    action.type === "deliver" ? `deliver ${textOf((action.msg as JsonObject)["type"])}` : action.type;
+    action.type === "deliver"
+      ? `deliver ${textOf((action.msg as JsonObject)["type"])}`
+      : action.type;
   return `step ${step} ${type}${at}`;
 }
 

@@ -26,7 +26,11 @@ export interface LateReads {
 }
 
 /** One cluster after another, as each must be alone with its clock. */
-export async function lateReads(program: Program, setting: Setting, options: Options): Promise<LateReads> {
+export async function lateReads(
+  program: Program,
+  setting: Setting,
+  options: Options,
+): Promise<LateReads> {
   const { runs, out, say, started } = options;
   const histories: (readonly Operation[])[] = [];
   while (histories.length < runs) {
@@ -42,7 +46,10 @@ export async function lateReads(program: Program, setting: Setting, options: Opt
     const history = histories.at(-1) ?? [];
     if (out === undefined) continue;
     mkdirSync(out, { recursive: true });
-    writeFileSync(join(out, `late-acknowledgements-${histories.length}.jsonl`), historyText(history, false));
+    writeFileSync(
+      join(out, `late-acknowledgements-${histories.length}.jsonl`),
+      historyText(history, false),
+    );
   }
   const stale = histories.filter((history) => readsIn([history], false).stale > 0);
   return { stale: stale.length, text: told(program, runs, stale).join("\n") };

@@ -51,7 +51,12 @@ export async function drill(options: DrillOptions, out: (text: string) => void):
   const { fault } = options;
   if (fault === "late-acknowledgements") return readsDrilled(program, options, out);
   const asked = (fault === "all" ? faultNames : [fault]).flatMap((name) =>
-    settingsOf(options, program, faults[name]).map((setting) => ({ name, fault: faults[name], setting })));
+    settingsOf(options, program, faults[name]).map((setting) => ({
+      name,
+      fault: faults[name],
+      setting,
+    })),
+  );
   // Before anything starts, as a drill takes a while.
   if (folder !== undefined) writing(() => makeFolder(folder));
   const progress = progressLine(options.quiet);
@@ -60,8 +65,14 @@ export async function drill(options: DrillOptions, out: (text: string) => void):
   const rows = await rowsFor(asked, program, relaysBecause === null, options, progress);
   progress.done();
   const document: Drill = {
-    format: "quorate-drill", version: 2, etcd: program.version, heartbeatMs, electionMs,
-    relaysBecause, rows, assumptions,
+    format: "quorate-drill",
+    version: 2,
+    etcd: program.version,
+    heartbeatMs,
+    electionMs,
+    relaysBecause,
+    rows,
+    assumptions,
     run: { at, seconds: (performance.now() - startMs) / 1000 },
   };
   const text = JSON.stringify(document, null, 1);
@@ -84,12 +95,18 @@ async function readsDrilled(
   out: (text: string) => void,
 ): Promise<number> {
   const { runs, out: folder, format } = options;
-  if (format !== "text") throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
-  const [setting] = settingsOf({ ...options, clients: true, preVote: "off" }, program, faults.pause);
+  if (format !== "text")
+    throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
+  const [setting] = settingsOf(
+    { ...options, clients: true, preVote: "off" },
+    program,
+    faults.pause,
+  );
   if (setting === undefined) throw new Error("a drill needs a setting");
   const progress = progressLine(options.quiet);
   const found = await whileStarted((started) =>
-    lateReads(program, setting, { runs, out: folder, say: progress.note, started }));
+    lateReads(program, setting, { runs, out: folder, say: progress.note, started }),
+  );
   progress.done();
   out(found.text);
   return found.stale > 0 ? 1 : 0;
@@ -106,14 +123,19 @@ async function whyNoMachines(): Promise<string | null> {
 }
 
 export function settingsOf(
-  options: Pick<DrillOptions, "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger">,
+  options: Pick<
+    DrillOptions,
+    "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
+  >,
   program: Program,
   { ends }: Fault,
 ): readonly Setting[] {
   const { heartbeatMs, electionMs } = options;
   const isOld = isBefore34(program);
   const refuse = (flag: string): never => {
-    throw new UsageError(`${flag}: etcd ${program.version} cannot do that; 3.4 is the first that can. Leave it out.`);
+    throw new UsageError(
+      `${flag}: etcd ${program.version} cannot do that; 3.4 is the first that can. Leave it out.`,
+    );
   };
   if (isOld && options.clients) refuse("--clients");
   if (isOld && options.preVote === "on") refuse("--pre-vote on");
@@ -122,7 +144,8 @@ export function settingsOf(
   if (logger === "capnslog" && !isOld && !/^3\.4\./.test(program.version)) {
     throw new UsageError(`--logger capnslog: etcd ${program.version} has zap only.`);
   }
-  const values = (asked: Switch): readonly boolean[] => (asked === "both" ? [false, true] : [asked === "on"]);
+  const values = (asked: Switch): readonly boolean[] =>
+    asked === "both" ? [false, true] : [asked === "on"];
   // Tick advance matters only for a member that restarts.
   const isOneAdvance = isOld || (ends !== "restarts" && options.tickAdvance === "both");
   return values(isOld ? "off" : options.preVote).flatMap((preVote) =>
@@ -146,7 +169,12 @@ async function rowsFor(
   const rows: DrillRow[] = [];
   return whileStarted(async (started) => {
     const all = await served(asked, {
-      program, runs: count, hasMachines, hasClients, started, say: progress.note,
+      program,
+      runs: count,
+      hasMachines,
+      hasClients,
+      started,
+      say: progress.note,
     });
     for (const one of asked) {
       const { name, fault, setting } = one;
@@ -162,7 +190,17 @@ async function rowsFor(
       const model = await predicted(fault, setting, { ...silentRun(noLimits), progress });
       const runs = own.flatMap((cluster) => cluster.runs);
       const clients = hasClients ? clientsOf(own) : {};
-      const row = { fault: name, variant, preVote, tickAdvance, logger, runs, ...clients, logs, model };
+      const row = {
+        fault: name,
+        variant,
+        preVote,
+        tickAdvance,
+        logger,
+        runs,
+        ...clients,
+        logs,
+        model,
+      };
       rows.push({ ...row, checks: checksOf(row, setting.heartbeatMs) });
     }
     return rows;
@@ -170,7 +208,9 @@ async function rowsFor(
 }
 
 /** The servers end with this program, however it ends. */
-async function whileStarted<Found>(drilled: (started: Set<DrillCluster>) => Promise<Found>): Promise<Found> {
+async function whileStarted<Found>(
+  drilled: (started: Set<DrillCluster>) => Promise<Found>,
+): Promise<Found> {
   const started = new Set<DrillCluster>();
   const close = (): void => started.forEach((cluster) => cluster.close());
   const stop = (): void => {
@@ -192,7 +232,9 @@ async function whileStarted<Found>(drilled: (started: Set<DrillCluster>) => Prom
 
 function clientsOf(own: readonly Served[]): Pick<DrillRow, "clients"> {
   const histories = own.map(({ history }) => history);
-  return { clients: { linearizable: readsIn(histories, false), serializable: readsIn(histories, true) } };
+  return {
+    clients: { linearizable: readsIn(histories, false), serializable: readsIn(histories, true) },
+  };
 }
 
 const keep = ({ cluster: { logFiles }, history }: Served, folder: string): void =>
@@ -208,7 +250,9 @@ function writing(write: () => void): void {
   try {
     write();
   } catch (error) {
-    throw new UsageError(`--out: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`);
+    throw new UsageError(
+      `--out: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`,
+    );
   }
 }
 
@@ -216,7 +260,8 @@ export function checkTimes(heartbeatMs: number, electionMs: number): void {
   const refuse = (why: string): never => {
     throw new UsageError(`--election-ms ${electionMs}: ${why}`);
   };
-  if (electionMs < 5 * heartbeatMs) refuse(`etcd wants at least 5 times --heartbeat-ms (${heartbeatMs}).`);
+  if (electionMs < 5 * heartbeatMs)
+    refuse(`etcd wants at least 5 times --heartbeat-ms (${heartbeatMs}).`);
   if (electionMs > 50_000) refuse("etcd takes up to 50000.");
   if (electionMs > 20 * heartbeatMs) {
     refuse(
@@ -228,9 +273,13 @@ export function checkTimes(heartbeatMs: number, electionMs: number): void {
 
 /** The program, if it is an etcd that a drill can start. */
 export function programAt(path: string): Program {
-  const { error, status, stdout } = spawnSync(path, ["--version"], { encoding: "utf8", timeout: 10_000 });
+  const { error, status, stdout } = spawnSync(path, ["--version"], {
+    encoding: "utf8",
+    timeout: 10_000,
+  });
   if (error !== undefined) {
-    const why = (error as NodeJS.ErrnoException).code === "ENOENT" ? "it is not there" : error.message;
+    const why =
+      (error as NodeJS.ErrnoException).code === "ENOENT" ? "it is not there" : error.message;
     throw new UsageError(
       `no etcd: cannot run "${path}" (${why}). ` +
         "Install it (Debian: apt-get install etcd-server), or give its path: --etcd PATH.",
@@ -238,7 +287,9 @@ export function programAt(path: string): Program {
   }
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
   if (status !== 0 || version === undefined) {
-    throw new UsageError(`--etcd ${path}: does not say that it is an etcd (--version). Give another.`);
+    throw new UsageError(
+      `--etcd ${path}: does not say that it is an etcd (--version). Give another.`,
+    );
   }
   if (/^3\.([1-9]|\d\d)\./.test(version)) return { path, version };
   throw new UsageError(`--etcd ${path}: is version ${version}; a drill needs 3.1 or newer.`);

@@ -38,10 +38,18 @@ export async function explainLogs(
   out: (text: string) => void,
 ): Promise<number> {
   const progress = progressLine(options.quiet);
-  const history = await historyFrom(paths.length === 0 && isPiped() ? ["-"] : paths, options, progress);
+  const history = await historyFrom(
+    paths.length === 0 && isPiped() ? ["-"] : paths,
+    options,
+    progress,
+  );
   const { model, full = false } = options;
   const isGainAsked = model !== false;
-  const explanation = explanationOf(history, { gain: isGainAsked, episodes: model ?? full }, progress);
+  const explanation = explanationOf(
+    history,
+    { gain: isGainAsked, episodes: model ?? full },
+    progress,
+  );
   progress.done();
   switch (options.format) {
     case "json":
@@ -54,7 +62,11 @@ export async function explainLogs(
       out(markdownOf(explanation));
       break;
     case "text":
-      out((options.full === true ? explanationLines(explanation) : shortLines(explanation)).join("\n"));
+      out(
+        (options.full === true ? explanationLines(explanation) : shortLines(explanation)).join(
+          "\n",
+        ),
+      );
       break;
   }
   return exitCodeOf(explanation);
@@ -101,7 +113,9 @@ function readingShown(progress: ProgressLine): (bytes: number, all: number) => v
   return (bytes, all) => {
     if (!process.stderr.isTTY || performance.now() < nextMs) return;
     nextMs = performance.now() + msBetweenShows;
-    progress.note(`Reading logs: ${Math.floor((100 * bytes) / Math.max(1, all))} % of ${Math.ceil(all / 1e6)} MB`);
+    progress.note(
+      `Reading logs: ${Math.floor((100 * bytes) / Math.max(1, all))} % of ${Math.ceil(all / 1e6)} MB`,
+    );
   };
 }
 
@@ -118,7 +132,9 @@ async function ownHistory(reading: ReadFilesOptions, progress: ProgressLine): Pr
   const [refusal] = refusals;
   const asRoot = process.getuid?.() === 0 ? "" : " Run it as root (sudo), or";
   throw new UsageError(
-    (refusal === undefined ? "no logs of etcd are on this machine." : `no logs of etcd on this machine: ${refusal}`) +
+    (refusal === undefined
+      ? "no logs of etcd are on this machine."
+      : `no logs of etcd on this machine: ${refusal}`) +
       `${asRoot === "" ? " Give" : `${asRoot} give`} a file or a folder, or pipe them in: ` +
       "kubectl logs -n kube-system etcd-NODE | quorate explain",
   );
@@ -191,7 +207,10 @@ function oddsFor(
   const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;
   const ms = (ticks: number | null): number | null => (ticks === null ? null : ticks * tickMs);
   return {
-    variant, scenario, electionTick, tickMs,
+    variant,
+    scenario,
+    electionTick,
+    tickMs,
     meanMs: ms(odds.meanTicks),
     p99Ms: ms(odds.p99Ticks),
     maxMs: isBounded ? ms(odds.distribution.at(-1)?.[0] ?? null) : null,

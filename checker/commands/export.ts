@@ -12,9 +12,20 @@ import { UsageError, valid } from "../usage-error.ts";
 import { exporters } from "./exporters.ts";
 
 /** The trace as a text in another format (`exportFormats`). One that does not fit the model is refused. */
-export async function exportTrace(trace: Trace, format: string, where = "the trace"): Promise<string> {
+export async function exportTrace(
+  trace: Trace,
+  format: string,
+  where = "the trace",
+): Promise<string> {
   const exporter = exporters.find(({ name }) => name === format);
-  if (exporter === undefined) throw new UsageError(unknownName("format", format, exporters.map(({ name }) => name)));
+  if (exporter === undefined)
+    throw new UsageError(
+      unknownName(
+        "format",
+        format,
+        exporters.map(({ name }) => name),
+      ),
+    );
   const found = replayed(trace, propertyNamed(trace.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.why}`);
   return await exporter.write(trace);
@@ -32,7 +43,8 @@ export async function replayTrace(
   { property: file }: ReplayOptions = {},
 ): Promise<number> {
   const trace = traceIn(path);
-  const property = file === undefined ? propertyNamed(trace.property) : await userProperty(trace, file);
+  const property =
+    file === undefined ? propertyNamed(trace.property) : await userProperty(trace, file);
   const found = replayed(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.why}`);
@@ -52,7 +64,10 @@ async function userProperty({ property: name }: Trace, file: string): Promise<Cl
   const found = properties.find((property) => property.name === name);
   if (found !== undefined) return adapted(found, file);
   const names = properties.map((property) => property.name).join(", ");
-  throw new UsageError(`--property ${file}: holds ${names}, but the trace is about ${name}; give its file.`);
+  throw new UsageError(
+    `--property ${file}: holds ${names}, but the trace is about ${name}; give its file.`,
+  );
 }
 
-export const traceIn = (path: string): Trace => valid(readDocument("quorate-trace", readText(path)), path);
+export const traceIn = (path: string): Trace =>
+  valid(readDocument("quorate-trace", readText(path)), path);

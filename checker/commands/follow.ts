@@ -27,13 +27,18 @@ export function followed(
   const greet = (): void => {
     if (isGreeted) return;
     isGreeted = true;
-    progress.say(`So far: ${news.now() ?? "no line shows who leads."} Changes follow; Ctrl-C gives the whole answer.`);
+    progress.say(
+      `So far: ${news.now() ?? "no line shows who leads."} Changes follow; Ctrl-C gives the whole answer.`,
+    );
   };
   async function* pieces(): AsyncGenerator<Uint8Array> {
     let timer = setTimeout(greet, quietMs);
     let waitsSinceMs = nowMs();
     try {
-      for await (const piece of addAbortSignal(signal, process.stdin) as AsyncIterable<Uint8Array>) {
+      for await (const piece of addAbortSignal(
+        signal,
+        process.stdin,
+      ) as AsyncIterable<Uint8Array>) {
         clearTimeout(timer);
         arrive(nowMs(), nowMs() - waitsSinceMs);
         yield piece;

@@ -33,7 +33,10 @@ const incidentLogPath = fileURLToPath(
  * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if the fix fails, and 3
  * if a search was incomplete.
  */
-export async function incident(options: IncidentOptions, out: (text: string) => void): Promise<number> {
+export async function incident(
+  options: IncidentOptions,
+  out: (text: string) => void,
+): Promise<number> {
   const history = valid(await readHistory([incidentLogPath]));
   const analysis = await watched(options, (run, signal) => analyzeIncident(history, run, signal));
   const summary = summarizeIncident(analysis);
@@ -42,14 +45,22 @@ export async function incident(options: IncidentOptions, out: (text: string) => 
   const { writeIncidentReport } = await import("../../traces/viewer/page.tsx");
   const report = { ...summary, history, explanation: explain(history, { ask: null }) };
   out(`\nReport  ${valid(await writeIncidentReport(options.out, report))}`);
-  if (summary.matching !== null) out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
+  if (summary.matching !== null)
+    out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
   return exitCode(analysis);
 }
 
-function exitCode({ reproduction, withoutPreVote, withPreVote, prevention }: IncidentAnalysis): number {
+function exitCode({
+  reproduction,
+  withoutPreVote,
+  withPreVote,
+  prevention,
+}: IncidentAnalysis): number {
   const ofFix = [...withPreVote.results, ...prevention.results];
   if (ofFix.some(({ verdict }) => verdict === "violated")) return 1;
-  const isIncomplete = [...withoutPreVote.results, ...ofFix].some(({ verdict }) => verdict === "unknown");
+  const isIncomplete = [...withoutPreVote.results, ...ofFix].some(
+    ({ verdict }) => verdict === "unknown",
+  );
   if (isIncomplete || reproduction.match.stopReason !== null) return 3;
   return isPrevented(prevention) ? 0 : 1;
 }
@@ -58,23 +69,41 @@ const screenWidth = 79;
 const labelWidth = 34;
 const columnWidth = 22;
 
-function formatSummary({ title, causeSummary, cause, reproduction, verdicts, bounds, fix }: IncidentSummary): string {
+function formatSummary({
+  title,
+  causeSummary,
+  cause,
+  reproduction,
+  verdicts,
+  bounds,
+  fix,
+}: IncidentSummary): string {
   const paragraph = (text: string): readonly string[] => wrapped(text, "", "  ", screenWidth);
   const formatCell = ({ text, status }: VerdictCell): string =>
-    (status === "fail" ? colours.red(text) : text) + " ".repeat(Math.max(1, columnWidth - text.length));
+    (status === "fail" ? colours.red(text) : text) +
+    " ".repeat(Math.max(1, columnWidth - text.length));
   const formatRow = (label: string, cells: readonly VerdictCell[]): string =>
     (label.padEnd(labelWidth) + cells.map(formatCell).join("")).trimEnd();
   return [
     colours.bold(title),
     "",
     ...paragraph(`Cause: ${causeSummary}`),
-    ...cause.flatMap(({ time, text }) => wrapped(text, `  ${time}  `, " ".repeat(time.length + 4), screenWidth)),
+    ...cause.flatMap(({ time, text }) =>
+      wrapped(text, `  ${time}  `, " ".repeat(time.length + 4), screenWidth),
+    ),
     ...paragraph(reproduction),
     "",
-    colours.bold(formatRow(verdicts.caption, verdicts.columns.map((text) => ({ text })))),
+    colours.bold(
+      formatRow(
+        verdicts.caption,
+        verdicts.columns.map((text) => ({ text })),
+      ),
+    ),
     ...verdicts.rows.map(({ label, cells }) => formatRow(`  ${label}`, cells)),
     ...bounds.flatMap(({ label, text, command }) =>
-      command === undefined ? paragraph(`${label}: ${text}`) : [...paragraph(`${label}: ${text} For example:`), `  ${command}`],
+      command === undefined
+        ? paragraph(`${label}: ${text}`)
+        : [...paragraph(`${label}: ${text} For example:`), `  ${command}`],
     ),
     "",
     ...paragraph(`Prevention: ${fix}`),

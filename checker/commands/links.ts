@@ -39,7 +39,11 @@ const electionTickMax: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 const leader = 3;
 
 /** 0: every answer is proved; 3: one is not. */
-export function links(names: readonly string[], options: LinksOptions, out: (text: string) => void): number {
+export function links(
+  names: readonly string[],
+  options: LinksOptions,
+  out: (text: string) => void,
+): number {
   const { members, oneWay, format } = options;
   const electionTick = options.electionTick ?? electionTicks[members] ?? 0;
   refuseSizes(members, electionTick, oneWay);
@@ -61,8 +65,13 @@ export function links(names: readonly string[], options: LinksOptions, out: (tex
   );
   progress.done();
   const table: LinksTable = {
-    format: "quorate-links", version: 2, members: members === 5 ? 5 : 3, electionTick,
-    leader: nameOf[leader - 1] ?? "", names: nameOf, rows,
+    format: "quorate-links",
+    version: 2,
+    members: members === 5 ? 5 : 3,
+    electionTick,
+    leader: nameOf[leader - 1] ?? "",
+    names: nameOf,
+    rows,
   };
   if (format === "json") out(JSON.stringify(table, null, 1));
   else for (const line of linesOf(table, format === "md")) out(line);
@@ -73,14 +82,18 @@ export function links(names: readonly string[], options: LinksOptions, out: (tex
 function variantAsked(name: string, broken: string, electionTick: number): Variant {
   const variant = variantNamed(name);
   if (!variant.rules.checkQuorum) {
-    throw new UsageError(`${variant.name} has no check-quorum. Give variants that have it, as etcd does.`);
+    throw new UsageError(
+      `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,
+    );
   }
   const unknown = ruleUnknownTo("timers", variant.rules);
   if (unknown === null) return variant;
   const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
     `${variant.name}: links knows "${unknown}" only as etcd has it. Ask about one pattern of links: ` +
-      commandHint(`${asks} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`),
+      commandHint(
+        `${asks} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
+      ),
   );
 }
 
@@ -88,7 +101,9 @@ function refuseSizes(members: number, electionTick: number, oneWay: boolean): vo
   const most = electionTickMax[members];
   if (most === undefined) throw new UsageError(`--members ${members}: give 3 or 5.`);
   if (electionTick < 3 || electionTick > most) {
-    throw new UsageError(`--election-tick ${electionTick}: give 3 to ${most} for ${members} members.`);
+    throw new UsageError(
+      `--election-tick ${electionTick}: give 3 to ${most} for ${members} members.`,
+    );
   }
   if (oneWay && members !== 3) throw new UsageError("--one-way: give --members 3 with it.");
 }
@@ -140,7 +155,12 @@ function rowOf(
 ): LinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): Setup => ({
     ...setupOf(variant, { ...healthy, members, electionTick: ticks, broken }),
-    regime: overrideConfig(lanRegime, { skew: "async", capacity: 1000, por: false, symmetry: symmetry === "members" }),
+    regime: overrideConfig(lanRegime, {
+      skew: "async",
+      capacity: 1000,
+      por: false,
+      symmetry: symmetry === "members",
+    }),
   });
   const setup = sized(electionTick, "none");
   const { parts } = clusterOf(setup).initial[0];
@@ -164,7 +184,10 @@ function rowOf(
     lockedOut: [...new Set(numbersOf.filter((ends) => ends.includes(leader)).flat())]
       .filter((number) => number !== leader)
       .map((number) => nameOf(number - 1)),
-    worst: found.worst, meanTicks: found.mean, p99Ticks: found.p99, states: found.states,
+    worst: found.worst,
+    meanTicks: found.mean,
+    p99Ticks: found.p99,
+    states: found.states,
     stopReason: isOpen ? "states" : null,
     ...(isArgued && !isOpen ? { isArgued } : {}),
   };
@@ -184,7 +207,8 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
   );
   const isCalm = (cells: readonly (LinksRow | undefined)[]): boolean =>
     cells.every((row) => row?.outcome === "undisturbed");
-  const shown = patterns.length > patternsShown ? patterns.filter((cells) => !isCalm(cells)) : patterns;
+  const shown =
+    patterns.length > patternsShown ? patterns.filter((cells) => !isCalm(cells)) : patterns;
   const cells = {
     head: ["broken links", ...variants],
     rows: shown.map((own) => [brokenIn(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
@@ -193,15 +217,19 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     `${members} members, ${leading} leads, ${networkText(overrideConfig(lanRegime, instant))}, ${timingText({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
-      : [`In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. The others:`]),
+      : [
+          `In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. The others:`,
+        ]),
     "",
     isMarkdown ? markdownTable(cells) : terminalTable(cells),
     "",
     `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
     "∞: elections may fail again and again, which is ever less likely; ?: --max-states ended the search.",
     ...(rows.some(({ isArgued }) => isArgued === true)
-      ? ["In the end: elections may fail again and again too. That they succeed is argued, not searched: see Broken links",
-         "in the checker's README."]
+      ? [
+          "In the end: elections may fail again and again too. That they succeed is argued, not searched: see Broken links",
+          "in the checker's README.",
+        ]
       : []),
   ];
 }

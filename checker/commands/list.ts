@@ -18,13 +18,23 @@ const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 const topics = {
   variants: [...variants.filter((variant) => !combinations.includes(variant)), ...otherPrograms],
   combinations,
-  mutants: mutants.map(({ name, description, caughtBy }) => ({ name, description: `${description} Caught by ${caughtBy}.` })),
-  rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(([name, { description, values }]) => ({
-    name, description: `${description} Values: ${values.join(", ")}.`,
+  mutants: mutants.map(({ name, description, caughtBy }) => ({
+    name,
+    description: `${description} Caught by ${caughtBy}.`,
   })),
+  rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(
+    ([name, { description, values }]) => ({
+      name,
+      description: `${description} Values: ${values.join(", ")}.`,
+    }),
+  ),
   scenarios,
   options: [
-    { name: "--network", description: "sync (the default): every message arrives before the next tick of any member; async: unbounded delay" },
+    {
+      name: "--network",
+      description:
+        "sync (the default): every message arrives before the next tick of any member; async: unbounded delay",
+    },
     ...Object.entries(regimeSays).map(([name, description]) =>
       switches.includes(name)
         ? { name: `--no-${flagOf(name)}`, description: `switch off a reduction (${description})` }
@@ -39,7 +49,8 @@ const topics = {
   exports: exporters,
 } as const;
 
-const combinationsHint = "Variants take suffixes, as in etcd-3.1.4+prevote: quorate list combinations";
+const combinationsHint =
+  "Variants take suffixes, as in etcd-3.1.4+prevote: quorate list combinations";
 
 /** Describes the entries of one topic, or prints an overview of the main names. */
 export function list(topic: string | undefined, out: (line: string) => void): void {

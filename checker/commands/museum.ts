@@ -71,7 +71,13 @@ export async function museum(
 function exhibitNamed(name: string): Exhibit {
   const found = exhibits.find((exhibit) => exhibit.name === name);
   if (found !== undefined) return found;
-  throw new UsageError(unknownName("known bug", name, exhibits.map((exhibit) => exhibit.name)));
+  throw new UsageError(
+    unknownName(
+      "known bug",
+      name,
+      exhibits.map((exhibit) => exhibit.name),
+    ),
+  );
 }
 
 const curedName = ({ name }: Exhibit): string => `${name}+fix`;
@@ -79,13 +85,30 @@ const curedName = ({ name }: Exhibit): string => `${name}+fix`;
 /** The rules with the bug, then those with the fix, if there is one. */
 export function variantsOf(exhibit: Exhibit): readonly Variant[] {
   const rules = { ...variantNamed(exhibit.extends).rules, ...exhibit.rules };
-  const withBug = { name: exhibit.name, description: exhibit.description, rules: { ...rules, ...exhibit.bug } };
-  const cured = { name: curedName(exhibit), description: exhibit.fixDescription, rules: { ...rules, ...exhibit.fix } };
-  return (exhibit.fix === null ? [withBug] : [withBug, cured]).map((one) => ({ ...one, caughtBy: null }));
+  const withBug = {
+    name: exhibit.name,
+    description: exhibit.description,
+    rules: { ...rules, ...exhibit.bug },
+  };
+  const cured = {
+    name: curedName(exhibit),
+    description: exhibit.fixDescription,
+    rules: { ...rules, ...exhibit.fix },
+  };
+  return (exhibit.fix === null ? [withBug] : [withBug, cured]).map((one) => ({
+    ...one,
+    caughtBy: null,
+  }));
 }
 
 function setupFor({ name, description, start, regime }: Exhibit, variant: Variant): Setup {
-  const header = { format: "quorate-scenario", version: 2, name, description, extends: "rejoin" } as const;
+  const header = {
+    format: "quorate-scenario",
+    version: 2,
+    name,
+    description,
+    extends: "rejoin",
+  } as const;
   return setupOf(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
@@ -94,10 +117,17 @@ function setupFor({ name, description, start, regime }: Exhibit, variant: Varian
 }
 
 /** Also asks for a cycle, which shows best that nothing can help, and for the time that a fix takes. */
-export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): Promise<ShownExhibit> {
+export async function show(
+  exhibit: Exhibit,
+  variant: Variant,
+  run: SearchRun,
+): Promise<ShownExhibit> {
   const { property } = exhibit;
   const { progress } = propertiesNamed([property]);
-  const also = progress.length === 0 ? [] : ["EventuallyStableLeader", "TimeToStableLeader"].filter((name) => name !== property);
+  const also =
+    progress.length === 0
+      ? []
+      : ["EventuallyStableLeader", "TimeToStableLeader"].filter((name) => name !== property);
   const traces = new Map<string, Trace>();
   const keep = (trace: Trace): null => {
     traces.set(trace.property, trace);
@@ -109,10 +139,13 @@ export async function show(exhibit: Exhibit, variant: Variant, run: SearchRun): 
   const result = by(property);
   if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);
   const worst = by("TimeToStableLeader")?.worst;
-  const cycle = property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
+  const cycle =
+    property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
-    exhibit, explorations, result,
+    exhibit,
+    explorations,
+    result,
     ticks: typeof worst === "number" ? worst : null,
     trace: cycle ?? traces.get(property) ?? slowest ?? null,
   };
@@ -144,9 +177,11 @@ async function writeAll(
   const titles = missing.map(({ title }) => title);
   const museum = { exhibits: pairs.map((pair) => onPage(pair, own)), missing: titles };
   valid(writeWhole(folder, "index.html", await museumPage(museum)));
-  return shown.map((one) => one.trace !== null && one.result.verdict === "violated"
-    ? { ...one, result: { ...one.result, trace: traceFileName(one.trace) } }
-    : one);
+  return shown.map((one) =>
+    one.trace !== null && one.result.verdict === "violated"
+      ? { ...one, result: { ...one.result, trace: traceFileName(one.trace) } }
+      : one,
+  );
 }
 
 /** The story above a trace, the way back, and the way to the other trace of the exhibit. */
@@ -165,10 +200,17 @@ function frameOf(one: ShownExhibit, { bug, fix }: Pair): Frame {
 function onPage({ bug, fix }: Pair, own: Variant | null): ExhibitOnPage {
   const { name, title, description, source, fixDescription } = bug.exhibit;
   return {
-    name, title, says: description, source, found: inWords(bug), isFound: bug.result.verdict === "violated",
+    name,
+    title,
+    says: description,
+    source,
+    found: inWords(bug),
+    isFound: bug.result.verdict === "violated",
     rules: own === null ? "With the bug" : own.name,
     cured: fix === null ? null : inWords(fix),
-    cureSays: fixDescription, link: pageOf(bug), cureLink: fix === null ? null : pageOf(fix),
+    cureSays: fixDescription,
+    link: pageOf(bug),
+    cureLink: fix === null ? null : pageOf(fix),
   };
 }
 
@@ -179,7 +221,8 @@ const reportOf = (shown: readonly ShownExhibit[]): Report => ({
   explorations: shown.flatMap(({ explorations }) => explorations),
 });
 
-const isCure = ({ exhibit, result }: ShownExhibit): boolean => result.variant === curedName(exhibit);
+const isCure = ({ exhibit, result }: ShownExhibit): boolean =>
+  result.variant === curedName(exhibit);
 
 /** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
 function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
@@ -204,18 +247,28 @@ function textOf(
 ): string {
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
   const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].exhibit), ""] : [];
-  const pages = folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
-  const more = isWhole ? [] : ["", `One of them, with its trace and source: ${commandHint("bugs NAME")}`];
+  const pages =
+    folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
+  const more = isWhole
+    ? []
+    : ["", `One of them, with its trace and source: ${commandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
-  const stopped = missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
+  const stopped =
+    missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
 function labelOf(exhibit: Exhibit): readonly string[] {
   const { title, description, source, fixDescription } = exhibit;
   const rules = { ...exhibit.rules, ...exhibit.bug };
-  const changed = Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
-  const texts = [description, `Source: ${source}.`, `Rules: ${exhibit.extends}${changed}.`, `Fix: ${fixDescription}`];
+  const changed =
+    Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
+  const texts = [
+    description,
+    `Source: ${source}.`,
+    `Rules: ${exhibit.extends}${changed}.`,
+    `Fix: ${fixDescription}`,
+  ];
   return [title, ...texts.flatMap((text) => wrapped(text, "", ""))];
 }
 
@@ -272,7 +325,9 @@ function inWords({ result, ticks }: ShownExhibit): string {
     if (worst === "unbounded") return `${nounOf(property)} without end`;
     if (property === "EventuallyFollowed") return "a member that never follows";
     if (property === "EventuallyCaughtUp") return "a member that never gets the log";
-    return property === "EventuallyStableLeader" || property === "StableLeaderReachable" ? "no stable leader" : `${property} breaks in ${depth} steps`;
+    return property === "EventuallyStableLeader" || property === "StableLeaderReachable"
+      ? "no stable leader"
+      : `${property} breaks in ${depth} steps`;
   }
   if (property === "StepDowns:0") return "the leader stays";
   if (property === "LinearizableReads") return "clients read fresh data";
@@ -284,4 +339,5 @@ function inWords({ result, ticks }: ShownExhibit): string {
     : `at most ${worst} ${nounOf(property).slice(0, worst === 1 ? -1 : undefined)}`;
 }
 
-const nounOf = (property: string): string => (property === "ElectionRounds" ? "campaigns" : property.toLowerCase());
+const nounOf = (property: string): string =>
+  property === "ElectionRounds" ? "campaigns" : property.toLowerCase();

@@ -30,16 +30,35 @@ export function oddsCommand(
 }
 
 function oddsLines(odds: Odds): readonly string[] {
-  const { variant, scenario = "", neverStableProbability = 0, truncatedProbability, states = 0, assumptions = [] } = odds;
+  const {
+    variant,
+    scenario = "",
+    neverStableProbability = 0,
+    truncatedProbability,
+    states = 0,
+    assumptions = [],
+  } = odds;
   const isBound = truncatedProbability > exactness;
   const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
-  const start = [variant, scenario, networkText(overrideConfig(lanRegime, instant)), timingText(odds)];
-  const cut = isBound ? percent(truncatedProbability) : truncatedProbability > 0 ? truncatedProbability.toExponential(1) : "0";
+  const start = [
+    variant,
+    scenario,
+    networkText(overrideConfig(lanRegime, instant)),
+    timingText(odds),
+  ];
+  const cut = isBound
+    ? percent(truncatedProbability)
+    : truncatedProbability > 0
+      ? truncatedProbability.toExponential(1)
+      : "0";
   return [
     start.join(", "),
-    ...(assumptions.includes(wholeAppends) ? ["  Not exact for this scenario: see the last assumption below."] : []),
+    ...(assumptions.includes(wholeAppends)
+      ? ["  Not exact for this scenario: see the last assumption below."]
+      : []),
     ...(odds.atLeast ?? []).map(({ seconds, probability }) => {
-      const rarity = probability > 0 && probability < 0.5 ? ` (1 in ${rounded(1 / probability)})` : "";
+      const rarity =
+        probability > 0 && probability < 0.5 ? ` (1 in ${rounded(1 / probability)})` : "";
       const chance = `${isBound ? "at most " : ""}${percent(probability)}${rarity}`;
       return `  ${seconds} s or more has probability ${chance}.`;
     }),
@@ -64,16 +83,24 @@ function histogram({ distribution, neverStableProbability = 0, tickMs }: Odds): 
   const first = distribution[0]?.[0];
   if (first === undefined) return ["No execution was found to become stable."];
   const shareFrom = (from: number, to = Infinity): number =>
-    distribution.reduce((sum, [ticks, share]) => (ticks >= from && ticks <= to ? sum + share : sum), 0);
+    distribution.reduce(
+      (sum, [ticks, share]) => (ticks >= from && ticks <= to ? sum + share : sum),
+      0,
+    );
   const last =
-    distribution.find(([ticks]) => shareFrom(ticks + 1) <= leftOut * (1 - neverStableProbability))?.[0] ?? first;
+    distribution.find(
+      ([ticks]) => shareFrom(ticks + 1) <= leftOut * (1 - neverStableProbability),
+    )?.[0] ?? first;
   const ticksPerRow = Math.ceil((last - first + 1) / mostRows);
   const count = Math.ceil((last - first + 1) / ticksPerRow);
   const rows = Array.from({ length: count }, (_, at) => {
     const from = first + at * ticksPerRow;
     const to = from + ticksPerRow - 1;
     const ends = ticksPerRow === 1 ? [from] : [from, to];
-    return { label: ends.map((ticks) => secondsText(ticks, tickMs)).join(" - "), share: shareFrom(from, to) };
+    return {
+      label: ends.map((ticks) => secondsText(ticks, tickMs)).join(" - "),
+      share: shareFrom(from, to),
+    };
   });
   const later = { label: "later", share: shareFrom(first + count * ticksPerRow) };
   const shown = later.share > 0 ? [...rows, later] : rows;
@@ -97,15 +124,27 @@ function figures({
   expectedCampaigns,
   expectedStepDowns,
 }: Odds): readonly string[] {
-  const named = Object.entries({ mean: meanTicks, median: medianTicks, p90: p90Ticks, p99: p99Ticks });
+  const named = Object.entries({
+    mean: meanTicks,
+    median: medianTicks,
+    p90: p90Ticks,
+    p99: p99Ticks,
+  });
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(8) + cells.map((cell) => cell.padStart(10)).join("");
   const texts = (textOf: (ticks: number) => string): readonly string[] =>
     named.map(([, ticks]) => (ticks === null ? "-" : textOf(ticks)));
-  const amount = (expected: number | null): string => expected?.toFixed(2) ?? "an unknown number of";
+  const amount = (expected: number | null): string =>
+    expected?.toFixed(2) ?? "an unknown number of";
   return [
-    row("", named.map(([name]) => name)),
-    row("seconds", texts((ticks) => secondsText(ticks, tickMs))),
+    row(
+      "",
+      named.map(([name]) => name),
+    ),
+    row(
+      "seconds",
+      texts((ticks) => secondsText(ticks, tickMs)),
+    ),
     row("ticks", texts(rounded)),
     `expected until stable: ${amount(expectedCampaigns)} campaigns, ${amount(expectedStepDowns)} step-downs`,
   ];

@@ -3,7 +3,12 @@
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 
-import { clusterBudgets, operatorSteps, readBudgets, regimeSays } from "../../model/cluster/regime.ts";
+import {
+  clusterBudgets,
+  operatorSteps,
+  readBudgets,
+  regimeSays,
+} from "../../model/cluster/regime.ts";
 import type { OperatorStep } from "../../model/cluster/regime.ts";
 import { flagOf } from "../check/flags.ts";
 
@@ -24,7 +29,13 @@ function changes(text: string): readonly OperatorStep[] {
   throw new InvalidArgumentError(`Give some of ${operatorSteps.join(", ")}, with commas between.`);
 }
 
-const msOfUnit: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
+const msOfUnit: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+};
 
 /** In milliseconds; a number alone is in `unit`. null: no time, or none above 0. */
 function readTime(text: string, unit: "ms" | "s"): number | null {
@@ -59,7 +70,8 @@ function networkKind(text: string): "sync" | "async" {
   throw new InvalidArgumentError("Expected sync or async; for a bounded delay, use --delay N.");
 }
 
-const networkHelp = "sync: every message arrives before the next tick of any member; async: unbounded delay";
+const networkHelp =
+  "sync: every message arrives before the next tick of any member; async: unbounded delay";
 const delayHelp = "bounded delay: the receiver may tick this many times before a message arrives";
 
 const ticksOrAsync =
@@ -71,7 +83,8 @@ const ticksOrAsync =
 function tickRange(text: string): readonly number[] {
   const [first = "", last = first, ...rest] = text.split("..");
   const [from, to] = [count(first), count(last)];
-  if (rest.length > 0 || to < from) throw new InvalidArgumentError("Give ticks, or a range such as 3..10.");
+  if (rest.length > 0 || to < from)
+    throw new InvalidArgumentError("Give ticks, or a range such as 3..10.");
   return Array.from({ length: to - from + 1 }, (_, at) => from + at);
 }
 
@@ -83,8 +96,10 @@ function channelOrder(text: string): "fifo" | "any" {
 /** Several values with commas between; a repeated option adds to them. */
 export const listOf =
   <Value>(read: (text: string) => Value) =>
-  (text: string, before: readonly Value[] = []): readonly Value[] =>
-    [...before, ...text.split(",").map((one) => read(one))];
+  (text: string, before: readonly Value[] = []): readonly Value[] => [
+    ...before,
+    ...text.split(",").map((one) => read(one)),
+  ];
 
 /** For an option that may be repeated, and holds several values with commas between. */
 export const collect = (value: string, before: readonly string[]): readonly string[] => [
@@ -117,7 +132,11 @@ export const withSetupOptions = (command: Command): Command =>
 export const withSweptOptions = (command: Command): Command =>
   withFaultOptions(
     withStartOptions(command)
-      .option("--election-tick <range>", "election timeout in ticks; or a range such as 3..10", tickRange)
+      .option(
+        "--election-tick <range>",
+        "election timeout in ticks; or a range such as 3..10",
+        tickRange,
+      )
       .optionsGroup(network)
       .option("--network <list>", `${networkHelp}; default: sync`, listOf(networkKind))
       .option("--delay <list>", delayHelp, listOf(delayTicks))
@@ -132,11 +151,19 @@ export const withStartOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
     .option("--scenario <name>", "quorate list scenarios; default: rejoin, or the mutant's own")
-    .option("--nodes, --members <n>", "cluster size: 3 or 5; 2 to 7 when a member is replaced", count)
+    .option(
+      "--nodes, --members <n>",
+      "cluster size: 3 or 5; 2 to 7 when a member is replaced",
+      count,
+    )
     .option("--term <n>", "initial term", count)
     .option("--pre-vote", "enable PreVote; default: as in the variant")
     .option("--no-pre-vote", "disable PreVote")
-    .option("--heartbeat-interval, --tick-ms <time>", "length of a tick, such as 100ms", milliseconds(1))
+    .option(
+      "--heartbeat-interval, --tick-ms <time>",
+      "length of a tick, such as 100ms",
+      milliseconds(1),
+    )
     .option("--election-timeout <time>", "election timeout, such as 1s", milliseconds(1));
 
 const withFaultOptions = (command: Command): Command => {
@@ -150,10 +177,22 @@ const withFaultOptions = (command: Command): Command => {
     command.option(`--${flagOf(name)} <n>`, says, count);
   }
   command
-    .option("--pause-ticks <n>", "pause a member for this many ticks instead of isolating it", wholeNumber(1))
-    .option("--broken <links>", "links that are broken: 1--2 both ways, '1->2' one way", listOf(String))
+    .option(
+      "--pause-ticks <n>",
+      "pause a member for this many ticks instead of isolating it",
+      wholeNumber(1),
+    )
+    .option(
+      "--broken <links>",
+      "links that are broken: 1--2 both ways, '1->2' one way",
+      listOf(String),
+    )
     .option("--flapping <links>", "links that break and heal repeatedly", listOf(String))
-    .option("--changes <list>", `steps that replace a member: ${operatorSteps.join(", ")}`, changes);
+    .option(
+      "--changes <list>",
+      `steps that replace a member: ${operatorSteps.join(", ")}`,
+      changes,
+    );
   return withReductionOptions(command);
 };
 
@@ -161,14 +200,23 @@ const withFaultOptions = (command: Command): Command => {
 function withReductionOptions(command: Command): Command {
   command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());
   for (const name of ["term-normalization", "por", "symmetry", "abstraction"]) {
-    command.addOption(new Option(`--${name}`).hideHelp()).addOption(new Option(`--no-${name}`).hideHelp());
+    command
+      .addOption(new Option(`--${name}`).hideHelp())
+      .addOption(new Option(`--no-${name}`).hideHelp());
   }
-  return command.addHelpText("after", "\nTo switch off state-space reductions, see: quorate list options");
+  return command.addHelpText(
+    "after",
+    "\nTo switch off state-space reductions, see: quorate list options",
+  );
 }
 
 /** Where each search is cut. */
 export const withLimits = (command: Command): Command =>
   command
-    .optionsGroup('Search limits (undecided properties are reported as unknown):')
+    .optionsGroup("Search limits (undecided properties are reported as unknown):")
     .option("--max-states <n>", "stop each search after this many states", wholeNumber(1))
-    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m (compare: for each row)", seconds);
+    .option(
+      "--max-seconds <time>",
+      "stop after this time, such as 90s or 10m (compare: for each row)",
+      seconds,
+    );

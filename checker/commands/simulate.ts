@@ -16,7 +16,12 @@ import type { FoundViolation, Judge } from "../simulate/simulate.ts";
 import { UsageError } from "../usage-error.ts";
 import { times } from "../../traces/trace/narrate.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
-import { describeStopReason, formatCount, formatResult, formatSavedFiles } from "../report/check.ts";
+import {
+  describeStopReason,
+  formatCount,
+  formatResult,
+  formatSavedFiles,
+} from "../report/check.ts";
 import { formatCounterexample } from "../report/counterexample.ts";
 import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
 import { TraceFiles } from "../report/trace-files.ts";
@@ -46,12 +51,17 @@ export async function simulateCommand(
   const setup = setupBeyondBounds(name, options);
   const { variant, scenario, regime } = setup;
   const properties = propertiesAsked(options.property);
-  const expectations = parseExpectations(options.expect, properties.map((property) => property.name));
+  const expectations = parseExpectations(
+    options.expect,
+    properties.map((property) => property.name),
+  );
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
   const cluster = clusterOf(setup);
   const violations = properties.map(
-    (property): Judge => (before, after) => violationOf(cluster, property, before, after),
+    (property): Judge =>
+      (before, after) =>
+        violationOf(cluster, property, before, after),
   );
   const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
   const files = new TraceFiles(options.out);
@@ -59,29 +69,45 @@ export async function simulateCommand(
   const traces: Trace[] = [];
   const simulated = await watched({ quiet: options.quiet }, async ({ progress, isInterrupted }) => {
     const outcome = await simulate(() => machineOf(clusterOf(setup)), violations, {
-      seed, walks, steps,
+      seed,
+      walks,
+      steps,
       stop: () => {
         if (isInterrupted()) return "interrupted";
         return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
       },
-      isDone: (found) => !found.includes(null) || found.some((violation, i) => violation !== null && !isExpected[i]),
-      onWalk: (begun, taken) => progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
+      isDone: (found) =>
+        !found.includes(null) || found.some((violation, i) => violation !== null && !isExpected[i]),
+      onWalk: (begun, taken) =>
+        progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
     });
     for (const [i, property] of properties.entries()) {
       const found = outcome.found[i] ?? null;
-      const common = { variant: variant.name, scenario: titleOf(scenario), ...regime, property: property.name };
+      const common = {
+        variant: variant.name,
+        scenario: titleOf(scenario),
+        ...regime,
+        property: property.name,
+      };
       if (found === null) {
         results.push({ ...common, verdict: "unknown", seed: null, walkSteps: null });
         continue;
       }
-      progress.say(`${property.name} is violated after ${found.path.length} steps; shrinking the trace.`);
+      progress.say(
+        `${property.name} is violated after ${found.path.length} steps; shrinking the trace.`,
+      );
       const trace = shrinkToTrace(setup, property, found);
       const [json, html] = [files.saveJson(trace), await files.saveHtml(trace)];
       traces.push(trace);
       results.push({
-        ...common, verdict: "violated", reason: trace.reason, depth: trace.steps.length,
-        seed: found.seed, walkSteps: found.path.length,
-        ...(json !== null && { trace: json }), ...(html !== null && { html }),
+        ...common,
+        verdict: "violated",
+        reason: trace.reason,
+        depth: trace.steps.length,
+        seed: found.seed,
+        walkSteps: found.path.length,
+        ...(json !== null && { trace: json }),
+        ...(html !== null && { html }),
       });
     }
     return outcome;
@@ -93,8 +119,12 @@ export async function simulateCommand(
     scenario: titleOf(scenario),
     ...overrideConfig(regime),
     assumptions: describeAssumptions(setup, false),
-    seed, walksAsked: walks, stepsOfWalk: steps,
-    walks: simulated.walks, steps: simulated.steps, stopReason: simulated.stopReason,
+    seed,
+    walksAsked: walks,
+    stepsOfWalk: steps,
+    walks: simulated.walks,
+    steps: simulated.steps,
+    stopReason: simulated.stopReason,
     results: applyExpectations(results, expectations),
     run: { elapsedMs: Math.round(performance.now() - startMs) },
   };
@@ -106,20 +136,28 @@ export async function simulateCommand(
 }
 
 /** A property that no walk violates is the normal case, unless the user expected something of it. */
-const isReported = ({ verdict, expected }: SimulationResult): boolean => verdict === "violated" || expected !== undefined;
+const isReported = ({ verdict, expected }: SimulationResult): boolean =>
+  verdict === "violated" || expected !== undefined;
 
 const allMayFail = eachBudget(unlimitedBudget);
 
 /** Safety must hold whatever network and clocks do. */
 const anythingGoes: ConfigOverrides = {
-  delay: "async", skew: "async", order: "any", loss: unlimitedBudget, dup: unlimitedBudget, capacity: 64,
+  delay: "async",
+  skew: "async",
+  order: "any",
+  loss: unlimitedBudget,
+  dup: unlimitedBudget,
+  capacity: 64,
 };
 
 /** What the user does not set may fail without limit; any member may crash and be cut off. */
 function setupBeyondBounds(name: string, options: SimulateOptions): Setup {
   const { budgets, regime, ...start } = setupOptions(options);
   const setup = setupOf(name, {
-    ...start, budgets: { ...allMayFail, ...budgets }, regime: { ...anythingGoes, ...regime },
+    ...start,
+    budgets: { ...allMayFail, ...budgets },
+    regime: { ...anythingGoes, ...regime },
   });
   const targets = Array.from({ length: setup.scenario.members }, (_, at) => at + 1);
   return { ...setup, scenario: { ...setup.scenario, targets } };
@@ -128,7 +166,9 @@ function setupBeyondBounds(name: string, options: SimulateOptions): Setup {
 function propertiesAsked(names: readonly string[]): readonly ClusterProperty[] {
   if (names.length === 0) return safetyProperties;
   return names.flatMap((name) => {
-    const found = safetyProperties.filter((property) => name === "safety" || property.name === name);
+    const found = safetyProperties.filter(
+      (property) => name === "safety" || property.name === name,
+    );
     if (found.length > 0) return found;
     const known = ["safety", ...safetyProperties.map((one) => one.name)].join(", ");
     const why =
@@ -144,24 +184,41 @@ function shrinkToTrace(setup: Setup, property: ClusterProperty, found: FoundViol
   const machine = machineOf(cluster);
   const violation: Judge = (before, after) => violationOf(cluster, property, before, after);
   const short = shrunk(machine, found.path, violation);
-  const why = violation(short.at(-2)?.after ?? machine.initial, short.at(-1)?.after ?? machine.initial);
+  const why = violation(
+    short.at(-2)?.after ?? machine.initial,
+    short.at(-1)?.after ?? machine.initial,
+  );
   if (why === null) throw new Error(`what was left of a walk does not violate ${property.name}`);
   const reason = inNames(why, machine.members);
   const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
   return recordTrace(header, machine, short);
 }
 
-function formatSimulation(simulation: Simulation, traces: readonly Trace[], directory: string | null): string[] {
+function formatSimulation(
+  simulation: Simulation,
+  traces: readonly Trace[],
+  directory: string | null,
+): string[] {
   const { assumptions, seed, walks, steps, stepsOfWalk, stopReason, results } = simulation;
   const lines = [...formatAssumptions(assumptions), ""];
   for (const result of results.filter(isReported)) {
     lines.push(...formatResult(result));
-    if (result.seed !== null) lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${stepsOfWalk}`);
+    if (result.seed !== null)
+      lines.push(`    Reproduce with --seed ${result.seed} --walks 1 --steps ${stepsOfWalk}`);
     lines.push("");
   }
   for (const trace of traces) lines.push(...formatCounterexample(trace), "");
   if (stopReason !== null) lines.push(`Stopped early: ${describeStopReason(stopReason)}.`);
   const extent = `in ${times(walks, "walk")} (seed ${seed}, ${formatCount(steps)} steps)`;
-  if (traces.length > 0) return [...lines, `Found ${times(traces.length, "violation")} ${extent}.`, ...formatSavedFiles(results, directory)];
-  return [...lines, `No violation ${extent}.`, `This samples ${times(results.length, "invariant")}; use check for an exhaustive search.`];
+  if (traces.length > 0)
+    return [
+      ...lines,
+      `Found ${times(traces.length, "violation")} ${extent}.`,
+      ...formatSavedFiles(results, directory),
+    ];
+  return [
+    ...lines,
+    `No violation ${extent}.`,
+    `This samples ${times(results.length, "invariant")}; use check for an exhaustive search.`,
+  ];
 }

@@ -9,7 +9,14 @@ import { askQueue, work } from "../sweep/queue.ts";
 import { cutOf, rulesVersion, storeIn } from "../sweep/store.ts";
 import { askThreads } from "../sweep/threads.ts";
 import type { JobOutcome } from "../sweep/threads.ts";
-import { columns, csvTable, markdownTable, oddsColumns, probability, terminalTable } from "./table.ts";
+import {
+  columns,
+  csvTable,
+  markdownTable,
+  oddsColumns,
+  probability,
+  terminalTable,
+} from "./table.ts";
 import type { Table } from "./table.ts";
 
 export interface SweepOptions {
@@ -59,7 +66,10 @@ export async function sweep(
   return answers.some((answer) => answer === null || cutOf(answer) !== null) ? 3 : 0;
 }
 
-async function answered(path: string, { jobs, queue, store: folder, quiet }: SweepOptions): Promise<Sweep> {
+async function answered(
+  path: string,
+  { jobs, queue, store: folder, quiet }: SweepOptions,
+): Promise<Sweep> {
   const { plan, cells } = readPlan(path);
   const rules = rulesVersion();
   const store = storeIn(folder, rules);
@@ -83,7 +93,9 @@ async function answered(path: string, { jobs, queue, store: folder, quiet }: Swe
   if (missing.length > 0) await ask(missing, onOutcome, signalled());
   progress.done();
   return {
-    format: "quorate-sweep", version: 2, name: plan.name,
+    format: "quorate-sweep",
+    version: 2,
+    name: plan.name,
     ...(plan.description === undefined ? {} : { description: plan.description }),
     rules,
     cells: cells.map(({ id, fields, command }) => ({
@@ -109,14 +121,17 @@ function remarksOn({ cells, run = {} }: Sweep): readonly string[] {
 const isViolated = (answer: SweepAnswer): boolean =>
   answer.format === "quorate-comparison"
     ? answer.rows.some(({ safety }) => safety === "violated")
-    : answer.format === "quorate-report" && answer.results.some(({ verdict }) => verdict === "violated");
+    : answer.format === "quorate-report" &&
+      answer.results.some(({ verdict }) => verdict === "violated");
 
 type Found = Readonly<Record<string, string>>;
 
 /** A row for each job: what the plan varies, and the answer. */
 export function sweepTable({ cells }: Sweep): Table {
   const found = cells.map(({ answer, failed }): Found =>
-    answer === null ? { states: failed === undefined ? "not asked" : "failed" } : measuresOf(answer),
+    answer === null
+      ? { states: failed === undefined ? "not asked" : "failed" }
+      : measuresOf(answer),
   );
   const names = [
     ...new Set(cells.flatMap(({ fields }) => Object.keys(fields))),
@@ -137,7 +152,9 @@ function measuresOf(answer: SweepAnswer): Found {
     case "quorate-comparison": {
       const [row] = answer.rows;
       const shown = [...columns, ...oddsColumns].filter(({ title }) => title !== "variant");
-      return row === undefined ? {} : Object.fromEntries(shown.map(({ title, cell }) => [title, cell(row)]));
+      return row === undefined
+        ? {}
+        : Object.fromEntries(shown.map(({ title, cell }) => [title, cell(row)]));
     }
     case "quorate-report": {
       const isSafety = ({ property }: Result): boolean =>
@@ -145,7 +162,8 @@ function measuresOf(answer: SweepAnswer): Found {
       const safety = answer.results.filter(isSafety).map(({ verdict }) => verdict);
       const others = answer.results.filter((result) => !isSafety(result));
       const states = answer.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
-      const worst = (["violated", "unknown"] as const).find((verdict) => safety.includes(verdict)) ?? "holds";
+      const worst =
+        (["violated", "unknown"] as const).find((verdict) => safety.includes(verdict)) ?? "holds";
       return {
         ...(safety.length === 0 ? {} : { safety: worst }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),

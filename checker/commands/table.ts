@@ -15,9 +15,14 @@ const gap = "  ";
 
 /** Verdicts are coloured if the terminal has colours. */
 export function terminalTable({ head, rows }: Table): string {
-  const widths = head.map((title, at) => Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)));
+  const widths = head.map((title, at) =>
+    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  );
   const line = (cells: readonly string[], paint: (cell: string) => string): string =>
-    cells.map((cell, at) => paint(cell) + " ".repeat((widths[at] ?? 0) - cell.length)).join(gap).trimEnd();
+    cells
+      .map((cell, at) => paint(cell) + " ".repeat((widths[at] ?? 0) - cell.length))
+      .join(gap)
+      .trimEnd();
   return [line(head, colours.bold), ...rows.map((row) => line(row, painted))].join("\n");
 }
 
@@ -51,7 +56,10 @@ function cutAt(width: number, { head, rows, naming = 1 }: Table): readonly Table
 }
 
 const widthOf = (some: readonly Cells[]): number =>
-  some.reduce((sum, cells) => sum + gap.length + Math.max(...cells.map(({ length }) => length)), -gap.length);
+  some.reduce(
+    (sum, cells) => sum + gap.length + Math.max(...cells.map(({ length }) => length)),
+    -gap.length,
+  );
 
 const transposed = (lines: readonly Cells[]): readonly Cells[] =>
   (lines[0] ?? []).map((_, at) => lines.map((cells) => cells[at] ?? ""));
@@ -83,13 +91,15 @@ export interface Column {
   readonly cell: (row: ComparisonRow) => string;
 }
 
-const worstCell = (name: string, of: (row: ComparisonRow) => Worst) => (row: ComparisonRow): string => {
-  const worst = of(row);
-  if (worst === "unbounded") return "unbounded";
-  if (worst !== null) return String(worst);
-  const found = row.lowerBounds[name];
-  return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
-};
+const worstCell =
+  (name: string, of: (row: ComparisonRow) => Worst) =>
+  (row: ComparisonRow): string => {
+    const worst = of(row);
+    if (worst === "unbounded") return "unbounded";
+    if (worst !== null) return String(worst);
+    const found = row.lowerBounds[name];
+    return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
+  };
 
 function secondsCell(row: ComparisonRow): string {
   const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
@@ -121,7 +131,8 @@ export const columns: readonly Column[] = [
   { title: "StableLeaderReachable", cell: ({ stableLeaderReachable }) => stableLeaderReachable },
   {
     title: "states",
-    cell: ({ states, stopReason }) => `${states.toLocaleString("en")}${stopReason === null ? "" : " (incomplete)"}`,
+    cell: ({ states, stopReason }) =>
+      `${states.toLocaleString("en")}${stopReason === null ? "" : " (incomplete)"}`,
   },
 ];
 
@@ -138,7 +149,12 @@ const columnsOfSteps: readonly Column[] = [
   { title: "the cluster's leader", cell: leaderCell },
 ];
 
-function leaderCell({ eventuallyStableLeader, stableLeaderReachable, ticks, tickMs }: ComparisonRow): string {
+function leaderCell({
+  eventuallyStableLeader,
+  stableLeaderReachable,
+  ticks,
+  tickMs,
+}: ComparisonRow): string {
   if (stableLeaderReachable === "violated") return "may be lost for good";
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
@@ -162,17 +178,25 @@ export function groupedByRegime(rows: readonly ComparisonRow[]): readonly Regime
 
 /** A table of rows with the same regime. The election timeout gets a column if it varies. */
 export function tableOf(rows: readonly ComparisonRow[]): Table {
-  const hasOdds = rows.some(({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null);
+  const hasOdds = rows.some(
+    ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
+  );
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const isReplaced = rows.some(({ steps }) => steps !== undefined);
   const [variant, ...others] = columns;
   const shown = [
     ...(variant === undefined ? [] : [variant]),
     ...(isSwept
-      ? [{ title: "election tick", cell: ({ electionTick }: ComparisonRow) => String(electionTick) }]
+      ? [
+          {
+            title: "election tick",
+            cell: ({ electionTick }: ComparisonRow) => String(electionTick),
+          },
+        ]
       : []),
     ...(isReplaced ? columnsOfSteps : []),
-    ...others, ...(hasOdds ? oddsColumns : []),
+    ...others,
+    ...(hasOdds ? oddsColumns : []),
   ];
   return {
     head: shown.map(({ title }) => title),
@@ -182,10 +206,18 @@ export function tableOf(rows: readonly ComparisonRow[]): Table {
 }
 
 /** What may hide something in a row: hits of search bounds, and a search that was stopped. */
-export function hidingLines({ variant, limitingBounds, stopReason }: ComparisonRow): readonly string[] {
-  const hits = Object.entries(limitingBounds).map(([name, count]) => `${name} ${count.toLocaleString("en")}`);
+export function hidingLines({
+  variant,
+  limitingBounds,
+  stopReason,
+}: ComparisonRow): readonly string[] {
+  const hits = Object.entries(limitingBounds).map(
+    ([name, count]) => `${name} ${count.toLocaleString("en")}`,
+  );
   return [
-    ...(hits.length === 0 ? [] : [`${variant}: not verified, because bounds excluded some steps: ${hits.join(", ")}`]),
+    ...(hits.length === 0
+      ? []
+      : [`${variant}: not verified, because bounds excluded some steps: ${hits.join(", ")}`]),
     ...(stopReason === null
       ? []
       : [`${variant}: search incomplete (stop reason: ${stopReason}); violations found are valid`]),

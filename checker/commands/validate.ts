@@ -9,9 +9,7 @@ import { documentText, writeDocument, writeWhole } from "../../traces/formats/wr
 import type { History } from "../../traces/history/history.ts";
 import { readMemberName } from "../../traces/history/members.ts";
 import { readHistory } from "../../traces/history/read-history.ts";
-import {
-  electionTickOf, validate, variantNamesOf,
-} from "../../traces/validate/validate.ts";
+import { electionTickOf, validate, variantNamesOf } from "../../traces/validate/validate.ts";
 import { variantNamed } from "../check/setup.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
@@ -47,23 +45,34 @@ export async function validateLogs(
   out: (text: string) => void,
 ): Promise<number> {
   if (options.out === undefined && (options.heartbeatInterval ?? options.maxStates) !== undefined) {
-    throw new UsageError("--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR");
+    throw new UsageError(
+      "--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR",
+    );
   }
   const members = options.member.map((text) => valid(readMemberName(text)));
   const history = valid(await readHistory(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
   if (history.product !== undefined)
-    throw new UsageError(`these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`);
+    throw new UsageError(
+      `these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`,
+    );
   const print = options.format === "text" ? out : () => undefined;
   let validation = validationOf(history, options, isTimeUp);
   print(formatValidation(validation));
   let exitCode: number = exitCodes[validation.verdict];
   if (options.out !== undefined) {
     const variant = options.variant === "auto" ? validation.variant : options.variant;
-    const episodes = await writeMatchingTraces(history, { ...options, variant }, options.out, isTimeUp, print);
+    const episodes = await writeMatchingTraces(
+      history,
+      { ...options, variant },
+      options.out,
+      isTimeUp,
+      print,
+    );
     validation = { ...validation, episodes };
-    const isReproduced = episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
+    const isReproduced =
+      episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
     if (exitCode === 0 && !isReproduced) exitCode = exitCodes.unknown;
   }
   if (options.format === "json") {
@@ -100,7 +109,9 @@ async function writeMatchingTraces(
     const { match, trace } = reproduction;
     const stem = `episode-${i + 1}${match.stopReason === null ? "" : ".prefix"}`;
     const jsonPath = valid(writeDocument(directory, `${stem}.trace.json`, trace));
-    const htmlPath = valid(writeWhole(directory, `${stem}.html`, await tracePage(trace, { jsonPath })));
+    const htmlPath = valid(
+      writeWhole(directory, `${stem}.html`, await tracePage(trace, { jsonPath })),
+    );
     const title = `Episode ${i + 1} of ${episodes.length}`;
     print(`\n${formatReproduction(title, reproduction, timers.source, [jsonPath, htmlPath])}`);
     matches.push({ ...match, trace: `${stem}.trace.json` });
@@ -112,15 +123,23 @@ async function writeMatchingTraces(
 }
 
 /** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
-function resolveTimers(history: History, options: ValidateOptions): TimerSettings & { source: string } {
+function resolveTimers(
+  history: History,
+  options: ValidateOptions,
+): TimerSettings & { source: string } {
   const { heartbeatMs, electionTick, estimated } = explain(history, { ask: null }).settings;
   const tickMs = options.heartbeatInterval ?? heartbeatMs;
   const ticks = options.electionTick ?? electionTick;
   if (tickMs !== null && ticks !== null) {
     const isLogged = tickMs === heartbeatMs && ticks === electionTick;
-    return { tickMs, electionTick: Math.max(2, ticks), source: isLogged ? "from the logs" : "as given" };
+    return {
+      tickMs,
+      electionTick: Math.max(2, ticks),
+      source: isLogged ? "from the logs" : "as given",
+    };
   }
-  const guess = estimated?.heartbeatMs == null ? "etcd's defaults assumed" : "estimated from the logs";
+  const guess =
+    estimated?.heartbeatMs == null ? "etcd's defaults assumed" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
     electionTick: ticks ?? estimated?.electionTick ?? electionTickOf(history),

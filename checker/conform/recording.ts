@@ -38,7 +38,11 @@ const text = Type.String();
 /** Fields that are only compared need no schema. */
 const compared = Type.Unsafe<unknown>({ type: "object" });
 
-const changeTypes = ["ConfChangeAddNode", "ConfChangeAddLearnerNode", "ConfChangeRemoveNode"] as const;
+const changeTypes = [
+  "ConfChangeAddNode",
+  "ConfChangeAddLearnerNode",
+  "ConfChangeRemoveNode",
+] as const;
 const change = Type.Object({ type: word(...changeTypes), node });
 export type RecordedChange = Document<typeof change>;
 
@@ -158,7 +162,10 @@ const outcome = {
   panic: Type.Optional(text),
 };
 
-const onNode = <const Name extends string, Fields extends TProperties>(type: Name, fields: Fields) =>
+const onNode = <const Name extends string, Fields extends TProperties>(
+  type: Name,
+  fields: Fields,
+) =>
   Type.Object({
     ...outcome,
     action: Type.Object({
@@ -216,7 +223,10 @@ export function readLine(line: string, where: string): Line {
   const wrong = (why: string): UsageError => new UsageError(`${where}: ${why}`);
   const parsed = parseJson(line);
   if (!parsed.ok) throw wrong(`not JSON that can be read. ${parsed.error}`);
-  const value = parsed.value as { readonly config?: unknown; readonly action?: { readonly type?: unknown } };
+  const value = parsed.value as {
+    readonly config?: unknown;
+    readonly action?: { readonly type?: unknown };
+  };
   const kind = value?.config === undefined ? value?.action?.type : "header";
   if (kind === undefined) {
     throw wrong("neither a header (with config) nor an action (with action). Is this a recording?");
@@ -237,7 +247,8 @@ export function readLine(line: string, where: string): Line {
 
 function wholeAction(line: ActionLine, wrong: (why: string) => UsageError): ActionLine {
   const hasOutcome = !isNodeLine(line) || line.after !== undefined || line.panic !== undefined;
-  if (!hasOutcome) throw wrong("it lacks after, the member's state. Restore the line, or record again.");
+  if (!hasOutcome)
+    throw wrong("it lacks after, the member's state. Restore the line, or record again.");
   return line;
 }
 
@@ -273,7 +284,7 @@ function modelled(given: Header, wrong: (why: string) => UsageError): Header {
     throw wrong(`config.ids (${ids}) must ascend, and initial must hold a state for each in turn.`);
   }
   for (const { id, base, log } of members) {
-    const gap = log.findIndex(([, index], at) => index !== (base[1]) + at + 1);
+    const gap = log.findIndex(([, index], at) => index !== base[1] + at + 1);
     if (gap >= 0) {
       throw wrong(
         `the initial log of ${id} has a gap before its entry ${gap + 1}. ` +
@@ -301,7 +312,9 @@ export function recordingsOf(paths: readonly string[]): readonly string[] {
 function recordingsAt(path: string): readonly string[] {
   const found = filesAt(path).filter((file) => endings.some((ending) => file.endsWith(ending)));
   if (found.length > 0 || path.endsWith(".txt")) return found;
-  throw new UsageError(`${path}: not a recording, nor a folder of them. Give one that ends in ${endings.join(" or ")}.`);
+  throw new UsageError(
+    `${path}: not a recording, nor a folder of them. Give one that ends in ${endings.join(" or ")}.`,
+  );
 }
 
 function filesAt(path: string): readonly string[] {

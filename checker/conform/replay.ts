@@ -4,7 +4,15 @@ import { index, indexAfter, noIndex, nodeId } from "../../model/raft/node.ts";
 import { stepTo } from "../../model/raft/inputs.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
-import type { Change, Log, NodeState, Progress, Reads, Role, EntryRun } from "../../model/raft/node.ts";
+import type {
+  Change,
+  Log,
+  NodeState,
+  Progress,
+  Reads,
+  Role,
+  EntryRun,
+} from "../../model/raft/node.ts";
 import { compacted, membershipOf } from "../../model/raft/membership.ts";
 import type { Rules, Settings, VersionRules } from "../../model/raft/rules.ts";
 import { snapshotReport, step } from "../../model/raft/step.ts";
@@ -12,8 +20,18 @@ import { logLine } from "../../traces/etcd-lines/log-lines.ts";
 import { differenceOf } from "../../traces/formats/parse-json.ts";
 import { isNodeLine, versionRules } from "./recording.ts";
 import type {
-  ActionLine, BagLine, Header, Json, JsonObject, NodeLine, RecordedChange, RecordedEntry,
-  RecordedInitial, RecordedMessage, RecordedProgress, RecordedState,
+  ActionLine,
+  BagLine,
+  Header,
+  Json,
+  JsonObject,
+  NodeLine,
+  RecordedChange,
+  RecordedEntry,
+  RecordedInitial,
+  RecordedMessage,
+  RecordedProgress,
+  RecordedState,
 } from "./recording.ts";
 import { freshNode } from "../../model/raft/restart.ts";
 import { joined, termsOf } from "../../model/raft/log.ts";
@@ -97,7 +115,12 @@ const notInFlight = (field: string, id: number): Difference => ({
   computed: "not in flight",
 });
 
-function replayOnNode(line: NodeLine, world: World, rules: Rules, version: string): Difference | null {
+function replayOnNode(
+  line: NodeLine,
+  world: World,
+  rules: Rules,
+  version: string,
+): Difference | null {
   const { action } = line;
   const node = world.nodes.get(action.node);
   if (node === undefined) {
@@ -212,14 +235,21 @@ export function rulesOf({ raft, config: { ids, maxSizePerMsg, ...settings } }: H
  * recordings of single steps.
  */
 export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState {
-  const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } = recorded;
+  const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
+    recorded;
   const disk = { term, vote, commit, log: logOf(recorded) };
   const fresh = freshNode(id, disk, rules, recorded.randomizedElectionTimeout);
   return {
     ...fresh,
-    lead, electionElapsed, heartbeatElapsed, leadTransferee,
+    lead,
+    electionElapsed,
+    heartbeatElapsed,
+    leadTransferee,
     role: roles.find((role) => roleNames[role] === recorded.state) ?? fresh.role,
-    votes: Object.entries(recorded.votes).map(([from, granted]) => ({ from: nodeId(Number(from)), granted })),
+    votes: Object.entries(recorded.votes).map(([from, granted]) => ({
+      from: nodeId(Number(from)),
+      granted,
+    })),
     pendingConfIndex: recorded.pendingConfIndex ?? noIndex,
     progress: Object.entries(recorded.prs ?? {}).map(([of, peer]) => initialProgress(of, peer)),
     ...(recorded.reads && { reads: readsOf(recorded.reads) }),
@@ -227,11 +257,18 @@ export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState 
 }
 
 const readsOf = ({ pending, postponed }: NonNullable<RecordedState["reads"]>): Reads => ({
-  pending: pending.map((read) => ({ ...read, number: 0 })), postponed, count: 0,
+  pending: pending.map((read) => ({ ...read, number: 0 })),
+  postponed,
+  count: 0,
 });
 
 const recordedReads = ({ pending, postponed }: Reads): JsonObject => ({
-  pending: pending.map(({ context, from, index: at, acks }) => ({ context, from, index: at, acks })),
+  pending: pending.map(({ context, from, index: at, acks }) => ({
+    context,
+    from,
+    index: at,
+    acks,
+  })),
   postponed: postponed.map((read) => ({ ...read })),
 });
 
@@ -243,7 +280,8 @@ const logOf = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
 const runsOf = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
   joined(
     entries.map(([term, last, change]) => ({
-      term, last,
+      term,
+      last,
       ...(change === undefined ? {} : { change: changeOf(change) }),
     })),
   );
@@ -261,8 +299,12 @@ export function changeOf({ type, node }: RecordedChange): Change {
   return { kind, member: node };
 }
 
-const initialProgress = (id: string, { state, pendingSnapshot, ...peer }: RecordedProgress): Progress => ({
-  ...peer, id: nodeId(Number(id)),
+const initialProgress = (
+  id: string,
+  { state, pendingSnapshot, ...peer }: RecordedProgress,
+): Progress => ({
+  ...peer,
+  id: nodeId(Number(id)),
   state: progressStates.find((name) => state.endsWith(progressNames[name])) ?? "probe",
   ...(pendingSnapshot === undefined || pendingSnapshot === noIndex ? {} : { pendingSnapshot }),
 });
@@ -292,7 +334,18 @@ const progressStates = Object.keys(progressNames) as readonly Progress["state"][
 
 /** A state as recorded. */
 export function recordedState(node: NodeState, version: string, settings: Settings): JsonObject {
-  const { id, role, timeout, timeoutOpen, votes, pendingConfIndex, log, progress, reads, ...fields } = node;
+  const {
+    id,
+    role,
+    timeout,
+    timeoutOpen,
+    votes,
+    pendingConfIndex,
+    log,
+    progress,
+    reads,
+    ...fields
+  } = node;
   const { term, last, membership } = log.base;
   const rules = versionRules(version);
   return {
@@ -306,7 +359,9 @@ export function recordedState(node: NodeState, version: string, settings: Settin
     base: [term, last],
     log: entriesAsPairs(log.runs, last),
     ...(role === "leader"
-      ? { prs: Object.fromEntries(progress.map((peer) => [peer.id, recordedProgress(peer, rules)])) }
+      ? {
+          prs: Object.fromEntries(progress.map((peer) => [peer.id, recordedProgress(peer, rules)])),
+        }
       : {}),
     ...(reads && { reads: recordedReads(reads) }),
   };
@@ -315,7 +370,8 @@ export function recordedState(node: NodeState, version: string, settings: Settin
 function recordedProgress(peer: Progress, version: VersionRules | null): JsonObject {
   const { id, state, pendingSnapshot = 0, sentCommit = 0, ...fields } = peer;
   return {
-    ...fields, pendingSnapshot,
+    ...fields,
+    pendingSnapshot,
     state: `${version === etcd314 ? "Progress" : ""}${progressNames[state]}`,
     ...(version === etcd36 ? { sentCommit } : {}),
   };
@@ -338,11 +394,16 @@ export const recordedChange = ({ kind, member }: Change): RecordedChange => ({
 export function recordedMessage(message: Message, id: number, settings: Settings): JsonObject {
   const { entries, membership, ...fields } = message;
   const { type, logTerm, index } = fields;
-  const proposed = entries.flatMap(({ change }) => (change === undefined ? [] : [recordedChange(change)]));
+  const proposed = entries.flatMap(({ change }) =>
+    change === undefined ? [] : [recordedChange(change)],
+  );
   const conf = { voters: settings.members, learners: [], ...membership };
   return {
-    id, ...fields,
+    id,
+    ...fields,
     entries: type === "MsgProp" ? [[0, 0, ...proposed]] : entriesAsPairs(entries, index),
-    ...(type === "MsgSnap" ? { logTerm: 0, index: 0, snapshot: { term: logTerm, index, conf } } : {}),
+    ...(type === "MsgSnap"
+      ? { logTerm: 0, index: 0, snapshot: { term: logTerm, index, conf } }
+      : {}),
   };
 }

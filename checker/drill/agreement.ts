@@ -26,13 +26,23 @@ export interface Comparable {
  * In the model, a member that was away comes back behind the others' log and, if it campaigned, one term
  * ahead. A real one may have campaigned twice.
  */
-export function comparableIn({ fault, preVote, runs }: Pick<DrillRow, "fault" | "preVote" | "runs">): Comparable {
+export function comparableIn({
+  fault,
+  preVote,
+  runs,
+}: Pick<DrillRow, "fault" | "preVote" | "runs">): Comparable {
   const isAway = faults[fault].lasts === "untilCampaign";
-  const alike = runs.filter(({ soloCampaigns, wroteMeanwhile }) =>
-    !isAway || (wroteMeanwhile && soloCampaigns === (preVote ? 0 : 1)));
+  const alike = runs.filter(
+    ({ soloCampaigns, wroteMeanwhile }) =>
+      !isAway || (wroteMeanwhile && soloCampaigns === (preVote ? 0 : 1)),
+  );
   const calm = alike.filter(({ wasBusy }) => !wasBusy);
   const busy = alike.length - calm.length;
-  return { runs: calm, busy, isTypical: calm.length >= runsForOdds && busy <= busyShareMax * alike.length };
+  return {
+    runs: calm,
+    busy,
+    isTypical: calm.length >= runsForOdds && busy <= busyShareMax * alike.length,
+  };
 }
 
 export interface Agreement {
@@ -54,7 +64,10 @@ export function agreementOf(runs: readonly DrillRun[], { distribution, tickMs }:
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
   const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
     const share = ticks.filter((one) => one <= most).length / ticks.length;
-    const probability = distribution.reduce((sum, [one, part]) => (one <= most ? sum + part : sum), 0);
+    const probability = distribution.reduce(
+      (sum, [one, part]) => (one <= most ? sum + part : sum),
+      0,
+    );
     return Math.abs(share - probability);
   });
   return {

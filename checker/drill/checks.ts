@@ -3,7 +3,13 @@
 import { step } from "../../model/raft/step.ts";
 import { explain } from "../../traces/explain/explain.ts";
 import type { Odds } from "../../traces/formats/document.ts";
-import type { DrillCheck, DrillModel, DrillRow, DrillRun, JudgedLogs } from "../../traces/formats/sweep-document.ts";
+import type {
+  DrillCheck,
+  DrillModel,
+  DrillRow,
+  DrillRun,
+  JudgedLogs,
+} from "../../traces/formats/sweep-document.ts";
 import { readHistory } from "../../traces/history/read-history.ts";
 import { validate, variantNamesOf } from "../../traces/validate/validate.ts";
 import { mayKeepLeader, progressOf } from "../analysis/progress.ts";
@@ -34,7 +40,11 @@ const maxSeconds = 60;
  * if messages arrive before their receiver's next tick, as on loopback; odds, and the bounds beside them, if
  * they arrive before any tick.
  */
-export async function predicted(fault: Fault, setting: Setting, run: SearchRun): Promise<DrillModel> {
+export async function predicted(
+  fault: Fault,
+  setting: Setting,
+  run: SearchRun,
+): Promise<DrillModel> {
   const { variant, preVote, heartbeatMs } = setting;
   const scenario = fault.start(preVote, electionTickOf(setting));
   const setupUnder = (regime: SetupOptions["regime"] & object): Setup => {
@@ -42,18 +52,28 @@ export async function predicted(fault: Fault, setting: Setting, run: SearchRun):
     return setupOf(variant, { scenario, ...times, regime });
   };
   const isPartition = scenario === "partition";
-  const limits = limitsOf({ maxStates: isPartition ? statesMax.bounded : statesMax.unbounded, maxSeconds });
+  const limits = limitsOf({
+    maxStates: isPartition ? statesMax.bounded : statesMax.unbounded,
+    maxSeconds,
+  });
   const explored = async (setup: Setup): Promise<ClusterExplored> =>
-    (await evaluate({ ...setup, regime: forProgress(setup.regime) }, [], true, { ...run, limits })).explored;
+    (await evaluate({ ...setup, regime: forProgress(setup.regime) }, [], true, { ...run, limits }))
+      .explored;
   const within = worstIn(await explored(setupUnder({ delay: 0 })));
   const prompt = await explored(setupUnder({ delay: "sync" }));
-  const mayStay = mayKeepLeader(prompt, ({ parts, shared }) =>
-    shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined));
+  const mayStay = mayKeepLeader(
+    prompt,
+    ({ parts, shared }) =>
+      shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined),
+  );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
     odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ delay: "sync" })),
-    campaignsMax: within("ElectionRounds"), maxStepDowns: within("StepDowns"), ticksMax: within("TimeToStableLeader"),
-    electionsMin: mayStay === null ? null : Number(!mayStay), electionsMax: within("Elections"),
+    campaignsMax: within("ElectionRounds"),
+    maxStepDowns: within("StepDowns"),
+    ticksMax: within("TimeToStableLeader"),
+    electionsMin: mayStay === null ? null : Number(!mayStay),
+    electionsMax: within("Elections"),
     maxStepDownsSync: worstIn(prompt)("StepDowns"),
   };
 }
@@ -84,10 +104,12 @@ export function checksOf(
 ): readonly DrillCheck[] {
   const comparable = comparableIn({ fault, preVote, runs });
   const check = (description: string, holds: (run: DrillRun) => boolean): DrillCheck => ({
-    description, holds: comparable.runs.every(holds),
+    description,
+    holds: comparable.runs.every(holds),
   });
   const ofLogs = (description: string, holds: (logs: JudgedLogs) => boolean): DrillCheck => ({
-    description, holds: logs.every(holds),
+    description,
+    holds: logs.every(holds),
   });
   const atMost = (
     what: string,
@@ -99,35 +121,57 @@ export function checksOf(
   const latestMs = ticksMax === 0 ? 0 : (Number(ticksMax) + ticksApart) * tickMs;
   return [
     ofLogs("every line of raft is explained", ({ verdict }) => verdict === "explained"),
-    ofLogs("every line is read, and no safety rule broken", ({ unparsed, brokenChecks }) =>
-      unparsed === 0 && brokenChecks.length === 0),
+    ofLogs(
+      "every line is read, and no safety rule broken",
+      ({ unparsed, brokenChecks }) => unparsed === 0 && brokenChecks.length === 0,
+    ),
     ofLogs("every episode has a cause", ({ withoutCause }) => withoutCause === 0),
     ofLogs("the logs tell the variant", ({ variantTold, variant }) => variantTold === variant),
-    ...(electionsMin === 1 ? [check("the leader loses its place", ({ elections }) => elections > 0)] : []),
+    ...(electionsMin === 1
+      ? [check("the leader loses its place", ({ elections }) => elections > 0)]
+      : []),
     ...atMost("elections", electionsMax, ({ elections }) => elections),
     ...atMost("campaigns", campaignsMax, ({ campaigns }) => campaigns),
     ...atMost("step-downs", maxStepDowns, ({ stepDowns }) => stepDowns),
     ...(typeof ticksMax === "number"
-      ? [check(`stable within ${ticksMax} ticks`, ({ timeToStableMs }) => timeToStableMs <= latestMs)]
+      ? [
+          check(
+            `stable within ${ticksMax} ticks`,
+            ({ timeToStableMs }) => timeToStableMs <= latestMs,
+          ),
+        ]
       : []),
     ...(odds === null ? [] : withinOdds(comparable, odds)),
     ...(clients === undefined
       ? []
-      : [{ description: "no linearizable read returned stale data", holds: clients.linearizable.stale === 0 }]),
+      : [
+          {
+            description: "no linearizable read returned stale data",
+            holds: clients.linearizable.stale === 0,
+          },
+        ]),
   ];
 }
 
 function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly DrillCheck[] {
   const { distribution, tickMs } = odds;
   const likely = (ms: number): number =>
-    distribution.reduce((sum, [at, share]) => sum + (at >= ms / tickMs - ticksApart ? share : 0), 0);
+    distribution.reduce(
+      (sum, [at, share]) => sum + (at >= ms / tickMs - ticksApart ? share : 0),
+      0,
+    );
   const first = distribution[0]?.[0] ?? 0;
   const isPossible = ({ timeToStableMs }: DrillRun): boolean =>
     timeToStableMs >= (first - ticksApart) * tickMs && likely(timeToStableMs) > likelyMin;
   return [
     { description: "each time is one that the model has", holds: runs.every(isPossible) },
     ...(isTypical
-      ? [{ description: "the times are spread as in the model's odds", holds: agrees(agreementOf(runs, odds)) }]
+      ? [
+          {
+            description: "the times are spread as in the model's odds",
+            holds: agrees(agreementOf(runs, odds)),
+          },
+        ]
       : []),
   ];
 }
@@ -136,7 +180,10 @@ function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly Drill
 const searchMsMax = 60_000;
 
 /** The results of `explain` and `validate` on the members' logs. */
-export async function evaluatedLogs(logFiles: readonly string[], setting: Setting): Promise<JudgedLogs> {
+export async function evaluatedLogs(
+  logFiles: readonly string[],
+  setting: Setting,
+): Promise<JudgedLogs> {
   const history = valid(await readHistory(logFiles, { members: [] }), "drill");
   const { variant } = setting;
   const asked = { variant: variantNamed(variant), electionTick: electionTickOf(setting) };
@@ -149,7 +196,9 @@ export async function evaluatedLogs(logFiles: readonly string[], setting: Settin
   );
   const explanation = explain(history, { ask: null });
   return {
-    variant, variantTold: variantNamesOf(history)[0] ?? null, verdict,
+    variant,
+    variantTold: variantNamesOf(history)[0] ?? null,
+    verdict,
     raftLines: lines.raft,
     unexplained: lines.raft - lines.matched,
     first: firstUnexplained?.text ?? null,

@@ -64,7 +64,11 @@ export function clientsAt(
 ): { readonly stop: () => Promise<readonly Operation[]> } {
   const { history, ask } = recorderAt(socketOf, timeoutMs);
   let [isOver, processes] = [false, 0];
-  const client = async (member: MemberName, f: Operation["f"], isSerializable: boolean): Promise<void> => {
+  const client = async (
+    member: MemberName,
+    f: Operation["f"],
+    isSerializable: boolean,
+  ): Promise<void> => {
     let process = processes++;
     while (!isOver) {
       const { type } = await ask({ process, f, member, isSerializable });
@@ -74,7 +78,9 @@ export function clientsAt(
     }
   };
   const all = memberNames.flatMap((member) => [
-    client(member, "write", false), client(member, "read", false), client(member, "read", true),
+    client(member, "write", false),
+    client(member, "read", false),
+    client(member, "read", true),
   ]);
   return {
     stop: async () => {
@@ -102,12 +108,15 @@ function asked(
   const isRead = value === null;
   const body = isRead ? { key, serializable: isSerializable } : { key, value: btoa(String(value)) };
   return new Promise((done) => {
-    const sent = request({ socketPath, path: isRead ? "/v3/kv/range" : "/v3/kv/put", method: "POST" }, (answer) => {
-      let text = "";
-      answer.setEncoding("utf8").on("data", (part: string) => (text += part));
-      answer.on("error", () => done(null));
-      answer.on("end", () => done(answer.statusCode === 200 ? foundIn(text, value) : null));
-    });
+    const sent = request(
+      { socketPath, path: isRead ? "/v3/kv/range" : "/v3/kv/put", method: "POST" },
+      (answer) => {
+        let text = "";
+        answer.setEncoding("utf8").on("data", (part: string) => (text += part));
+        answer.on("error", () => done(null));
+        answer.on("end", () => done(answer.statusCode === 200 ? foundIn(text, value) : null));
+      },
+    );
     const late = setTimeout(() => sent.destroy(), timeoutMs);
     sent.on("close", () => clearTimeout(late));
     sent.on("error", () => done(null));
@@ -129,11 +138,15 @@ function foundIn(text: string, written: number | null): Found | null {
 }
 
 /** The reads of one kind in several histories, and how many are proved stale. */
-export function readsIn(histories: readonly (readonly Operation[])[], isSerializable: boolean): ReadsSeen {
+export function readsIn(
+  histories: readonly (readonly Operation[])[],
+  isSerializable: boolean,
+): ReadsSeen {
   const all = histories.map((history) => readsSeen(history, isSerializable));
   const sum = (of: (one: ReadsSeen) => number): number => all.reduce((so, one) => so + of(one), 0);
   return {
-    reads: sum(({ reads }) => reads), stale: sum(({ stale }) => stale),
+    reads: sum(({ reads }) => reads),
+    stale: sum(({ stale }) => stale),
     behindMs: Math.max(0, ...all.map(({ behindMs }) => behindMs)),
   };
 }

@@ -53,7 +53,8 @@ export async function served(
   const most = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
   const waiting = rows.flatMap((asked) =>
     Array.from({ length: Math.ceil(wanted / most) }, (_, at) => ({
-      asked, count: Math.min(most, wanted - at * most),
+      asked,
+      count: Math.min(most, wanted - at * most),
     })),
   );
   const done: Served[] = [];

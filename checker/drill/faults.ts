@@ -20,17 +20,29 @@ export interface Fault {
 export const faultNames = ["rejoin", "link", "flapping", "pause", "short-pause"] as const;
 export type FaultName = (typeof faultNames)[number];
 
-const header = { format: "quorate-scenario", version: 2, name: "drill", extends: "rejoin" } as const;
+const header = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "drill",
+  extends: "rejoin",
+} as const;
 
 /** mn-1 is the follower, sn-2 leads. */
 const startWith = (follower: Partial<MemberInFile>): ScenarioFile => {
   const member = { term: 5, log: [{ term: 5, last: 10 }], commit: 10 };
-  const [one, leader] = [{ ...member, name: "mn-0" }, { ...member, name: "sn-2", role: "leader" } as const];
+  const [one, leader] = [
+    { ...member, name: "mn-0" },
+    { ...member, name: "sn-2", role: "leader" } as const,
+  ];
   return { ...header, cluster: [one, { ...member, name: "mn-1", ...follower }, leader] };
 };
 
-const stalled = (pauseTicks: number): ScenarioFile =>
-  ({ ...startWith({}), pauseTicks, targets: ["sn-2"], budgets: { partitions: 1 } });
+const stalled = (pauseTicks: number): ScenarioFile => ({
+  ...startWith({}),
+  pauseTicks,
+  targets: ["sn-2"],
+  budgets: { partitions: 1 },
+});
 
 /** A follower hears from its leader at every tick, so after half a timeout it does not campaign. */
 const shortStall = (electionTick: number): number => Math.floor(electionTick / 2);
@@ -39,32 +51,45 @@ const longStall = (electionTick: number): number => 2 * electionTick;
 
 export const faults: Readonly<Record<FaultName, Fault>> = {
   rejoin: {
-    description: "a follower is cut off, campaigns alone, is killed, and comes back behind the others",
-    breaks: "follower", lasts: "untilCampaign", ends: "restarts",
+    description:
+      "a follower is cut off, campaigns alone, is killed, and comes back behind the others",
+    breaks: "follower",
+    lasts: "untilCampaign",
+    ends: "restarts",
     start: (preVote) => (preVote ? "partition" : "rejoin"),
   },
   link: {
     description: "the link between the leader and one follower breaks, and stays so",
-    breaks: "link", lasts: (electionTick) => 6 * electionTick, ends: "never",
+    breaks: "link",
+    lasts: (electionTick) => 6 * electionTick,
+    ends: "never",
     start: () => ({ ...startWith({}), broken: ["mn-1--sn-2"] }),
   },
   flapping: {
     description: "that link comes back once the follower has campaigned",
-    breaks: "link", lasts: "untilCampaign", ends: "heals",
+    breaks: "link",
+    lasts: "untilCampaign",
+    ends: "heals",
     start: (preVote) =>
       startWith({
-        lead: null, log: [{ term: 5, last: 9 }], commit: 9,
+        lead: null,
+        log: [{ term: 5, last: 9 }],
+        commit: 9,
         ...(preVote ? {} : { term: 6, vote: "mn-1" }),
       }),
   },
   pause: {
     description: "the leader is paused for two election timeouts, as while its disk hangs",
-    breaks: "leader", lasts: longStall, ends: "heals",
+    breaks: "leader",
+    lasts: longStall,
+    ends: "heals",
     start: (_preVote, electionTick) => stalled(longStall(electionTick)),
   },
   "short-pause": {
     description: "the leader is paused for half an election timeout",
-    breaks: "leader", lasts: shortStall, ends: "heals",
+    breaks: "leader",
+    lasts: shortStall,
+    ends: "heals",
     start: (_preVote, electionTick) => stalled(shortStall(electionTick)),
   },
 };

@@ -48,7 +48,8 @@ async function machinesAt(
   /** All lines in one shell, as each process that starts holds the drill up. */
   const run = (lines: readonly string[]): Promise<void> =>
     ended([...entering(bridge), "sh", "-ec", lines.join("\n")]);
-  const on = (member: MemberName, line: string): string => `nsenter --target ${machines.get(member)} --net ${line}`;
+  const on = (member: MemberName, line: string): string =>
+    `nsenter --target ${machines.get(member)} --net ${line}`;
   const plug = async (member: MemberName, state: "up" | "down"): Promise<void> => {
     const machine = await hold([...entering(bridge), "unshare", "--net"], "ip link set lo up");
     machines.set(member, machine);
@@ -63,9 +64,13 @@ async function machinesAt(
   };
   /** An interface goes down, or the bridge passes nothing between two ports that are isolated. */
   const setLinks = ([member, other]: Broken, isUp: boolean): Promise<void> =>
-    run(other === null
-      ? [on(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
-      : [member, other].map((one) => `bridge link set dev ${portOf(one)} isolated ${isUp ? "off" : "on"}`));
+    run(
+      other === null
+        ? [on(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]
+        : [member, other].map(
+            (one) => `bridge link set dev ${portOf(one)} isolated ${isUp ? "off" : "on"}`,
+          ),
+    );
   let broken: Broken | null = null;
   await Promise.all(memberNames.map((member) => plug(member, "up")));
   return {
@@ -90,14 +95,21 @@ const addressOf = (member: MemberName): string => `10.0.0.${numberOf(member)}`;
 const urlOf = (member: MemberName): string => `http://${addressOf(member)}:2380`;
 
 /** Runs the command that follows in the namespaces of a process. */
-const entering = (pid: number): readonly string[] =>
-  ["nsenter", "--target", String(pid), "--user", "--preserve-credentials", "--net"];
+const entering = (pid: number): readonly string[] => [
+  "nsenter",
+  "--target",
+  String(pid),
+  "--user",
+  "--preserve-credentials",
+  "--net",
+];
 
 /** Runs a command to its end; rejects with what it says if it fails. */
 const ended = ([program = "", ...args]: readonly string[]): Promise<void> =>
   new Promise((done, failed) => {
     execFile(program, args, (error, _out, said) =>
-      error === null ? done() : failed(new Error(firstLineOf(said) || error.message)));
+      error === null ? done() : failed(new Error(firstLineOf(said) || error.message)),
+    );
   });
 
 const firstLineOf = (text: string): string => text.trim().split("\n")[0] ?? "";

@@ -35,7 +35,11 @@ interface Scene {
 }
 
 /** May be called again with the same cluster: each time it waits for a stable leader first. */
-export async function runFault(fault: Fault, cluster: DrillCluster, setting: Setting): Promise<DrillRun> {
+export async function runFault(
+  fault: Fault,
+  cluster: DrillCluster,
+  setting: Setting,
+): Promise<DrillRun> {
   const { heard, told, network } = cluster;
   await network.heal();
   const leader = await stableLeader(cluster, setting);
@@ -50,9 +54,15 @@ export async function runFault(fault: Fault, cluster: DrillCluster, setting: Set
   const back = fault.ends === "never" ? broken : await mended(scene);
   delay.disable();
   // A leader that was paused says that it was late, too.
-  const wasLate = fault.breaks !== "leader" && told.slice(toldBefore).some(({ kind }) => kind === "heartbeatLate");
+  const wasLate =
+    fault.breaks !== "leader" &&
+    told.slice(toldBefore).some(({ kind }) => kind === "heartbeatLate");
   const wasBusy = wasLate || delay.max / nsPerMs > heartbeatsLate * setting.heartbeatMs;
-  return { ...measuredFrom(heard, fault.lasts === "untilCampaign" ? back : broken), ...meanwhile, wasBusy };
+  return {
+    ...measuredFrom(heard, fault.lasts === "untilCampaign" ? back : broken),
+    ...meanwhile,
+    wasBusy,
+  };
 }
 
 /** Breaks what the fault breaks, and waits for as long as it lasts. */
@@ -62,7 +72,8 @@ async function broke(
 ): Promise<Pick<DrillRun, "soloCampaigns" | "wroteMeanwhile">> {
   const { breaks, lasts } = fault;
   const { heartbeatMs, preVote } = setting;
-  const count = (kind: string): number => saidBy(follower, kind, cluster.heard.slice(since.at)).length;
+  const count = (kind: string): number =>
+    saidBy(follower, kind, cluster.heard.slice(since.at)).length;
   if (breaks === "leader") cluster.setPaused(leader, true);
   else await cluster.network.breakLinks(follower, breaks === "link" ? leader : null);
   const wroteMeanwhile = breaks !== "leader" && (await cluster.put(leader));
@@ -115,7 +126,12 @@ const electionLines: ReadonlySet<string> = new Set([
 
 export async function stableLeader(cluster: DrillCluster, setting: Setting): Promise<MemberName> {
   const quietMs = quietTimeouts * setting.electionMs;
-  await waited(cluster, setting, "a stable leader", () => leaderIn(cluster.heard, quietMs) !== null);
+  await waited(
+    cluster,
+    setting,
+    "a stable leader",
+    () => leaderIn(cluster.heard, quietMs) !== null,
+  );
   return leaderIn(cluster.heard, 0) ?? "mn-0";
 }
 
@@ -124,7 +140,8 @@ function leaderIn(heard: readonly Heard[], quietMs: number): MemberName | null {
   const isElection = ({ line }: Heard): boolean => electionLines.has(line.kind);
   if (Date.now() - (heard.findLast(isElection)?.atMs ?? Infinity) <= quietMs) return null;
   const isLeader = (name: MemberName): boolean =>
-    heard.findLast((said) => said.member === name && isElection(said))?.line.kind === "becameLeader";
+    heard.findLast((said) => said.member === name && isElection(said))?.line.kind ===
+    "becameLeader";
   return memberNames.find(isLeader) ?? null;
 }
 

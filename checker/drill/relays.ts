@@ -29,16 +29,19 @@ export async function relayNetwork(
   for (const name of memberNames) ports.set(name, await relay(name, socketOf(name)));
   return {
     urlsOf: (member) => ({
-      listen: `unix://${basename(socketOf(member))}`, peer: `http://127.0.0.1:${ports.get(member)}`,
+      listen: `unix://${basename(socketOf(member))}`,
+      peer: `http://127.0.0.1:${ports.get(member)}`,
     }),
     commandOn: (_member, command) => command,
     breakLinks: async (member, other) => {
       const id = idOf(member);
       const otherId = other === null ? null : idOf(other);
       // A prober does not say whose it is.
-      breakLinks((from, to) => other === null
-        ? from === null || from === id || to === member
-        : (from === id && to === other) || (from === otherId && to === member));
+      breakLinks((from, to) =>
+        other === null
+          ? from === null || from === id || to === member
+          : (from === id && to === other) || (from === otherId && to === member),
+      );
     },
     heal: async () => heal(),
     reboot: async () => undefined,
@@ -121,10 +124,16 @@ export function relays(gate: Gate | null = null): Relays {
   };
 }
 
-function answering(gate: Gate | null, connection: Connection, member: Socket, caller: Socket): void {
+function answering(
+  gate: Gate | null,
+  connection: Connection,
+  member: Socket,
+  caller: Socket,
+): void {
   if (gate === null) return void member.pipe(caller);
   member.on("data", (bytes: Buffer) =>
-    gate(connection.to, connection.from, bytes, () => caller.write(bytes)));
+    gate(connection.to, connection.from, bytes, () => caller.write(bytes)),
+  );
   member.on("end", () => caller.end());
 }
 

@@ -102,7 +102,11 @@ export async function drillCluster(
   const { heard, told, hear } = listener(logFile);
   const network = hasMachines
     ? await machineNetwork()
-    : await relayNetwork((member) => idIn(heard, member), (member) => join(folder, peerSocket(member)), gate);
+    : await relayNetwork(
+        (member) => idIn(heard, member),
+        (member) => join(folder, peerSocket(member)),
+        gate,
+      );
   // From here on nothing is awaited, so that the caller can clean up, whatever happens.
   const removeFolder = guardedFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
@@ -115,16 +119,24 @@ export async function drillCluster(
     await once(server.process, "close");
   };
   return {
-    heard, told, network, kill,
+    heard,
+    told,
+    network,
+    kill,
     logFiles: memberNames.map(logFile),
     start: (member) => {
       // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
-      for (const socket of [peerSocket, clientSocket]) rmSync(join(folder, socket(member)), { force: true });
+      for (const socket of [peerSocket, clientSocket])
+        rmSync(join(folder, socket(member)), { force: true });
       const args = argumentsFor(member, join(folder, member), network, token, program, setting);
       const command = network.commandOn(member, [program.path, ...args]);
-      running.set(member, serverOf(command, folder, (text) => hear(member, text)));
+      running.set(
+        member,
+        serverOf(command, folder, (text) => hear(member, text)),
+      );
     },
-    setPaused: (member, isPaused) => running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT"),
+    setPaused: (member, isPaused) =>
+      running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT"),
     idOf: (member) => idIn(heard, member),
     socketOf: (member) => join(folder, clientSocket(member)),
     put: (member) => put(join(folder, clientSocket(member)), program, setting.electionMs),
@@ -149,7 +161,8 @@ export async function drillCluster(
  */
 export function guardedFolder(folder: string): () => void {
   const guard = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
-    env: { ...process.env, FOLDER: folder }, stdio: ["pipe", "ignore", "ignore"],
+    env: { ...process.env, FOLDER: folder },
+    stdio: ["pipe", "ignore", "ignore"],
   });
   // Without a shell no server starts either, and that is reported.
   guard.on("error", () => undefined).unref();
@@ -196,14 +209,21 @@ function argumentsFor(
   const { listen, peer } = urlsOf(member);
   const client = `unix://${clientSocket(member)}`;
   const options: Readonly<Record<string, string>> = {
-    "name": member, "data-dir": dataFolder,
-    "listen-peer-urls": listen, "initial-advertise-peer-urls": peer,
-    "listen-client-urls": client, "advertise-client-urls": client,
+    name: member,
+    "data-dir": dataFolder,
+    "listen-peer-urls": listen,
+    "initial-advertise-peer-urls": peer,
+    "listen-client-urls": client,
+    "advertise-client-urls": client,
     "initial-cluster": memberNames.map((name) => `${name}=${urlsOf(name).peer}`).join(),
-    "initial-cluster-token": token, "initial-cluster-state": "new",
-    "heartbeat-interval": String(heartbeatMs), "election-timeout": String(electionMs),
+    "initial-cluster-token": token,
+    "initial-cluster-state": "new",
+    "heartbeat-interval": String(heartbeatMs),
+    "election-timeout": String(electionMs),
     ...(!isBefore34(program) && {
-      "pre-vote": String(preVote), "initial-election-tick-advance": String(tickAdvance), logger,
+      "pre-vote": String(preVote),
+      "initial-election-tick-advance": String(tickAdvance),
+      logger,
     }),
     ...(logger === "zap" && { "log-outputs": "stderr" }),
   };
@@ -238,7 +258,9 @@ export function serverOf(
   // A setting in the environment would reach the server in addition to the drill's flags.
   const environment = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD"));
   const child = spawn("/bin/sh", ["-c", guarded, folder, ...command], {
-    cwd: folder, env: { ...Object.fromEntries(environment), TZ: "UTC" }, stdio: ["ignore", "pipe", "pipe", "pipe"],
+    cwd: folder,
+    env: { ...Object.fromEntries(environment), TZ: "UTC" },
+    stdio: ["ignore", "pipe", "pipe", "pipe"],
   });
   let [ended, last]: [string | null, string] = [null, ""];
   for (const stream of [child.stdout, child.stderr]) {
@@ -255,7 +277,10 @@ export function serverOf(
     guard.end("over\n");
     ended ??= signal ?? `exit code ${code ?? "unknown"}`;
   });
-  return { process: child, ended: () => (ended === null ? null : `${ended}. Its last line: ${last}`) };
+  return {
+    process: child,
+    ended: () => (ended === null ? null : `${ended}. Its last line: ${last}`),
+  };
 }
 
 /** Up to 3.3, etcd cannot write with version 3 of its interface through a Unix socket. */

@@ -6,7 +6,8 @@ const found = await check(
   { variant: "etcd-3.1.4", electionTick: 3, regime: { delay: "sync" } },
   { properties: ["ElectionSafety", "StepDowns"], maxSeconds: 60 },
 );
-for (const { property, verdict, worst } of found.results) console.log(property, verdict, worst ?? "");
+for (const { property, verdict, worst } of found.results)
+  console.log(property, verdict, worst ?? "");
 const lasso = found.traces["StepDowns"];
 if (lasso !== undefined) console.log(lasso.kind, replay(lasso).ok);
 // ElectionSafety holds

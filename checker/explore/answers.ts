@@ -30,7 +30,11 @@ interface Counted {
 
 export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   /** Not shared with any thread: V8 does not count shared memory as part of its heap. */
-  readonly memory = new WebAssembly.Memory({ initial: at.pagesAtStart, maximum: 2 ** 16, shared: true });
+  readonly memory = new WebAssembly.Memory({
+    initial: at.pagesAtStart,
+    maximum: 2 ** 16,
+    shared: true,
+  });
   /** Per slot; all slots number into one list, from 1 on. */
   readonly parts: readonly Interner<Part>[];
   readonly shareds: Interner<Shared>;
@@ -80,7 +84,8 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#demands = new Interner(system.demandKey, undefined, [undefined]);
-    const onRelabelling = (id: number, one: Relabelling<Part, Shared>): void => this.#record(id, one);
+    const onRelabelling = (id: number, one: Relabelling<Part, Shared>): void =>
+      this.#record(id, one);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
     this.#words = new Int32Array(this.memory.buffer);
   }
@@ -129,7 +134,9 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
         return this.#relabelled(a, this.#relabellings.valueOf(b));
       case at.askRelabelledShared: {
         const { applyShared } = this.#relabellings.valueOf(b);
-        return applyShared === undefined ? a : this.shareds.idOf(applyShared(this.shareds.valueOf(a)));
+        return applyShared === undefined
+          ? a
+          : this.shareds.idOf(applyShared(this.shareds.valueOf(a)));
       }
       case at.askSeen:
         return extended(this.#seenTuples, a, this.#seen.valueOf(b));
@@ -177,8 +184,16 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
       if (position === ample) ampleAt = 4 * record.length;
       const after = move.part === part ? id : this.#interner(slot).idOf(move.part);
       const bytes = at.moveSent + move.messages.length * at.sentBytes;
-      record.push(bytes, after, this.#demandId(move.demand), move.marks, this.#violated(id, after), 0);
-      for (const { to, message } of move.messages) record.push(to, this.#messages.idOf(message) << 8);
+      record.push(
+        bytes,
+        after,
+        this.#demandId(move.demand),
+        move.marks,
+        this.#violated(id, after),
+        0,
+      );
+      for (const { to, message } of move.messages)
+        record.push(to, this.#messages.idOf(message) << 8);
     });
     const address = this.#write(record);
     if (ampleAt > 0) this.words[(address + at.movesAmple) >>> 2] = address + ampleAt;
@@ -199,7 +214,8 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     const part = this.#interner(slot).valueOf(id);
     const { outcomes, refusedBy } = this.#system.receive(slot, part, message, view);
     if (outcomes.length === 0) {
-      if (refusedBy === null) throw new Error("a message without outcome must name the bound that refused it");
+      if (refusedBy === null)
+        throw new Error("a message without outcome must name the bound that refused it");
       return this.#write([0, this.#boundOf(refusedBy)]);
     }
     const record = [outcomes.length];
@@ -226,12 +242,15 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     const bound = hit === null ? 0 : this.#boundOf(hit) + 1;
     const record = (at.relabellingsAt + id * at.relabellingBytes) >>> 2;
     this.words.set([bound, ...places], record);
-    if (other !== undefined) this.words[record + at.relabellingOther / 4] = this.#relabellings.idOf(other);
+    if (other !== undefined)
+      this.words[record + at.relabellingOther / 4] = this.#relabellings.idOf(other);
   }
 
   #relabelled(id: number, { apply, slots }: Relabelling<Part, Shared>): number {
     const slot = this.#slotOf[id] ?? 0;
-    return this.#interner(slots?.[slot] ?? slot).idOf(apply(slot, this.#interner(slot).valueOf(id)));
+    return this.#interner(slots?.[slot] ?? slot).idOf(
+      apply(slot, this.#interner(slot).valueOf(id)),
+    );
   }
 
   #verdict(parts: readonly Seen[], shared: SharedSeen): number {
@@ -248,7 +267,10 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     const [from, to] = [this.#seenOf(before), this.#seenOf(after)];
     if (from === to) return 0;
     const [seenBefore, seenAfter] = [this.#seen.valueOf(from), this.#seen.valueOf(to)];
-    return bits(this.#properties, ({ checkTransition }) => (checkTransition?.(seenBefore, seenAfter) ?? null) !== null);
+    return bits(
+      this.#properties,
+      ({ checkTransition }) => (checkTransition?.(seenBefore, seenAfter) ?? null) !== null,
+    );
   }
 
   #seenOf(id: number): number {

@@ -51,7 +51,10 @@ export class Edges {
 }
 
 /** The list itself, or a longer copy, with room for `count` numbers. */
-export function withRoom<Numbers extends Int32Array | Uint8Array>(list: Numbers, count: number): Numbers {
+export function withRoom<Numbers extends Int32Array | Uint8Array>(
+  list: Numbers,
+  count: number,
+): Numbers {
   if (count <= list.length) return list;
   const Kind = list.constructor as new (length: number) => Numbers;
   const longer = new Kind(Math.max(count, Math.ceil(1.5 * list.length)));

@@ -104,7 +104,9 @@ export function formsOf<Part, Shared, Action, Message, Demand, Seen, SharedSeen>
   const relabelling = canonical.relabelling(signatures);
   if (relabelling === null) return [state];
   const { other } = relabelling;
-  return [relabelling, ...(other === undefined ? [] : [other])].map((one) => relabelled(state, one));
+  return [relabelling, ...(other === undefined ? [] : [other])].map((one) =>
+    relabelled(state, one),
+  );
 }
 
 export function relabelled<Part, Shared>(

@@ -105,7 +105,9 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 
   get bytes(): number {
-    return this.#kernel.bytes() + this.#states.bytes + this.#sources.bytes + (this.edges?.bytes ?? 0);
+    return (
+      this.#kernel.bytes() + this.#states.bytes + this.#sources.bytes + (this.edges?.bytes ?? 0)
+    );
   }
 
   get isAllViolated(): boolean {
@@ -122,7 +124,10 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     } catch (error) {
       if (!(error instanceof OutOfNumbers)) throw error;
       const { partBits, sharedBits } = this.#packing;
-      const more = [partBits + (error.of === "part" ? 1 : 0), sharedBits + (error.of === "shared" ? 1 : 0)];
+      const more = [
+        partBits + (error.of === "part" ? 1 : 0),
+        sharedBits + (error.of === "shared" ? 1 : 0),
+      ];
       const wider = error.of === "rules" ? null : packingOf(this.system.slots, ...more);
       if (wider !== null) return new Search(this.system, this.properties, this.#keeps, wider);
       this.isOutOfMemory = true;
@@ -168,7 +173,10 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 
   /** A shortest path to a violation. */
-  pathToViolation({ from, to }: FoundViolation<Part, Shared>): readonly GlobalState<Part, Shared>[] {
+  pathToViolation({
+    from,
+    to,
+  }: FoundViolation<Part, Shared>): readonly GlobalState<Part, Shared>[] {
     return from === -1 ? [to] : [...this.pathTo(from), to];
   }
 
@@ -265,7 +273,7 @@ export class Rows {
 
   append(numbers: Int32Array): void {
     const width = this.#width;
-    for (let from = 0; from < numbers.length; ) {
+    for (let from = 0; from < numbers.length;) {
       const start = width * (this.count % chunkRows);
       if (start === 0) this.#chunks.push(new Int32Array(width * chunkRows));
       const piece = numbers.subarray(from, from + width * chunkRows - start);

@@ -22,7 +22,12 @@ export interface System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>
   /** What `receive` may know of the shared state: an integer from 0 to 255, often 0. */
   readonly view: (shared: Shared) => number;
   /** What a message does to the slot that it reaches: one outcome or several; none if a bound refuses. */
-  readonly receive: (slot: number, part: Part, message: Message, view: number) => Received<Part, Demand>;
+  readonly receive: (
+    slot: number,
+    part: Part,
+    message: Message,
+    view: number,
+  ) => Received<Part, Demand>;
   /** Maps states that behave alike to one of them; null: no such reduction. */
   readonly canonical: Canonical<Part, Shared> | null;
   /** What properties may see of a part; they are evaluated once per distinct observation. */

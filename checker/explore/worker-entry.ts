@@ -14,7 +14,9 @@ export const isSource = import.meta.url.endsWith(".ts");
 
 /** The URL to start the worker from. It needs no other options. */
 export function workerFile(name: WorkerName): URL {
-  return isSource ? throughTsx(name) : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
+  return isSource
+    ? throughTsx(name)
+    : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
 }
 
 /**

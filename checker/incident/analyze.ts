@@ -39,10 +39,19 @@ export interface IncidentAnalysis {
   readonly prevention: CheckedSetup;
 }
 
-const progressProperties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns", "TimeToStableLeader"];
+const progressProperties = [
+  "EventuallyStableLeader",
+  "ElectionRounds",
+  "StepDowns",
+  "TimeToStableLeader",
+];
 
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
-export async function analyzeIncident(history: History, run: SearchRun, signal: AbortSignal): Promise<IncidentAnalysis> {
+export async function analyzeIncident(
+  history: History,
+  run: SearchRun,
+  signal: AbortSignal,
+): Promise<IncidentAnalysis> {
   const regime = { delay: "sync" } as const;
   // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
   const original = setupOf("etcd-3.1.4", { regime });
@@ -53,12 +62,18 @@ export async function analyzeIncident(history: History, run: SearchRun, signal: 
   const thread = threadOf({ share: 0.5 });
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
-    const safety = thread.answer(jobFor("safety", original.variant.name, { scenario: "rejoin", network: "sync" }));
+    const safety = thread.answer(
+      jobFor("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
+    );
     run.progress.note("Reproducing the log");
     const limits = { maxStates: defaultMatchStates, isTimeUp: run.isInterrupted };
     const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
     const progress = await checkRejoin(original, progressProperties, run);
-    const withPreVote = await checkRejoin(setupOf("etcd-3.1.4+prevote", { regime }), ["safety", ...progressProperties], run);
+    const withPreVote = await checkRejoin(
+      setupOf("etcd-3.1.4+prevote", { regime }),
+      ["safety", ...progressProperties],
+      run,
+    );
     const prevention = await checkSetup(
       setupOf("etcd-3.4+prevote", { scenario: "partition", regime }),
       ["EventuallyStableLeader", "ElectionRounds", "StepDowns"],
@@ -71,18 +86,32 @@ export async function analyzeIncident(history: History, run: SearchRun, signal: 
       results: [...answer.results, ...progress.results],
       explorations: [...answer.explorations, ...progress.explorations],
     };
-    return { episode, reproduction: { match, trace: stripDirectories(trace) }, withoutPreVote, withPreVote, prevention };
+    return {
+      episode,
+      reproduction: { match, trace: stripDirectories(trace) },
+      withoutPreVote,
+      withPreVote,
+      prevention,
+    };
   } finally {
     await thread.end();
   }
 }
 
-async function checkRejoin(setup: Setup, properties: readonly string[], run: SearchRun): Promise<CheckedRejoin> {
+async function checkRejoin(
+  setup: Setup,
+  properties: readonly string[],
+  run: SearchRun,
+): Promise<CheckedRejoin> {
   const checked = await checkSetup(setup, properties, run);
   return { ...checked, odds: run.isInterrupted() ? null : oddsOf(setup) };
 }
 
-async function checkSetup(setup: Setup, properties: readonly string[], run: SearchRun): Promise<CheckedSetup> {
+async function checkSetup(
+  setup: Setup,
+  properties: readonly string[],
+  run: SearchRun,
+): Promise<CheckedSetup> {
   const traces = new Map<string, Trace>();
   const report = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
     traces.set(trace.property, trace);

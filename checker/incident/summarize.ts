@@ -4,7 +4,12 @@ import type { Result, Trace } from "../../traces/formats/document.ts";
 import { timeOfDay } from "../../traces/history/timestamps.ts";
 import { numberIn, textIn } from "../../traces/validate/lines.ts";
 import type { Awaited } from "../../traces/validate/lines.ts";
-import type { IncidentReport, ReportTrace, VerdictCell, VerdictTable } from "../../traces/viewer/incident-report.tsx";
+import type {
+  IncidentReport,
+  ReportTrace,
+  VerdictCell,
+  VerdictTable,
+} from "../../traces/viewer/incident-report.tsx";
 import { incidentSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { commandHint } from "../usage-error.ts";
@@ -21,7 +26,11 @@ export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
   const attach = (name: string, title: string, trace: Trace | undefined): ReportTrace | null =>
     trace === undefined ? null : { name, title, trace };
   const matching = reproduction.match.stopReason === null ? reproduction.trace : undefined;
-  const livelock = attach("livelock", "Livelock in etcd 3.1.4", withoutPreVote.traces.get("StepDowns"));
+  const livelock = attach(
+    "livelock",
+    "Livelock in etcd 3.1.4",
+    withoutPreVote.traces.get("StepDowns"),
+  );
   return {
     ...describeCause(episode),
     reproduction: describeReproduction(reproduction),
@@ -41,7 +50,11 @@ export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
     ],
     fix: describePrevention(prevention),
     matching: attach("incident", "The matching trace", matching),
-    preVote: attach("prevote", "Worst case with PreVote", withPreVote.traces.get("TimeToStableLeader")),
+    preVote: attach(
+      "prevote",
+      "Worst case with PreVote",
+      withPreVote.traces.get("TimeToStableLeader"),
+    ),
     otherTraces: livelock === null ? [] : [livelock],
   };
 }
@@ -52,7 +65,9 @@ export const isPrevented = ({ results }: CheckedSetup): boolean =>
 
 /** Formats a probability as "1 in 900". */
 const formatChance = (probability: number): string =>
-  probability === 0 ? "never" : `1 in ${Number((1 / probability).toPrecision(2)).toLocaleString("en")}`;
+  probability === 0
+    ? "never"
+    : `1 in ${Number((1 / probability).toPrecision(2)).toLocaleString("en")}`;
 
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
@@ -60,12 +75,17 @@ const formatStates = ({ explorations }: CheckedSetup): string =>
   explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
 
 /** Reads the names, terms, counts and times of the root cause from the log. */
-function describeCause(episode: LogEpisode): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
+function describeCause(
+  episode: LogEpisode,
+): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
   const lines = episodeLines(episode);
   const rejoiner = restartedMember(episode);
   const ofKind = (kind: string): Awaited[] => lines.filter((line) => line.kind === kind);
-  const causedByRejoiner = (kind: string): Awaited[] => ofKind(kind).filter((line) => textIn(line, "from") === rejoiner?.id);
-  const stepDowns = causedByRejoiner("higherTerm").filter((line) => textIn(line, "type") === "MsgAppResp");
+  const causedByRejoiner = (kind: string): Awaited[] =>
+    ofKind(kind).filter((line) => textIn(line, "from") === rejoiner?.id);
+  const stepDowns = causedByRejoiner("higherTerm").filter(
+    (line) => textIn(line, "type") === "MsgAppResp",
+  );
   const rejections = causedByRejoiner("rejectedVote");
   const [first] = stepDowns;
   const election = ofKind("becameLeader").at(-1);
@@ -73,7 +93,8 @@ function describeCause(episode: LogEpisode): Pick<IncidentSummary, "title" | "ca
   if (!rejoiner || !winner || !first?.line.stamp || !election?.line.stamp) {
     throw new Error("the incident's log does not show a rejoin that deposes a leader");
   }
-  const timeOf = (expected: Awaited | undefined): string => timeOfDay(expected?.line.stamp ?? null) ?? "";
+  const timeOf = (expected: Awaited | undefined): string =>
+    timeOfDay(expected?.line.stamp ?? null) ?? "";
   const seconds = (election.line.stamp.ms - first.line.stamp.ms) / 1000;
   const lostElections = new Set(rejections.map((line) => numberIn(line, "term"))).size;
   const { name } = rejoiner;
@@ -115,24 +136,38 @@ function describeReproduction({ match, trace }: Reproduction): string {
 const unknown: VerdictCell = { text: "unknown", status: "unknown" };
 
 function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
-  const row = (label: string, cell: (column: CheckedRejoin) => VerdictCell) => ({ label, cells: columns.map(cell) });
+  const row = (label: string, cell: (column: CheckedRejoin) => VerdictCell) => ({
+    label,
+    cells: columns.map(cell),
+  });
   const safetyNames = safetyProperties.map(({ name }) => name);
-  const inSeconds = ({ setup }: CheckedRejoin, ticks: number): string => formatSeconds(ticks * setup.scenario.tickMs);
+  const inSeconds = ({ setup }: CheckedRejoin, ticks: number): string =>
+    formatSeconds(ticks * setup.scenario.tickMs);
   return {
     caption: "From the post-reboot state",
     columns: ["etcd 3.1.4", "with PreVote"],
     rows: [
-      row(`Safety (${safetyNames.length} invariants)`, (column) => verdictCell(column, safetyNames)),
-      row("Liveness (a stable leader)", (column) => verdictCell(column, ["EventuallyStableLeader"])),
-      row("Election rounds, worst case", (column) => worstCaseCell(column, "ElectionRounds", String)),
+      row(`Safety (${safetyNames.length} invariants)`, (column) =>
+        verdictCell(column, safetyNames),
+      ),
+      row("Liveness (a stable leader)", (column) =>
+        verdictCell(column, ["EventuallyStableLeader"]),
+      ),
+      row("Election rounds, worst case", (column) =>
+        worstCaseCell(column, "ElectionRounds", String),
+      ),
       row("Recovery time, worst case", (column) =>
         worstCaseCell(column, "TimeToStableLeader", (ticks) => inSeconds(column, ticks)),
       ),
       row("Recovery time, mean", (column) =>
-        column.odds?.meanTicks == null ? unknown : { text: inSeconds(column, column.odds.meanTicks) },
+        column.odds?.meanTicks == null
+          ? unknown
+          : { text: inSeconds(column, column.odds.meanTicks) },
       ),
       row(`Chance of ${incidentSeconds} s or more`, ({ odds }) =>
-        odds?.atLeast?.[0] === undefined ? unknown : { text: formatChance(odds.atLeast[0].probability) },
+        odds?.atLeast?.[0] === undefined
+          ? unknown
+          : { text: formatChance(odds.atLeast[0].probability) },
       ),
       row("States explored", (column) => {
         const isComplete = column.explorations.every(({ stopReason }) => stopReason === null);
@@ -155,13 +190,21 @@ function verdictCell(checked: CheckedSetup, properties: readonly string[]): Verd
     const isLivelock = checked.traces.get(violation.property)?.kind === "lasso";
     return { text: isLivelock ? "FAIL (livelock)" : "FAIL", status: "fail" };
   }
-  return results.every(({ verdict }) => verdict === "holds") ? { text: "pass", status: "pass" } : unknown;
+  return results.every(({ verdict }) => verdict === "holds")
+    ? { text: "pass", status: "pass" }
+    : unknown;
 }
 
-function worstCaseCell(checked: CheckedSetup, property: string, format: (worst: number) => string): VerdictCell {
+function worstCaseCell(
+  checked: CheckedSetup,
+  property: string,
+  format: (worst: number) => string,
+): VerdictCell {
   const { worst, verdict } = findResult(checked, property);
   if (worst === undefined || verdict === "unknown") return unknown;
-  return worst === "unbounded" ? { text: worst, status: "fail" } : { text: format(worst), status: "pass" };
+  return worst === "unbounded"
+    ? { text: worst, status: "fail" }
+    : { text: format(worst), status: "pass" };
 }
 
 function describePrevention(prevention: CheckedSetup): string {
@@ -173,7 +216,9 @@ function describePrevention(prevention: CheckedSetup): string {
       `and no step-down (synchronous network, ${bounds}, complete).`
     );
   }
-  const isRefuted = prevention.results.some(({ verdict, worst = 0 }) => verdict === "violated" || worst !== 0);
+  const isRefuted = prevention.results.some(
+    ({ verdict, worst = 0 }) => verdict === "violated" || worst !== 0,
+  );
   return isRefuted
     ? `PreVote does not prevent the disruption, even if it is on before the partition (${bounds}).`
     : `Unknown: the search with PreVote on before the partition was incomplete (${bounds}).`;

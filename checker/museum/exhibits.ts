@@ -30,7 +30,8 @@ export interface Exhibit {
 }
 
 /** A scenario's name, or the members, their links and what may happen to them. */
-type Start = string | Omit<ScenarioFile, "format" | "version" | "name" | "says" | "extends"> | ExtendedStart;
+type Start =
+  string | Omit<ScenarioFile, "format" | "version" | "name" | "says" | "extends"> | ExtendedStart;
 
 /** The others extend "rejoin". */
 type ExtendedStart = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;
@@ -49,16 +50,24 @@ const leaderHasDied: Exclude<Start, string> = {
 
 const healthy = (names: readonly string[], leader: string): readonly MemberInFile[] =>
   names.map((name) => ({
-    name, term: 5, log: entries(10), commit: 10,
+    name,
+    term: 5,
+    log: entries(10),
+    commit: 10,
     ...(name === leader ? { role: "leader" } : {}),
   }));
 
 const preVoteOnly: Partial<VersionRules> = { checkQuorum: false, preVote: true };
 
 /** The third member becomes a voter with the last entry. */
-const promoted: MemberInFile["log"] = [{ term: 5, last: 10, change: { kind: "addVoter", member: 3 as NodeId } }];
+const promoted: MemberInFile["log"] = [
+  { term: 5, last: 10, change: { kind: "addVoter", member: 3 as NodeId } },
+];
 
-const oneMore: MemberInFile["log"] = [{ term: 4, last: 9 }, { term: 5, last: 10 }];
+const oneMore: MemberInFile["log"] = [
+  { term: 4, last: 9 },
+  { term: 5, last: 10 },
+];
 
 export const exhibits: readonly Exhibit[] = [
   {
@@ -82,7 +91,8 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "One survivor has the longer log, the other the higher term. The first could win, but its requests " +
       "are ignored; the second is heard, but cannot win.",
-    source: "etcd's library before 3.4.0 (etcd#8501, 2017); openraft 0.10.0-alpha.21 (openraft#1796, 2026)",
+    source:
+      "etcd's library before 3.4.0 (etcd#8501, 2017); openraft 0.10.0-alpha.21 (openraft#1796, 2026)",
     extends: "etcd-3.4",
     rules: preVoteOnly,
     bug: { lowerTermPreVote: "ignored" },
@@ -105,7 +115,8 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "A member that asks for pre-votes still believes that the dead leader is alive, and so refuses the " +
       "other's request. No timeout is drawn anew, so both go on in the same rhythm.",
-    source: "etcd's library up to 3.3.12 with pre-vote, as TiDB's PD had it (etcd#10355, etcd#9586, 2018)",
+    source:
+      "etcd's library up to 3.3.12 with pre-vote, as TiDB's PD had it (etcd#10355, etcd#9586, 2018)",
     extends: "etcd-3.4",
     rules: { preVote: true },
     bug: { preCandidateKeeps: "votesAndLead" },
@@ -120,7 +131,8 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "A member that is several terms behind grants a pre-vote, but answers with its own old term. The " +
       "other member drops the answer as stale.",
-    source: "etcd's library before 3.3.0 (etcd#8243, 2017); canonical/raft before 0.14.0 (canonical/raft#279, 2022)",
+    source:
+      "etcd's library before 3.3.0 (etcd#8243, 2017); canonical/raft before 0.14.0 (canonical/raft#279, 2022)",
     extends: "etcd-3.4",
     rules: { ...preVoteOnly, lowerTermPreVote: "ignored" },
     bug: { preVoteGrantTerm: "voters" },
@@ -128,7 +140,15 @@ export const exhibits: readonly Exhibit[] = [
     fixDescription: "The answer has the term of the request (etcd 3.3.0).",
     start: {
       cluster: [
-        { name: a, term: 5, log: [{ term: 3, last: 8 }, { term: 5, last: 10 }], commit: 10 },
+        {
+          name: a,
+          term: 5,
+          log: [
+            { term: 3, last: 8 },
+            { term: 5, last: 10 },
+          ],
+          commit: 10,
+        },
         { name: b, term: 3, log: entries(8, 3), commit: 8 },
         { name: c, condition: "down", term: 5, log: entries(10), commit: 10 },
       ],
@@ -149,9 +169,28 @@ export const exhibits: readonly Exhibit[] = [
       "A leader counts copies only of entries of its own term, and starts its term with an empty one.",
     start: {
       cluster: [
-        { name: a, role: "leader", term: 4, log: [{ term: 1, last: 1 }, { term: 2, last: 2 }], commit: 1 },
+        {
+          name: a,
+          role: "leader",
+          term: 4,
+          log: [
+            { term: 1, last: 1 },
+            { term: 2, last: 2 },
+          ],
+          commit: 1,
+        },
         { name: b, term: 4, log: entries(1, 1), commit: 1 },
-        { name: c, condition: "restarted", term: 5, vote: c, log: [{ term: 1, last: 1 }, { term: 3, last: 2 }], commit: 1 },
+        {
+          name: c,
+          condition: "restarted",
+          term: 5,
+          vote: c,
+          log: [
+            { term: 1, last: 1 },
+            { term: 3, last: 2 },
+          ],
+          commit: 1,
+        },
       ],
     },
     property: "LeaderCompleteness",
@@ -177,12 +216,14 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "A member that asks for pre-votes first clears its own vote, so that it can grant others. It may " +
       "then vote again in the same term, which allows two leaders.",
-    source: "canonical/raft 0.9.23, the first fix of the bug before (canonical/raft#196, PR 247, 2021)",
+    source:
+      "canonical/raft 0.9.23, the first fix of the bug before (canonical/raft#196, PR 247, 2021)",
     extends: "etcd-3.4",
     rules: { ...preVoteOnly, voteNeeds: "noVote" },
     bug: { preVoteNeeds: "freeVote", preCandidateVote: "cleared" },
     fix: {},
-    fixDescription: "A pre-vote for a later term needs no free vote, and changes none (canonical/raft 0.11.3).",
+    fixDescription:
+      "A pre-vote for a later term needs no free vote, and changes none (canonical/raft 0.11.3).",
     start: leaderHasDied,
     property: "VoteOncePerTerm",
   },
@@ -196,7 +237,8 @@ export const exhibits: readonly Exhibit[] = [
     extends: "raft-basic",
     bug: { timeoutDrawn: "once" },
     fix: {},
-    fixDescription: "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
+    fixDescription:
+      "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
     start: leaderHasDied,
     regime: { delay: "lockstep" },
     property: "StableLeaderReachable",
@@ -232,7 +274,8 @@ export const exhibits: readonly Exhibit[] = [
     extends: "etcd-3.5",
     bug: { answersOldLeader: "never" },
     fix: {},
-    fixDescription: "It answers the leader with its own term; the leader steps down, once (etcd 3.0).",
+    fixDescription:
+      "It answers the leader with its own term; the leader steps down, once (etcd 3.0).",
     start: "rejoin",
     property: "EventuallyFollowed",
   },
@@ -246,7 +289,8 @@ export const exhibits: readonly Exhibit[] = [
     extends: "etcd-3.6",
     bug: {},
     fix: null,
-    fixDescription: "None in Raft: entries are safe because votes need an up-to-date log. Fix the links.",
+    fixDescription:
+      "None in Raft: entries are safe because votes need an up-to-date log. Fix the links.",
     start: {
       electionTick: 2,
       cluster: [
@@ -287,7 +331,8 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "The link between the leader and one follower breaks. The follower is elected with the third " +
       "member's vote. The old leader is deposed, times out and is elected again, and so on.",
-    source: "The Raft paper's rules; DLedger before its PR 25 (2019) met the like; OmniPaxos: chained",
+    source:
+      "The Raft paper's rules; DLedger before its PR 25 (2019) met the like; OmniPaxos: chained",
     extends: "raft-basic",
     rules: { answersOldLeader: "always" },
     bug: {},
@@ -306,7 +351,8 @@ export const exhibits: readonly Exhibit[] = [
     extends: "etcd-3.6",
     bug: {},
     fix: null,
-    fixDescription: "None in etcd, by design: it gives up one member to keep the leader. Fix the link.",
+    fixDescription:
+      "None in etcd, by design: it gives up one member to keep the leader. Fix the link.",
     start: { cluster: healthy([a, b, c], c), broken: [`${a}--${c}`] },
     property: "EventuallyFollowed",
   },
@@ -316,7 +362,8 @@ export const exhibits: readonly Exhibit[] = [
     description:
       "Granting a pre-vote resets the election timer. A member with a short timeout asks before the " +
       "others' timers expire. It does not hear their answers, and they never campaign.",
-    source: "hashicorp/raft 1.7.0 (PR 609, 2024); Redpanda before its PR 11726 (redpanda#11657, 2023)",
+    source:
+      "hashicorp/raft 1.7.0 (PR 609, 2024); Redpanda before its PR 11726 (redpanda#11657, 2023)",
     extends: "etcd-3.4",
     rules: preVoteOnly,
     bug: { grantedPreVote: "resetsTimer" },
@@ -349,7 +396,8 @@ export const exhibits: readonly Exhibit[] = [
         { name: b, term: 5, log: entries(10), commit: 9 },
         { name: c, term: 5, log: entries(9), commit: 9 },
       ],
-      budgets: { crashes: 1 }, targets: [c],
+      budgets: { crashes: 1 },
+      targets: [c],
     },
     property: "StableLeaderReachable",
   },
@@ -387,9 +435,26 @@ export const exhibits: readonly Exhibit[] = [
     fixDescription: "Every message from the leader resets the timer.",
     start: {
       cluster: [
-        { name: a, term: 5, log: [{ term: 2, last: 3 }, { term: 5, last: 10 }], commit: 10 },
+        {
+          name: a,
+          term: 5,
+          log: [
+            { term: 2, last: 3 },
+            { term: 5, last: 10 },
+          ],
+          commit: 10,
+        },
         { name: b, term: 5, log: entries(3, 2), commit: 3 },
-        { name: c, role: "leader", term: 5, log: [{ term: 2, last: 3 }, { term: 5, last: 10 }], commit: 10 },
+        {
+          name: c,
+          role: "leader",
+          term: 5,
+          log: [
+            { term: 2, last: 3 },
+            { term: 5, last: 10 },
+          ],
+          commit: 10,
+        },
       ],
     },
     regime: { delay: "lockstep" },
@@ -407,14 +472,29 @@ export const exhibits: readonly Exhibit[] = [
     rules: { changeCounts: "onceInLog" },
     bug: { changeNeeds: "nothing" },
     fix: { changeNeeds: "ownTermCommitted" },
-    fixDescription: "A leader first commits an entry of its own term. In etcd a change counts only once it is applied.",
+    fixDescription:
+      "A leader first commits an entry of its own term. In etcd a change counts only once it is applied.",
     start: {
       electionTick: 2,
       voters: [a, b, c, d],
       cluster: [
         { name: a, term: 2, vote: c, log: entries(1, 1), commit: 1 },
-        { name: b, term: 1, log: [{ term: 1, last: 2, change: { kind: "remove", member: 4 as NodeId } }], commit: 1 },
-        { name: c, role: "leader", term: 2, log: [{ term: 1, last: 1 }, { term: 2, last: 2 }], commit: 1 },
+        {
+          name: b,
+          term: 1,
+          log: [{ term: 1, last: 2, change: { kind: "remove", member: 4 as NodeId } }],
+          commit: 1,
+        },
+        {
+          name: c,
+          role: "leader",
+          term: 2,
+          log: [
+            { term: 1, last: 1 },
+            { term: 2, last: 2 },
+          ],
+          commit: 1,
+        },
         { name: d, term: 2, vote: c, log: entries(1, 1), commit: 1 },
       ],
       changes: ["remove"],
@@ -459,7 +539,15 @@ export const exhibits: readonly Exhibit[] = [
     start: {
       cluster: [
         { name: a, term: 5, log: entries(10), commit: 10, compacted: 9 },
-        { name: b, term: 5, log: [{ term: 3, last: 5 }, { term: 4, last: 9 }], commit: 5 },
+        {
+          name: b,
+          term: 5,
+          log: [
+            { term: 3, last: 5 },
+            { term: 4, last: 9 },
+          ],
+          commit: 5,
+        },
         { name: c, role: "leader", term: 5, log: entries(10), commit: 10, compacted: 9 },
       ],
     },
@@ -476,7 +564,8 @@ export const exhibits: readonly Exhibit[] = [
     extends: "hashicorp-raft-1.3",
     bug: { repeatedVote: "granted" },
     fix: { repeatedVote: "comparesLogs" },
-    fixDescription: "Compare the logs for a repeated vote too, as etcd does. One write for term and vote would also do.",
+    fixDescription:
+      "Compare the logs for a repeated vote too, as etcd does. One write for term and vote would also do.",
     start: {
       cluster: [
         { name: a, term: 5, vote: c, log: entries(9, 4), commit: 9 },

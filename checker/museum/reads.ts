@@ -15,12 +15,14 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     description:
       "A leader answers reads from what it knows. Meanwhile the others have elected a new leader and write " +
       "there, and the old one goes on answering with stale data.",
-    source: "etcd 0.4 (etcd#741, 2014); every Raft that reads from its leader without asking others",
+    source:
+      "etcd 0.4 (etcd#741, 2014); every Raft that reads from its leader without asking others",
     extends: "etcd-3.4",
     rules: { checkQuorum: false },
     bug: { readOnly: "leaseBased" },
     fix: {},
-    fixDescription: "Before a leader answers, a quorum confirms that it still leads (Raft dissertation §6.4).",
+    fixDescription:
+      "Before a leader answers, a quorum confirms that it still leads (Raft dissertation §6.4).",
     start: oneRead,
     regime: anyTime,
     property: "LinearizableReads",
@@ -35,7 +37,8 @@ export const exhibitsOfReads: readonly Exhibit[] = [
     extends: "etcd-3.1.4",
     bug: { earlyRead: "answered" },
     fix: {},
-    fixDescription: "A leader answers only once it has committed an entry of its own term (etcd 3.1.2).",
+    fixDescription:
+      "A leader answers only once it has committed an entry of its own term (etcd 3.1.2).",
     start: oneRead,
     regime: anyTime,
     property: "LinearizableReads",

@@ -47,7 +47,8 @@ export const electionSafety: ClusterProperty = {
 
 export const leaderAppendOnly: ClusterProperty = {
   name: "LeaderAppendOnly",
-  description: "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
+  description:
+    "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
   source: "Raft §5.3, Figure 3",
   checkState: null,
   checkTransition: (before, after) => {
@@ -319,7 +320,8 @@ export function isDisturber(members: readonly Member[], sender: number): boolean
 }
 
 /** Does a leader share its term with a majority, linked with it both ways? */
-export const hasUsableLeader = (members: readonly Member[]): boolean => usableLeader(members) !== undefined;
+export const hasUsableLeader = (members: readonly Member[]): boolean =>
+  usableLeader(members) !== undefined;
 
 const usableLeader = (members: readonly Member[]): Member | undefined =>
   members.find((leader) => {
@@ -331,7 +333,10 @@ const usableLeader = (members: readonly Member[]): Member | undefined =>
   });
 
 /** The voters, as this member has applied the membership. */
-function votersFor({ node: { log, applied } }: Member, members: readonly Member[]): readonly Member[] {
+function votersFor(
+  { node: { log, applied } }: Member,
+  members: readonly Member[],
+): readonly Member[] {
   const { membership } = log.base;
   if (membership === undefined) return members;
   const voters = new Set(membership.voters);
@@ -345,7 +350,10 @@ function votersFor({ node: { log, applied } }: Member, members: readonly Member[
 
 /** Does everyone who can reach a leader with a quorum, maybe through others, follow it? */
 export const isFollowedByAll = (members: readonly Member[]): boolean =>
-  isSharedByAll(members, ({ node }, { node: own }) => node.lead === own.id && node.term === own.term);
+  isSharedByAll(
+    members,
+    ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
+  );
 
 /** Does everyone who can reach such a leader have its whole log? */
 export const isHeldByAll = (members: readonly Member[]): boolean =>

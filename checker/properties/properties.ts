@@ -34,7 +34,8 @@ const bounds: readonly Bound[] = [
     description: "The campaigns of an execution are at most k.",
     source: "the incident, whose cluster campaigned nine times in 13 seconds",
     count: ({ campaigns }) => campaigns,
-    reason: (count) => (count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`),
+    reason: (count) =>
+      count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`,
   },
   {
     name: "StepDowns",
@@ -45,7 +46,10 @@ const bounds: readonly Bound[] = [
   },
 ];
 
-const bounded = ({ name, description, source, count, reason }: Bound, most: number): ClusterProperty => ({
+const bounded = (
+  { name, description, source, count, reason }: Bound,
+  most: number,
+): ClusterProperty => ({
   name: `${name}:${most}`,
   description: description.replace(/k\.$/, `${most}.`),
   source,
@@ -65,7 +69,9 @@ export function propertyNamed(name: string): ClusterProperty | null {
   const { family, max = 0 } = numbered(name) ?? {};
   const bound = bounds.find((one) => one.name === family);
   if (bound !== undefined) return bounded(bound, max);
-  return [...safetyProperties, invariants.freshReads].find((property) => property.name === name) ?? null;
+  return (
+    [...safetyProperties, invariants.freshReads].find((property) => property.name === name) ?? null
+  );
 }
 
 /** How far the environment must count: one more than the property allows. */
@@ -77,25 +83,46 @@ export function countsFor(name: string): { maxCampaigns?: number; countedStepDow
 
 /* Progress properties are computed from the whole graph of an exploration. */
 
-export const worstNames = ["ElectionRounds", "Elections", "StepDowns", "TimeToStableLeader", "Disruptions"] as const;
+export const worstNames = [
+  "ElectionRounds",
+  "Elections",
+  "StepDowns",
+  "TimeToStableLeader",
+  "Disruptions",
+] as const;
 export type WorstName = (typeof worstNames)[number];
 
 /** What one of them is called, in the singular. */
 export const countedNouns: Readonly<Record<WorstName, string>> = {
-  ElectionRounds: "campaign", Elections: "election", StepDowns: "step-down", TimeToStableLeader: "tick", Disruptions: "disruption",
+  ElectionRounds: "campaign",
+  Elections: "election",
+  StepDowns: "step-down",
+  TimeToStableLeader: "tick",
+  Disruptions: "disruption",
 };
 
-export const livenessNames = ["EventuallyStableLeader", "StableLeaderReachable", "EventuallyFollowed", "EventuallyCaughtUp"] as const;
+export const livenessNames = [
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+  "EventuallyFollowed",
+  "EventuallyCaughtUp",
+] as const;
 export type LivenessName = (typeof livenessNames)[number];
 
 /** The properties that `--property liveness` selects. One state graph decides all of them. */
 export const livenessGroup: readonly string[] = [
-  "EventuallyStableLeader", "StableLeaderReachable", "ElectionRounds", "StepDowns", "TimeToStableLeader",
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+  "ElectionRounds",
+  "StepDowns",
+  "TimeToStableLeader",
 ];
 
 /** Returns what `check` checks by default. Liveness needs bounds on message delay and clock skew. */
 export const defaultProperties = ({ delay, skew }: NetworkModel): readonly string[] =>
-  delay === "async" || skew === "async" ? ["safety"] : ["safety", "EventuallyStableLeader", "ElectionRounds"];
+  delay === "async" || skew === "async"
+    ? ["safety"]
+    : ["safety", "EventuallyStableLeader", "ElectionRounds"];
 
 export interface ProgressProperty {
   readonly name: string;
@@ -105,20 +132,41 @@ export interface ProgressProperty {
   readonly max: number | null;
 }
 
-const ofProgress = (finding: ProgressProperty["finding"], description: string): ProgressProperty => ({
-  name: finding, description, finding, max: null,
+const ofProgress = (
+  finding: ProgressProperty["finding"],
+  description: string,
+): ProgressProperty => ({
+  name: finding,
+  description,
+  finding,
+  max: null,
 });
 
 const progressProperties: readonly ProgressProperty[] = [
   ofProgress("ElectionRounds", "The campaigns of an execution are bounded; the exact worst case."),
   ofProgress("Elections", "The elections of leaders are bounded; the exact worst case."),
   ofProgress("StepDowns", "The step-downs of leaders are bounded; the exact worst case."),
-  ofProgress("TimeToStableLeader", "The ticks until the stable leader's election are bounded; the exact worst case."),
-  ofProgress("Disruptions", "Step-downs caused by a member with a stale log are bounded; the exact worst case."),
+  ofProgress(
+    "TimeToStableLeader",
+    "The ticks until the stable leader's election are bounded; the exact worst case.",
+  ),
+  ofProgress(
+    "Disruptions",
+    "Step-downs caused by a member with a stale log are bounded; the exact worst case.",
+  ),
   ofProgress("EventuallyStableLeader", "Every execution reaches a stable leader (AF stable)."),
-  ofProgress("StableLeaderReachable", "A stable leader is reachable from every state (AG EF stable)."),
-  ofProgress("EventuallyFollowed", "Everyone who is up, and can reach the leader, follows it again and again."),
-  ofProgress("EventuallyCaughtUp", "Everyone who is up, and can reach the leader, has its whole log again and again."),
+  ofProgress(
+    "StableLeaderReachable",
+    "A stable leader is reachable from every state (AG EF stable).",
+  ),
+  ofProgress(
+    "EventuallyFollowed",
+    "Everyone who is up, and can reach the leader, follows it again and again.",
+  ),
+  ofProgress(
+    "EventuallyCaughtUp",
+    "Everyone who is up, and can reach the leader, has its whole log again and again.",
+  ),
   {
     name: "NoDisruption",
     description: "No member with a stale log deposes a leader that has its quorum. Counted.",
@@ -131,7 +179,8 @@ const stableWithin = "The stable leader is elected within t ticks in every execu
 
 export function progressPropertyNamed(name: string): ProgressProperty | null {
   const { family, max = 0 } = numbered(name) ?? {};
-  if (family === "TimeToStableLeader") return { name, description: stableWithin, finding: "TimeToStableLeader", max };
+  if (family === "TimeToStableLeader")
+    return { name, description: stableWithin, finding: "TimeToStableLeader", max };
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 

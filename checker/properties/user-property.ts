@@ -60,7 +60,9 @@ export interface EnvironmentView {
 
 export function memberView(member: Member, members: readonly Identity[]): MemberView {
   const nameOf = namesOf(members);
-  const fields = Object.entries(memberFields(member, nameOf)).filter(([name]) => !hidden.includes(name));
+  const fields = Object.entries(memberFields(member, nameOf)).filter(
+    ([name]) => !hidden.includes(name),
+  );
   const { id, log, progress } = member.node;
   return frozen({
     ...(Object.fromEntries(fields) as Omit<MemberFields, Hidden>),
@@ -71,7 +73,8 @@ export function memberView(member: Member, members: readonly Identity[]): Member
   });
 }
 
-export const environmentView = ({ left }: Environment): EnvironmentView => frozen({ left: { ...left } });
+export const environmentView = ({ left }: Environment): EnvironmentView =>
+  frozen({ left: { ...left } });
 
 /** Deeply, so that a property that changes its argument fails at once. */
 function frozen<Value>(value: Value): Value {
@@ -85,7 +88,8 @@ export interface AdaptedProperty extends ClusterProperty {
   readonly from: string;
 }
 
-export const isUserProperty = (property: ClusterProperty): property is AdaptedProperty => "from" in property;
+export const isUserProperty = (property: ClusterProperty): property is AdaptedProperty =>
+  "from" in property;
 
 /** If a function of the property throws or returns nonsense, a `UsageError` names it. */
 export function adapted(property: UserProperty, from: string): AdaptedProperty {
@@ -94,7 +98,9 @@ export function adapted(property: UserProperty, from: string): AdaptedProperty {
     try {
       return answer();
     } catch (error) {
-      throw new UsageError(`${from}: ${name}: ${part} threw ${shownError(error, from)}. Fix the property.`);
+      throw new UsageError(
+        `${from}: ${name}: ${part} threw ${shownError(error, from)}. Fix the property.`,
+      );
     }
   };
   const reason = (part: string, answer: () => unknown): string | null => {
@@ -105,13 +111,19 @@ export function adapted(property: UserProperty, from: string): AdaptedProperty {
     );
   };
   return {
-    name, description, source: from, from,
+    name,
+    description,
+    source: from,
+    from,
     checkState:
-      checkState === undefined ? null : (state) => reason("checkState", () => checkState(viewOf(state))),
+      checkState === undefined
+        ? null
+        : (state) => reason("checkState", () => checkState(viewOf(state))),
     checkTransition:
       checkTransition === undefined
         ? null
-        : (before, after) => reason("checkTransition", () => checkTransition(viewIn(before), viewIn(after))),
+        : (before, after) =>
+            reason("checkTransition", () => checkTransition(viewIn(before), viewIn(after))),
     relevant: (state) => relevant === undefined || ask("relevant", () => relevant(viewOf(state))),
   };
 }

@@ -32,7 +32,11 @@ const budgetNouns: Readonly<Record<keyof Budgets, readonly [singular: string, pl
 const fairness = "every running member ticks; every message that is not lost arrives";
 
 /** Records what was checked, and whether its searches visited every state within the bounds. */
-export function buildCheckSummary(setup: Setup, asked: AskedProperties, explorations: readonly Exploration[]): CheckSummary {
+export function buildCheckSummary(
+  setup: Setup,
+  asked: AskedProperties,
+  explorations: readonly Exploration[],
+): CheckSummary {
   const isComplete = ({ stopReason, endedEarly, boundHits }: Exploration): boolean =>
     stopReason === null && endedEarly !== true && searchBounds.every((bound) => !boundHits[bound]);
   return {
@@ -89,8 +93,12 @@ function describeNetwork({ regime: { network } }: Setup): string {
   }
 }
 
-function describeClocks({ scenario: { tickMs, electionTick }, regime: { network } }: Setup): string {
-  const skew = network.skew === "async" ? "unbounded skew" : `skew up to ${times(network.skew, "tick")}`;
+function describeClocks({
+  scenario: { tickMs, electionTick },
+  regime: { network },
+}: Setup): string {
+  const skew =
+    network.skew === "async" ? "unbounded skew" : `skew up to ${times(network.skew, "tick")}`;
   const timeout = `${duration(tickMs * electionTick)} (${electionTick} ticks)`;
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
@@ -98,7 +106,9 @@ function describeClocks({ scenario: { tickMs, electionTick }, regime: { network 
 function listBounds({ scenario, regime: { bounds } }: Setup): string[] {
   const list = [
     `${times(bounds.capacity, "message")} per channel`,
-    bounds.maxCampaigns === null ? "any number of election rounds" : times(bounds.maxCampaigns, "election round"),
+    bounds.maxCampaigns === null
+      ? "any number of election rounds"
+      : times(bounds.maxCampaigns, "election round"),
   ];
   if (scenario.oneEntryPerAppend) list.push("one entry per append");
   return list;
@@ -106,7 +116,15 @@ function listBounds({ scenario, regime: { bounds } }: Setup): string[] {
 
 /** Lists the faults and client requests that may occur. */
 function listFaults({ scenario, regime: { network } }: Setup, names: readonly string[]): string[] {
-  const { budgets, targets, broken = [], flappingLinks = [], pauseTicks, unlimitedFaults, steps } = scenario;
+  const {
+    budgets,
+    targets,
+    broken = [],
+    flappingLinks = [],
+    pauseTicks,
+    unlimitedFaults,
+    steps,
+  } = scenario;
   const counts: string[] = [];
   const unlimited: string[] = [];
   const add = (count: number, [singular, plural]: readonly [string, string]): void => {
@@ -120,26 +138,43 @@ function listFaults({ scenario, regime: { network } }: Setup, names: readonly st
   add(network.loss, ["lost message", "lost messages"]);
   add(network.dup, ["duplicated message", "duplicated messages"]);
 
-  const formatLink = ({ from, to, oneWay }: Link): string => `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
+  const formatLink = ({ from, to, oneWay }: Link): string =>
+    `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
   const faults: string[] = [];
   if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
   if (unlimited.length > 0) faults.push(`any number of ${unlimited.join(", ")}`);
-  if (budgets.crashes + budgets.partitions > 0 || (unlimitedFaults === true && flappingLinks.length === 0)) {
-    faults.push(`members that may fail: ${targets.flatMap((id) => names[id - 1] ?? []).join(", ") || "none"}`);
+  if (
+    budgets.crashes + budgets.partitions > 0 ||
+    (unlimitedFaults === true && flappingLinks.length === 0)
+  ) {
+    faults.push(
+      `members that may fail: ${targets.flatMap((id) => names[id - 1] ?? []).join(", ") || "none"}`,
+    );
   }
-  if (pauseTicks !== undefined) faults.push(`a pause of ${times(pauseTicks, "tick")} replaces each partition`);
+  if (pauseTicks !== undefined)
+    faults.push(`a pause of ${times(pauseTicks, "tick")} replaces each partition`);
   if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
-  if (flappingLinks.length > 0) faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
+  if (flappingLinks.length > 0)
+    faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
   if (steps !== undefined) faults.push(`membership changes: ${steps.join(", ")}`);
   return faults;
 }
 
 function listExcludedFaults({ scenario, regime: { network } }: Setup): string[] {
-  const { budgets, targets, broken = [], flappingLinks = [], pauseTicks, unlimitedFaults, steps } = scenario;
+  const {
+    budgets,
+    targets,
+    broken = [],
+    flappingLinks = [],
+    pauseTicks,
+    unlimitedFaults,
+    steps,
+  } = scenario;
   const mayIsolate = targets.length > 0 && (budgets.partitions > 0 || unlimitedFaults === true);
   const isIncluded = {
     crashes: targets.length > 0 && budgets.crashes > 0,
-    partitions: (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
+    partitions:
+      (mayIsolate && pauseTicks === undefined) || broken.length + flappingLinks.length > 0,
     // With unbounded skew and delay, any member may stand still for any time.
     pauses: (mayIsolate && pauseTicks !== undefined) || network.skew === "async",
     "message loss": network.loss > 0,
@@ -174,4 +209,7 @@ export function formatAssumptions(assumptions: Assumptions): string[] {
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */
 export const summarizeCheck = ({ assumptions, complete }: CheckSummary): string =>
-  [...formatAssumptions(assumptions), ...formatField("Search", complete ? "complete" : "incomplete")].join("\n");
+  [
+    ...formatAssumptions(assumptions),
+    ...formatField("Search", complete ? "complete" : "incomplete"),
+  ].join("\n");

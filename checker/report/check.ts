@@ -31,7 +31,10 @@ const pageWidth = 80;
 export const formatCount = (value: number): string => value.toLocaleString("en");
 
 /** Returns the lines of the report. */
-export function formatCheckReport(sections: readonly CheckSection[], options: TextOptions): string[] {
+export function formatCheckReport(
+  sections: readonly CheckSection[],
+  options: TextOptions,
+): string[] {
   const results = sections.flatMap((section) => section.results);
   const paragraphs = [
     ...sections.flatMap((section) => formatSection(section, options.verbose)),
@@ -45,8 +48,14 @@ function formatSection(section: CheckSection, verbose: boolean): (readonly strin
   return [
     formatAssumptions(summary.assumptions),
     (verbose ? results : collapseSafety(results)).flatMap(formatResult),
-    ...(verbose ? counterexamples : selectCounterexamples(counterexamples)).map(formatCounterexample),
-    [...formatSearch(section), ...(verbose ? section.explorations.flatMap(formatStatistics) : []), ...formatNetworkNote(section)],
+    ...(verbose ? counterexamples : selectCounterexamples(counterexamples)).map(
+      formatCounterexample,
+    ),
+    [
+      ...formatSearch(section),
+      ...(verbose ? section.explorations.flatMap(formatStatistics) : []),
+      ...formatNetworkNote(section),
+    ],
   ];
 }
 
@@ -58,16 +67,25 @@ function selectCounterexamples(traces: readonly Trace[]): Trace[] {
 
 /** Merges the rows of safety invariants that are not violated and have the same verdict and notes. */
 function collapseSafety(results: readonly Result[]): readonly Result[] {
-  const safety = results.filter(({ property }) => safetyProperties.some(({ name }) => name === property));
+  const safety = results.filter(({ property }) =>
+    safetyProperties.some(({ name }) => name === property),
+  );
   if (safety.length < safetyProperties.length) return results;
-  const keyOf = ({ verdict, reason, notes, expected }: Result): string => JSON.stringify([verdict, reason, notes, expected]);
+  const keyOf = ({ verdict, reason, notes, expected }: Result): string =>
+    JSON.stringify([verdict, reason, notes, expected]);
   const candidates = safety.filter(({ verdict }) => verdict !== "violated");
   const groups = candidates.map((a) => candidates.filter((b) => keyOf(a) === keyOf(b)));
   const [largest = []] = groups.sort((a, b) => b.length - a.length);
   const [first] = largest;
   if (first === undefined || largest.length === 1) return results;
-  const count = largest.length === safety.length ? `${safety.length} invariants` : `${largest.length} of ${safety.length}`;
-  return [{ ...first, property: `Safety (${count})` }, ...results.filter((result) => !largest.includes(result))];
+  const count =
+    largest.length === safety.length
+      ? `${safety.length} invariants`
+      : `${largest.length} of ${safety.length}`;
+  return [
+    { ...first, property: `Safety (${count})` },
+    ...results.filter((result) => !largest.includes(result)),
+  ];
 }
 
 /** Formats one row of the verdict table, followed by its notes. */
@@ -76,7 +94,8 @@ export function formatResult(result: Result): string[] {
   let paint = verdict === "unknown" ? colours.yellow : colours.red;
   if (isAsExpected(result)) paint = colours.green;
   const details = reason === undefined ? [] : [reason];
-  if (expected !== undefined) details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
+  if (expected !== undefined)
+    details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
   const name = `  ${property.padEnd(24)} `;
   const indent = " ".repeat(name.length + 10);
   const [first = "", ...rest] = wrapped(details.join(" "), indent, indent, pageWidth);
@@ -102,7 +121,9 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
   const size = `${sum("states")} states, ${sum("transitions")} transitions, depth ${depth}`;
   if (summary.complete) return [`Search complete: ${size}.`];
-  const reasons = [...new Set(explorations.flatMap(({ stopReason }) => stopReason ?? []))].map(describeStopReason);
+  const reasons = [...new Set(explorations.flatMap(({ stopReason }) => stopReason ?? []))].map(
+    describeStopReason,
+  );
   let text = `Search incomplete: a bound excluded some steps (${size}).`;
   if (reasons.length > 0) {
     text = `Search incomplete: ${reasons.join(", ")} (${sum("states")} states found, ${sum("frontier")} unexplored).`;
@@ -112,14 +133,27 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   return wrapped(text, "", "  ", pageWidth);
 }
 
-function formatStatistics({ states, transitions, depth, boundHits, actions }: Exploration, i: number): string[] {
+function formatStatistics(
+  { states, transitions, depth, boundHits, actions }: Exploration,
+  i: number,
+): string[] {
   const listCounts = (counts: Exploration["actions"]): string =>
-    Object.entries(counts).flatMap(([name, count]) => (count > 0 ? [`${name} ${formatCount(count)}`] : [])).join(", ");
-  const unused = Object.keys(actions).filter((kind) => actions[kind] === 0).join(", ");
-  const details = { "actions taken": listCounts(actions), "actions never taken": unused, "steps excluded by": listCounts(boundHits) };
+    Object.entries(counts)
+      .flatMap(([name, count]) => (count > 0 ? [`${name} ${formatCount(count)}`] : []))
+      .join(", ");
+  const unused = Object.keys(actions)
+    .filter((kind) => actions[kind] === 0)
+    .join(", ");
+  const details = {
+    "actions taken": listCounts(actions),
+    "actions never taken": unused,
+    "steps excluded by": listCounts(boundHits),
+  };
   return [
     `  Search ${i + 1}: ${formatCount(states)} states, ${formatCount(transitions)} transitions, depth ${depth}`,
-    ...Object.entries(details).flatMap(([label, text]) => wrapped(`${label}: ${text || "none"}`, "    ", "      ", pageWidth)),
+    ...Object.entries(details).flatMap(([label, text]) =>
+      wrapped(`${label}: ${text || "none"}`, "    ", "      ", pageWidth),
+    ),
   ];
 }
 
@@ -130,17 +164,28 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
     "Raft relies on random timeouts, so a scheduler that controls both timeouts and delays can prevent an " +
     "election from succeeding, with or without PreVote.";
   if (summary.network.delay === "sync" && results.every(({ verdict }) => verdict === "holds")) {
-    return wrapped(`Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`, "", "  ", pageWidth);
+    return wrapped(
+      `Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`,
+      "",
+      "  ",
+      pageWidth,
+    );
   }
   if (summary.network.delay !== "sync" && counterexamples.some(({ kind }) => kind === "lasso")) {
-    return wrapped(`Not checked: whether the cycle needs delayed messages (use --network sync). ${adversary}`, "", "  ", pageWidth);
+    return wrapped(
+      `Not checked: whether the cycle needs delayed messages (use --network sync). ${adversary}`,
+      "",
+      "  ",
+      pageWidth,
+    );
   }
   return [];
 }
 
 function formatConclusion(results: readonly Result[]): string {
   const totals = `Result: ${summarizeVerdicts(results)}`;
-  if (results.every(({ verdict }) => verdict === "holds")) return colours.bold(`${totals} within the bounds above.`);
+  if (results.every(({ verdict }) => verdict === "holds"))
+    return colours.bold(`${totals} within the bounds above.`);
   const isViolated = results.some(({ verdict }) => verdict === "violated");
   return colours.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);
 }

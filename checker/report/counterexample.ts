@@ -44,7 +44,8 @@ export function formatCounterexample(trace: Trace): string[] {
 }
 
 function describeLength({ moments, loop }: Story): string {
-  if (loop === null) return moments.length === 0 ? "the initial state" : times(moments.length, "step");
+  if (loop === null)
+    return moments.length === 0 ? "the initial state" : times(moments.length, "step");
   const cycle = `a cycle of ${times(loop.lap, "step")}`;
   return loop.from === 0 ? cycle : `${times(loop.from, "step")}, then ${cycle}`;
 }
@@ -53,7 +54,8 @@ function describeLength({ moments, loop }: Story): string {
 function listEvents(story: Story, isTimed: boolean, includesLogs: boolean): Row[] {
   const rows: Row[] = [];
   const addRow = (first: StoryMoment, last: StoryMoment, text: string): void => {
-    const time = isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.at + 1}`;
+    const time =
+      isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.at + 1}`;
     rows.push({ step: first.at, time, text, members: last.after });
   };
   for (const passage of narrate({ ...story, loop: null })) {
@@ -63,7 +65,10 @@ function listEvents(story: Story, isTimed: boolean, includesLogs: boolean): Row[
     if (passage.kind === "event") {
       const details = moments.flatMap((moment) => describeSilentEffects(moment, includesLogs));
       const facts = moments.flatMap((moment) => moment.facts);
-      const clauses = [...new Set(facts.flatMap((fact) => abbreviateFact(fact, facts) ?? [])), ...details];
+      const clauses = [
+        ...new Set(facts.flatMap((fact) => abbreviateFact(fact, facts) ?? [])),
+        ...details,
+      ];
       addRow(first, last, clauses.length > 0 ? clauses.join("; ") : withoutPeriod(passage.says));
       continue;
     }
@@ -87,7 +92,11 @@ function abbreviateFact(fact: Fact, event: readonly Fact[]): string | null {
     const { kind, candidate, isBehind } = fact;
     if (has(candidate, "elected")) return null;
     const alike = event.filter(
-      (other) => "candidate" in other && other.kind === kind && other.candidate === candidate && other.isBehind === isBehind,
+      (other) =>
+        "candidate" in other &&
+        other.kind === kind &&
+        other.candidate === candidate &&
+        other.isBehind === isBehind,
     );
     const voters = [...new Set(alike.map((other) => other.member))].join(", ");
     const subject = has(candidate, "campaign", "preCampaign") ? "" : `${candidate}'s request `;
@@ -105,7 +114,8 @@ function abbreviateFact(fact: Fact, event: readonly Fact[]): string | null {
     const subject = has(member, "campaign") ? "" : `${member} is `;
     return `${subject}elected by ${fact.voters?.join(", ") || "its own vote"}`;
   }
-  if (fact.kind === "deposed" && fact.by !== null) return `${member} steps down (${fact.by.type} from ${fact.by.from})`;
+  if (fact.kind === "deposed" && fact.by !== null)
+    return `${member} steps down (${fact.by.type} from ${fact.by.from})`;
   if (fact.kind === "falseLead") return `${member} wrongly treats ${fact.lead} as leader`;
   if (fact.kind === "follows" || fact.kind === "violated") return null;
   return withoutPeriod(headline([fact]));
@@ -133,12 +143,16 @@ const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 /** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
 function markCycle({ loop, moments }: Story, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;
-  const start = events.find(({ step }) => step >= loop.from && step < loop.from + loop.lap)?.step ?? loop.from;
+  const start =
+    events.find(({ step }) => step >= loop.from && step < loop.from + loop.lap)?.step ?? loop.from;
   const end = start + loop.lap;
   const [before, after] = [moments[start]?.before, moments[end - 1]?.after];
-  if (before === undefined || after === undefined) throw new Error("the trace ends inside its cycle");
+  if (before === undefined || after === undefined)
+    throw new Error("the trace ends inside its cycle");
   const cycle = events.filter(({ step }) => step >= start && step < end);
-  const growth = Math.max(...[...after].map(([name, { term = 0 }]) => term - (before.get(name)?.term ?? term)));
+  const growth = Math.max(
+    ...[...after].map(([name, { term = 0 }]) => term - (before.get(name)?.term ?? term)),
+  );
   let text = "Cycle (repeats forever)";
   if (cycle.length === 0) text = "Cycle (time passes with no further event)";
   else if (growth > 0) text = `Cycle (terms increase by ${growth} each time)`;
@@ -153,7 +167,8 @@ function formatMember({ up, role, term }: Fields): string {
 function formatRows(rows: readonly Row[], timeTitle: string): string[] {
   const names = [...(rows[0]?.members.keys() ?? [])];
   const states = rows.map(({ members }) => [...members.values()].map(formatMember));
-  const cellWidth = 2 + Math.max(...[...names, ...new Set(states.flat())].map(({ length }) => length));
+  const cellWidth =
+    2 + Math.max(...[...names, ...new Set(states.flat())].map(({ length }) => length));
   const eventWidth = Math.max(minEventWidth, pageWidth - timeWidth - 3 - names.length * cellWidth);
   const formatLine = (time: string, text: string, cells: readonly string[]): string => {
     const members = cells.map((cell) => cell.padEnd(cellWidth)).join("");
@@ -161,7 +176,9 @@ function formatRows(rows: readonly Row[], timeTitle: string): string[] {
   };
   const lines = [formatLine(timeTitle, "event", names)];
   for (const [i, { time, text, isHeading }] of rows.entries()) {
-    const cells = (states[i] ?? []).map((cell, j) => (isHeading || cell !== states[i - 1]?.[j] ? cell : "."));
+    const cells = (states[i] ?? []).map((cell, j) =>
+      isHeading || cell !== states[i - 1]?.[j] ? cell : ".",
+    );
     const [first = "", ...rest] = wrapped(text, "", "  ", eventWidth);
     lines.push(formatLine(time, first, cells), ...rest.map((line) => formatLine("", line, [])));
   }

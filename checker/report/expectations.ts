@@ -12,18 +12,25 @@ const verdicts: readonly Verdict[] = ["holds", "violated", "unknown"];
  *
  * @throws UsageError if a value is malformed or names a property that is not being checked.
  */
-export function parseExpectations(values: readonly string[], properties: readonly string[]): Expectations {
+export function parseExpectations(
+  values: readonly string[],
+  properties: readonly string[],
+): Expectations {
   const expectations = new Map<string, Verdict>();
   for (const text of values) {
     const separator = text.lastIndexOf("=");
     const name = text.slice(0, separator);
     const verdict = verdicts.find((known) => known === text.slice(separator + 1));
     if (separator < 1 || verdict === undefined) {
-      throw new UsageError(`--expect ${text}: expected NAME=VERDICT, where VERDICT is one of ${verdicts.join(", ")}.`);
+      throw new UsageError(
+        `--expect ${text}: expected NAME=VERDICT, where VERDICT is one of ${verdicts.join(", ")}.`,
+      );
     }
     if (!properties.includes(name)) {
       const known = [...new Set(properties)].join(", ");
-      throw new UsageError(`--expect ${text}: "${name}" is not being checked; expected one of ${known}.`);
+      throw new UsageError(
+        `--expect ${text}: "${name}" is not being checked; expected one of ${known}.`,
+      );
     }
     expectations.set(name, verdict);
   }
@@ -31,7 +38,10 @@ export function parseExpectations(values: readonly string[], properties: readonl
 }
 
 /** Adds `expected` to each result that has an expectation. */
-export function applyExpectations<T extends Result>(results: readonly T[], expectations: Expectations): T[] {
+export function applyExpectations<T extends Result>(
+  results: readonly T[],
+  expectations: Expectations,
+): T[] {
   return results.map((result) => {
     const expected = expectations.get(result.property);
     return expected === undefined ? result : { ...result, expected };
@@ -39,7 +49,8 @@ export function applyExpectations<T extends Result>(results: readonly T[], expec
 }
 
 /** A property without an explicit expectation is expected to hold. */
-export const isAsExpected = ({ verdict, expected }: Result): boolean => verdict === (expected ?? "holds");
+export const isAsExpected = ({ verdict, expected }: Result): boolean =>
+  verdict === (expected ?? "holds");
 
 /** Returns 0 if all results are as expected, 3 if all the unexpected ones are unknown, and 1 otherwise. */
 export function exitCodeOf(results: readonly Result[]): 0 | 1 | 3 {

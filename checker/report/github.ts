@@ -9,10 +9,21 @@ export function formatGithub({ results, checks = [] }: Report): string {
   const unexpected = results.filter((result) => !isAsExpected(result));
   const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
   const notice = [totals, ...checks.map(summarizeCheck)].join("\n\n");
-  return [...unexpected.map(formatAnnotation), `::notice title=quorate::${escapeData(notice)}`].join("\n");
+  return [
+    ...unexpected.map(formatAnnotation),
+    `::notice title=quorate::${escapeData(notice)}`,
+  ].join("\n");
 }
 
-function formatAnnotation({ variant, scenario, property, verdict, reason, expected, trace }: Result): string {
+function formatAnnotation({
+  variant,
+  scenario,
+  property,
+  verdict,
+  reason,
+  expected,
+  trace,
+}: Result): string {
   const lines = [`${property}: ${verdict}`];
   if (reason !== undefined) lines.push(reason);
   if (expected !== undefined) lines.push(`expected: ${expected}`);

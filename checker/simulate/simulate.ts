@@ -78,9 +78,22 @@ type Kind = Action["kind"];
  * faults: if all were equally likely, no leader would last long enough to do anything wrong.
  */
 const weights: Readonly<Record<Exclude<Kind, "read" | "readAgain">, number>> = {
-  tick: 8, deliver: 24, peersConnect: 8, advance: 24,
-  duplicate: 2, lose: 2, propose: 3, transfer: 1, crash: 1, restart: 3, isolate: 1, cut: 1, heal: 3,
-  stall: 1, resume: 8, change: 3,
+  tick: 8,
+  deliver: 24,
+  peersConnect: 8,
+  advance: 24,
+  duplicate: 2,
+  lose: 2,
+  propose: 3,
+  transfer: 1,
+  crash: 1,
+  restart: 3,
+  isolate: 1,
+  cut: 1,
+  heal: 3,
+  stall: 1,
+  resume: 8,
+  change: 3,
 };
 
 const weightOfReads = 3;
@@ -105,7 +118,10 @@ export function* randomWalk(machine: Machine, seed: number): Generator<MachineSt
     const total = kinds.reduce((sum, kind) => sum + (leanings[kind] ?? weightOfReads), 0);
     let left = (random.below(2 ** 20) / 2 ** 20) * total;
     const kind = kinds.find((one) => (left -= leanings[one] ?? weightOfReads) < 0) ?? kinds.at(-1);
-    const step = pick(steps.filter(({ action }) => action.kind === kind), random);
+    const step = pick(
+      steps.filter(({ action }) => action.kind === kind),
+      random,
+    );
     yield step;
     state = step.after;
   }
@@ -170,7 +186,9 @@ export function shrunk(
 }
 
 const pairs = (count: number): readonly (readonly number[])[] =>
-  Array.from({ length: count }, (_, one) => Array.from({ length: one }, (_other, two) => [two, one])).flat();
+  Array.from({ length: count }, (_, one) =>
+    Array.from({ length: one }, (_other, two) => [two, one]),
+  ).flat();
 
 /** Pairs are tried up to this length; the effort grows with its square. */
 const mostForPairs = 40;

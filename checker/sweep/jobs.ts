@@ -4,7 +4,12 @@ import { dirname, isAbsolute, join } from "node:path";
 
 import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
 import type {
-  CellFields, CellMatch, FieldName, FieldValue, SweepAnswer, SweepPlan,
+  CellFields,
+  CellMatch,
+  FieldName,
+  FieldValue,
+  SweepAnswer,
+  SweepPlan,
 } from "../../traces/formats/sweep-document.ts";
 import { readDocument } from "../../traces/formats/validate-document.ts";
 import { safeName } from "../../traces/formats/write.ts";
@@ -44,13 +49,25 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   const asked = setupForCheck(variant, ask.split(","), setupOptions(flat));
   // Odds are always for a prompt network without faults.
   const scenario = { ...asked.scenario, budgets: noFaults };
-  const setup = isOdds ? { ...asked, scenario, regime: overrideConfig(lanRegime, { delay: "sync" }) } : asked;
-  const start = ["scenario", "members", "term", "electionTick", "tickMs", "electionTimeout", "preVote"];
+  const setup = isOdds
+    ? { ...asked, scenario, regime: overrideConfig(lanRegime, { delay: "sync" }) }
+    : asked;
+  const start = [
+    "scenario",
+    "members",
+    "term",
+    "electionTick",
+    "tickMs",
+    "electionTimeout",
+    "preVote",
+  ];
   const words = [
     ...(isOdds || ask === "compare" ? [ask, variant] : ["check", variant, "--property", ask]),
     ...argumentsOf(isOdds ? picked(options, [...start, "maxStates"]) : { ...flat, ...limits }),
   ];
-  const command = words.map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`)).join(" ");
+  const command = words
+    .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
+    .join(" ");
   return { id: contentHash(canonicalJson({ ask, setup, limits })), ask, setup, limits, command };
 }
 
@@ -103,7 +120,10 @@ export interface Cell extends Job {
 /** More would fill the memory before the first is answered. */
 const cellsMax = 100_000;
 
-export function readPlan(path: string): { readonly plan: SweepPlan; readonly cells: readonly Cell[] } {
+export function readPlan(path: string): {
+  readonly plan: SweepPlan;
+  readonly cells: readonly Cell[];
+} {
   const plan = valid(readDocument("quorate-sweep-plan", readText(path)), path);
   try {
     return { plan, cells: cellsOf(plan, dirname(path)) };
@@ -127,13 +147,17 @@ export function cellsOf(plan: SweepPlan, folder: string): readonly Cell[] {
     const own = overrides.findLast(({ match }) => fits(fields, match))?.limits ?? limits;
     return { ...jobFor(ask, found(variant), { ...options, ...own } as FlatOptions), fields };
   });
-  if (cells.length === 0) throw new UsageError("the plan has no cell: exclude less, or include some.");
+  if (cells.length === 0)
+    throw new UsageError("the plan has no cell: exclude less, or include some.");
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];
 }
 
 function fieldsOf({ matrix, exclude = [], include = [] }: SweepPlan): readonly CellFields[] {
-  if (matrix.variant === undefined) throw new UsageError('matrix: lacks "variant"; name one or more.');
-  const axes = Object.entries(matrix).map(([name, values]) => [name, values.flatMap(valuesOf)] as const);
+  if (matrix.variant === undefined)
+    throw new UsageError('matrix: lacks "variant"; name one or more.');
+  const axes = Object.entries(matrix).map(
+    ([name, values]) => [name, values.flatMap(valuesOf)] as const,
+  );
   const count = axes.reduce((product, [, values]) => product * values.length, 1);
   if (count > cellsMax) {
     const most = cellsMax.toLocaleString("en");

@@ -41,7 +41,9 @@ export const askQueue =
     const look = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
       const known = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
       const missing = waiting.filter((_, at) => known[at] === undefined);
-      await queue.addBulk(missing.map((data) => ({ name: "job", data, opts: { ...kept, jobId: data.id } })));
+      await queue.addBulk(
+        missing.map((data) => ({ name: "job", data, opts: { ...kept, jobId: data.id } })),
+      );
       const done = waiting.filter((_, at) => known[at]?.finishedOn !== undefined);
       for (const [at, job] of waiting.entries()) {
         const one = known[at];
@@ -54,7 +56,8 @@ export const askQueue =
       }
       const wasAlone = isAlone;
       isAlone = done.length === 0 && (await queue.getWorkersCount()) === 0;
-      if (isAlone && !wasAlone) say(`waits for a worker: no "quorate worker" of rules ${rules} is connected`);
+      if (isAlone && !wasAlone)
+        say(`waits for a worker: no "quorate worker" of rules ${rules} is connected`);
       return done;
     };
     const all = async (): Promise<void> => {
@@ -76,10 +79,13 @@ export const askQueue =
 /** Whoever reaches Redis can write there, so an answer counts only if it is one, and to this question. */
 export function outcomeOf({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
   const { answer = null, failed }: { answer?: unknown; failed?: unknown } = Object(returned);
-  if (answer === null) return { answer, failed: typeof failed === "string" ? failed : "its worker gave no reason" };
+  if (answer === null)
+    return { answer, failed: typeof failed === "string" ? failed : "its worker gave no reason" };
   const read = answerIn(JSON.stringify(answer));
   const isOwn = read !== null && variantsIn(read).every((name) => name === setup.variant.name);
-  return isOwn ? { answer: read } : { answer: null, failed: "Redis holds something else than its answer" };
+  return isOwn
+    ? { answer: read }
+    : { answer: null, failed: "Redis holds something else than its answer" };
 }
 
 const variantsIn = (answer: SweepAnswer): readonly string[] => {
@@ -111,7 +117,9 @@ export async function work(
     name: `${hostname()}:${process.pid}`,
     concurrency: threadCount,
     // Searches run in threads of their own, so that this one can renew the locks.
-    lockDuration: 15_000, stalledInterval: 5_000, maxStalledCount: 5,
+    lockDuration: 15_000,
+    stalledInterval: 5_000,
+    maxStalledCount: 5,
   });
   sayWhenRedisIsAway(worker, say);
   await aborted(signal);
@@ -153,7 +161,9 @@ function sayWhenRedisIsAway(client: BullMQ.QueueBase, say: (text: string) => voi
 async function bullmq(url: string): Promise<typeof BullMQ> {
   const found = await import("bullmq").catch(() => null);
   if (found === null) {
-    throw new UsageError("a queue needs BullMQ, which is not installed: npm install bullmq ioredis");
+    throw new UsageError(
+      "a queue needs BullMQ, which is not installed: npm install bullmq ioredis",
+    );
   }
   const { protocol, host } = URL.canParse(url) ? new URL(url) : { protocol: "", host: "" };
   if (!/^rediss?:$/.test(protocol) || host === "") {

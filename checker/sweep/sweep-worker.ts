@@ -13,8 +13,11 @@ const note = (text: string): void => parentPort?.postMessage(text);
 const run = {
   ...silentRun(noLimits),
   progress: {
-    note, say: () => undefined, done: () => undefined,
-    show: (label: string, now: Parameters<typeof progressText>[0]) => note(`${label}: ${progressText(now)}`),
+    note,
+    say: () => undefined,
+    done: () => undefined,
+    show: (label: string, now: Parameters<typeof progressText>[0]) =>
+      note(`${label}: ${progressText(now)}`),
   },
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,
 };

@@ -40,12 +40,14 @@ export interface ThreadOptions extends AnswerOptions {
 export const askThreads =
   (count: number, options: ThreadOptions = {}): Ask =>
   async (jobs, onOutcome, signal) => {
-    const threads = Array.from({ length: count }, () =>
-      threadOf({ ...options, share: 1 / count }),
-    );
+    const threads = Array.from({ length: count }, () => threadOf({ ...options, share: 1 / count }));
     const waiting: Iterator<Job> = jobs[Symbol.iterator]();
     const lane = async (thread: Thread): Promise<void> => {
-      for (let next = waiting.next(); next.done !== true && !signal.aborted; next = waiting.next()) {
+      for (
+        let next = waiting.next();
+        next.done !== true && !signal.aborted;
+        next = waiting.next()
+      ) {
         const job = next.value;
         const startMs = performance.now();
         const outcome = await thread.answer(job);
@@ -89,7 +91,10 @@ export function threadOf({ note, ...options }: ThreadOptions): Thread {
   return {
     answer: (job) =>
       new Promise((resolve) => {
-        const own = (worker ??= new Worker(workerFile("sweep/sweep-worker"), { workerData, resourceLimits }));
+        const own = (worker ??= new Worker(workerFile("sweep/sweep-worker"), {
+          workerData,
+          resourceLimits,
+        }));
         const settle = (outcome: JobOutcome): void => {
           for (const event of ["message", "error", "exit"]) own.removeAllListeners(event);
           if (outcome.answer === null) worker = null;

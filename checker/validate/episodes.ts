@@ -11,11 +11,25 @@ import type { Awaited, Watched } from "../../traces/validate/lines.ts";
 
 /** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
 export const electionLineKinds: ReadonlySet<string> = new Set([
-  "becameFollower", "becamePreCandidate", "becameCandidate", "becameLeader",
-  "startingElection", "startedElectionForTransfer", "quorumNotActive",
-  "sentVoteRequest", "receivedVote", "receivedVoteRejection", "tally",
-  "higherTerm", "lowerTerm", "leaseNotExpired", "castVote", "rejectedVote",
-  "electedLeader", "changedLeader", "lostLeader",
+  "becameFollower",
+  "becamePreCandidate",
+  "becameCandidate",
+  "becameLeader",
+  "startingElection",
+  "startedElectionForTransfer",
+  "quorumNotActive",
+  "sentVoteRequest",
+  "receivedVote",
+  "receivedVoteRejection",
+  "tally",
+  "higherTerm",
+  "lowerTerm",
+  "leaseNotExpired",
+  "castVote",
+  "rejectedVote",
+  "electedLeader",
+  "changedLeader",
+  "lostLeader",
 ]);
 
 /** A member's Raft state as far as its log shows it. Members are hexadecimal ids; "0" is none. */
@@ -71,7 +85,9 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
     .map((member) => ({
       member,
-      lines: (member.lines ?? []).filter(({ kind }) => electionLineKinds.has(kind) || kind === "newRaft"),
+      lines: (member.lines ?? []).filter(
+        ({ kind }) => electionLineKinds.has(kind) || kind === "newRaft",
+      ),
       next: 0,
       state: {} as LoggedState,
     }));
@@ -82,13 +98,23 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     return isRestartLine(lines, next, history) ? "restart" : "lines";
   };
   const isSettled = (): boolean => {
-    const latestTerm = Math.max(...readers.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)));
+    const latestTerm = Math.max(
+      ...readers.map(({ state: { term = 0, lead = "0" } }) => (lead === "0" ? 0 : term)),
+    );
     // A member whose process logs nothing more may have stopped, so it need not agree.
-    const states = readers.filter((reader) => continuation(reader) === "lines").map(({ state }) => state);
-    return states.every(({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm);
+    const states = readers
+      .filter((reader) => continuation(reader) === "lines")
+      .map(({ state }) => state);
+    return states.every(
+      ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
+    );
   };
   const begin = () =>
-    readers.map(({ state }) => ({ before: state, lines: [] as EpisodeLine[], restartLines: [] as Awaited[] }));
+    readers.map(({ state }) => ({
+      before: state,
+      lines: [] as EpisodeLine[],
+      restartLines: [] as Awaited[],
+    }));
 
   const episodes: LogEpisode[] = [];
   let current = begin();
@@ -97,7 +123,9 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       const { member } = reader;
       const clock = clocks.differences.find((difference) => difference.member === member.id);
       const isReference = clock === undefined && member.lines !== null;
-      const errorMs = isReference ? 0 : Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
+      const errorMs = isReference
+        ? 0
+        : Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
       return {
         ...member,
         ...current[i]!,
@@ -123,7 +151,12 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     if (reader === undefined) continue;
     const expected = reader.lines[reader.next]!;
     if (continuation(reader) === "restart") {
-      if (expected.beginsProcess || current[i]!.restartLines.length !== 1 || expected.kind !== "newRaft") finish();
+      if (
+        expected.beginsProcess ||
+        current[i]!.restartLines.length !== 1 ||
+        expected.kind !== "newRaft"
+      )
+        finish();
       current[i]!.restartLines.push(expected);
       reader.state = { ...applyLine(reader.state, expected), lead: "0" };
       current[i]!.before = reader.state;
@@ -141,11 +174,15 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   }
   finish();
 
-  const candidates = episodes.filter((episode) => episodeLines(episode).length > 0 && !isBootstrap(episode));
+  const candidates = episodes.filter(
+    (episode) => episodeLines(episode).length > 0 && !isBootstrap(episode),
+  );
   const significant = candidates.filter(
     (episode) =>
       restartedMember(episode) !== undefined ||
-      episodeLines(episode).some(({ kind }) => ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind)),
+      episodeLines(episode).some(({ kind }) =>
+        ["electedLeader", "changedLeader", "quorumNotActive"].includes(kind),
+      ),
   );
   return significant.length > 0 ? significant : candidates;
 }
@@ -184,7 +221,9 @@ function applyLine(state: LoggedState, line: Awaited): LoggedState {
     case "becameLeader":
       return { term, vote: self, lead: self };
     case "castVote":
-      return textIn(line, "type") === "MsgVote" ? { ...state, term, vote: textIn(line, "from") } : state;
+      return textIn(line, "type") === "MsgVote"
+        ? { ...state, term, vote: textIn(line, "from") }
+        : state;
     case "electedLeader":
     case "changedLeader":
       return { ...state, term, lead: textIn(line, "lead") };

@@ -58,7 +58,12 @@ export interface MatchOutcome {
 const unlimited = 1_000_000;
 
 /** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
-export const searchNetwork: Regime = overrideConfig(lanRegime, { delay: "async", skew: "async", loss: unlimited, capacity: 256 });
+export const searchNetwork: Regime = overrideConfig(lanRegime, {
+  delay: "async",
+  skew: "async",
+  loss: unlimited,
+  capacity: 256,
+});
 
 /** Without a leader, a member logs a campaign within two election timeouts. */
 const maxSilentTimeouts = 3;
@@ -88,11 +93,20 @@ export class GuidedSearch {
   constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
     this.episode = episode;
     this.timing = timing;
-    const transfers = episodeLines(episode).filter(({ kind }) => kind === "startedElectionForTransfer").length;
+    const transfers = episodeLines(episode).filter(
+      ({ kind }) => kind === "startedElectionForTransfer",
+    ).length;
     this.scenario = {
       ...scenario,
       targets: episode.members.map(({ node }) => node),
-      budgets: { ...noFaults, crashes: unlimited, partitions: unlimited, heals: unlimited, proposals: unlimited, transfers },
+      budgets: {
+        ...noFaults,
+        crashes: unlimited,
+        partitions: unlimited,
+        heals: unlimited,
+        proposals: unlimited,
+        transfers,
+      },
     };
     const rules = { ...variant.rules, ...settingsOf(scenario) };
     this.cluster = wholeCluster(variant.name, rules, this.scenario, searchNetwork);
@@ -155,13 +169,21 @@ export class GuidedSearch {
     const isRejoin = restartedMember(this.episode) !== undefined;
     // The time since the leader's last quorum check matters only if the leader's first line depends on it.
     const leader = this.episode.members.find((_, i) => scenario.cluster?.[i]?.role === "leader");
-    const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(leader?.lines?.[0]?.kind ?? "");
-    for (let electionElapsed = isTimerLogged ? scenario.electionTick - 1 : 0; electionElapsed >= 0; electionElapsed -= 1) {
+    const isTimerLogged = ["leaseNotExpired", "quorumNotActive"].includes(
+      leader?.lines?.[0]?.kind ?? "",
+    );
+    for (
+      let electionElapsed = isTimerLogged ? scenario.electionTick - 1 : 0;
+      electionElapsed >= 0;
+      electionElapsed -= 1
+    ) {
       const cluster = (scenario.cluster ?? []).map((member) =>
         member.role === "leader" ? { ...member, electionElapsed } : member,
       );
       this.enqueue(0, 0, () => this.createRoot({ ...scenario, cluster }, 0));
-      this.enqueue(1, 1, () => this.createRoot({ ...scenario, cluster: undoLatestWrites(cluster) }, 0));
+      this.enqueue(1, 1, () =>
+        this.createRoot({ ...scenario, cluster: undoLatestWrites(cluster) }, 0),
+      );
       // A server with a large database starts ticking well after Raft has logged its restart.
       if (isRejoin) this.enqueue(2, 0, () => this.createRoot({ ...scenario, cluster }, Infinity));
     }
@@ -173,7 +195,11 @@ export class GuidedSearch {
       scenario,
       state: initialState(this.cluster.rules, scenario, searchNetwork),
       zone: this.timing.initialZone(startupMs),
-      ticks: zeros, cursors: zeros, matchedLines: 0, silentTicks: 0, previous: null,
+      ticks: zeros,
+      cursors: zeros,
+      matchedLines: 0,
+      silentTicks: 0,
+      previous: null,
     };
   }
 
@@ -183,10 +209,14 @@ export class GuidedSearch {
         const printed = cost === null ? null : this.countMatches(node, i, move);
         if (cost === null || printed === null) return;
         // Faults at the start are few and explain a lot, so they precede other steps that print nothing.
-        const bonus = node.previous === null && (move.kind === "crash" || move.kind === "isolate") ? 1 : 0;
-        this.enqueue(deviations + cost, node.matchedLines + printed + bonus, () => this.take(node, i, move, printed));
+        const bonus =
+          node.previous === null && (move.kind === "crash" || move.kind === "isolate") ? 1 : 0;
+        this.enqueue(deviations + cost, node.matchedLines + printed + bonus, () =>
+          this.take(node, i, move, printed),
+        );
       };
-      for (const move of this.cluster.moves(i, member).moves) consider(move, this.countDeviations(node, i, move));
+      for (const move of this.cluster.moves(i, member).moves)
+        consider(move, this.countDeviations(node, i, move));
       for (const move of this.reorderedDeliveries(i, member)) consider(move, 1);
     }
   }
@@ -198,9 +228,14 @@ export class GuidedSearch {
       const { from, type } = envelope.message;
       const head = inbox.findIndex(({ message }) => message.from === from);
       if (inbox[head]?.message.type === type) return [];
-      const reordered = { ...member, inbox: inbox.toSpliced(position, 1).toSpliced(head, 0, envelope) };
+      const reordered = {
+        ...member,
+        inbox: inbox.toSpliced(position, 1).toSpliced(head, 0, envelope),
+      };
       const { moves } = this.cluster.moves(i, reordered);
-      return moves.filter(({ action }) => action.kind === "deliver" && action.message === envelope.message);
+      return moves.filter(
+        ({ action }) => action.kind === "deliver" && action.message === envelope.message,
+      );
     });
   }
 
@@ -213,11 +248,14 @@ export class GuidedSearch {
     const isStart = node.ticks.every((ticks) => ticks === 0);
     // Without a restart or a transfer, the leader's failure is the expected reason for an election.
     const isExpectedFault =
-      member.node.role === "leader" && this.scenario.budgets.transfers === 0 && restartedMember(this.episode) === undefined;
+      member.node.role === "leader" &&
+      this.scenario.budgets.transfers === 0 &&
+      restartedMember(this.episode) === undefined;
     const faultCost = isExpectedFault ? 0 : 1;
     switch (kind) {
       case "tick": {
-        if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length) return null;
+        if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length)
+          return null;
         const isAhead = parts.some(({ up }, other) => up && node.ticks[other]! < node.ticks[i]!);
         const awaitsPeers = member.owedTicks > 0 && !member.cut;
         return isIdle && !isAhead && !awaitsPeers ? 0 : 1;
@@ -236,7 +274,9 @@ export class GuidedSearch {
       }
       case "propose": {
         const { role, term, log } = member.node;
-        return role === "leader" && lastIndex(log) < (this.lastIndexByTerm.get(term) ?? 0) ? 0 : null;
+        return role === "leader" && lastIndex(log) < (this.lastIndexByTerm.get(term) ?? 0)
+          ? 0
+          : null;
       }
       default:
         return 0;
@@ -279,12 +319,21 @@ export class GuidedSearch {
     const ticked = move.kind === "tick" ? 1 : 0;
     const ticks = node.ticks.with(i, node.ticks[i]! + ticked);
     const cursors = node.cursors.with(i, node.cursors[i]! + printed);
-    const zone = this.timing.step(node.zone, node, { ticks, cursors }, (member) => node.state.parts[member]!.up);
+    const zone = this.timing.step(
+      node.zone,
+      node,
+      { ticks, cursors },
+      (member) => node.state.parts[member]!.up,
+    );
     if (zone === null) return null;
     const [step] = stepsOf(this.cluster, node.state, i, move, []);
     if (step === undefined) return null;
     return {
-      scenario: node.scenario, state: step.after, zone, ticks, cursors,
+      scenario: node.scenario,
+      state: step.after,
+      zone,
+      ticks,
+      cursors,
       matchedLines: node.matchedLines + printed,
       silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
       previous: { node, action: move.action },

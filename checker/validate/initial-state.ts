@@ -20,7 +20,9 @@ export function deriveInitialState(episode: LogEpisode): StartingMember[] {
   const { members } = episode;
   const states = members.map((member) => ({ ...member.before, ...inferFromLaterLines(member) }));
   const following = states.filter(({ lead = "0" }) => lead !== "0");
-  const latest = (following.length > 0 ? following : states).reduce((a, b) => ((b.term ?? 0) > (a.term ?? 0) ? b : a));
+  const latest = (following.length > 0 ? following : states).reduce((a, b) =>
+    (b.term ?? 0) > (a.term ?? 0) ? b : a,
+  );
   const leaderTerm = latest.term ?? 1;
   const leaderId = latest.lead ?? "0";
   const terms = states.map(({ term }) => term ?? leaderTerm);
@@ -29,9 +31,12 @@ export function deriveInitialState(episode: LogEpisode): StartingMember[] {
   const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
   const logged = loggedLogEnds(episode).filter(({ term }) => term <= maxEntryTerm);
   const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
-  const known = knownEnds.filter((end) => end !== undefined).sort((a, b) => a.term - b.term || a.last - b.last);
+  const known = knownEnds
+    .filter((end) => end !== undefined)
+    .sort((a, b) => a.term - b.term || a.last - b.last);
   let newest: LogEnd = known.at(-1) ?? { term: leaderTerm, last: 1 };
-  if (leaderId !== "0" && newest.term < leaderTerm) newest = { term: leaderTerm, last: newest.last + 1 };
+  if (leaderId !== "0" && newest.term < leaderTerm)
+    newest = { term: leaderTerm, last: newest.last + 1 };
 
   const logs = knownEnds.map((end) => buildLog(end ?? newest, known));
   const newestLog = buildLog(newest, known);
@@ -70,11 +75,15 @@ export function undoLatestWrites(cluster: readonly StartingMember[]): readonly S
   const running = current.filter(({ condition }) => condition === "up");
   const last = Math.min(...running.map(({ log }) => log.at(-1)!.last)) - 1;
   const canUndo = current.every((member) =>
-    running.includes(member) ? (member.log.at(-2)?.last ?? 0) < last : member.log.at(-1)!.last <= last,
+    running.includes(member)
+      ? (member.log.at(-2)?.last ?? 0) < last
+      : member.log.at(-1)!.last <= last,
   );
   if (leaderTerm === undefined || !canUndo) return cluster;
   return cluster.map((member) =>
-    running.includes(member) ? { ...member, commit: last, log: member.log.with(-1, { term: leaderTerm, last }) } : member,
+    running.includes(member)
+      ? { ...member, commit: last, log: member.log.with(-1, { term: leaderTerm, last }) }
+      : member,
   );
 }
 
@@ -85,12 +94,17 @@ export function loggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member:
     ["node", "logTerm", "index"],
     ["from", "messageLogTerm", "messageIndex"],
   ] as const;
-  const lines = [...episode.members.flatMap(({ restartLines }) => restartLines), ...episodeLines(episode)];
+  const lines = [
+    ...episode.members.flatMap(({ restartLines }) => restartLines),
+    ...episodeLines(episode),
+  ];
   return lines.flatMap((line) =>
     fieldNames
       .filter(([, term]) => term in line.fields)
       .map(([member, term, last]) => ({
-        member: textIn(line, member), term: numberIn(line, term), last: numberIn(line, last),
+        member: textIn(line, member),
+        term: numberIn(line, term),
+        last: numberIn(line, last),
       })),
   );
 }
@@ -101,7 +115,10 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   for (const { term, last } of sorted.toReversed()) {
     if (term >= runs[0]!.term) continue;
     const newer = [end, ...sorted].filter((other) => other.term > term);
-    runs.unshift({ term, last: Math.min(last, runs[0]!.last - 1, ...newer.map((other) => other.last - 1)) });
+    runs.unshift({
+      term,
+      last: Math.min(last, runs[0]!.last - 1, ...newer.map((other) => other.last - 1)),
+    });
   }
   return runs.filter(({ last }) => last > 0);
 }
@@ -116,5 +133,7 @@ function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedState {
     if (line.kind === "changedLeader") lead ??= textIn(line, "from");
     if (line.kind === "lostLeader") lead ??= textIn(line, "lead");
   }
-  return Object.fromEntries(Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined));
+  return Object.fromEntries(
+    Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined),
+  );
 }

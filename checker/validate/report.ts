@@ -10,7 +10,8 @@ const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
 
 /** Formats whether each member's log, taken on its own, conforms to the variant. */
 export function formatValidation(validation: Validation): string {
-  const { verdict, variant, lines, firstUnexplained, nearMisses, refutedBy, explainedBy } = validation;
+  const { verdict, variant, lines, firstUnexplained, nearMisses, refutedBy, explainedBy } =
+    validation;
   const headlines = {
     explained: `The logs conform to ${variant}`,
     unexplained: `The logs do not conform to ${variant}`,
@@ -20,7 +21,8 @@ export function formatValidation(validation: Validation): string {
   if (firstUnexplained !== null) {
     const { member, file, line, text } = firstUnexplained;
     output.push(`First impossible line (${member}, ${file}:${line}):`, `  ${text}`);
-    if (nearMisses.length > 0) output.push("Closest steps of the model, and why they do not match:");
+    if (nearMisses.length > 0)
+      output.push("Closest steps of the model, and why they do not match:");
     for (const { action, guard } of nearMisses) output.push(`  ${action}: ${guard}.`);
     output.push(
       refutedBy === "others"
@@ -31,7 +33,9 @@ export function formatValidation(validation: Validation): string {
   if (verdict !== "explained") {
     output.push("Longest conforming prefix:");
     for (const { member, lines: matched, of, last } of validation.longestPrefix) {
-      output.push(`  ${member}: ${matched} of ${of} lines${last === null ? "" : `, up to line ${last}`}`);
+      output.push(
+        `  ${member}: ${matched} of ${of} lines${last === null ? "" : `, up to line ${last}`}`,
+      );
     }
   }
   if (explainedBy.length > 0) {
@@ -73,7 +77,10 @@ export function formatReproduction(
     add("Result", `reproduced ${matched} in ${countOf(trace.steps.length, "step")} (${states})`);
     const end = leader === null ? "no leader" : `${leader.member} leads term ${leader.term}`;
     const seconds = (match.durationMs / 1000).toFixed(1);
-    add("Outcome", `${end} after ${seconds} s and ${countOf(match.electionRounds, "election round")}`);
+    add(
+      "Outcome",
+      `${end} after ${seconds} s and ${countOf(match.electionRounds, "election round")}`,
+    );
     if (trace.kind === "counterexample") add("Violates", trace.property);
   } else {
     add("Result", `not reproduced: the search ${stopReasons[stopReason]} (${states})`);
@@ -85,9 +92,13 @@ export function formatReproduction(
   }
   add("Network", networkText(trace));
   add("Assumed", describeAssumptions(trace));
-  add("Timers", `heartbeat ${tickMs} ms, election timeout ${tickMs * electionTick} ms (${timerSource})`);
+  add(
+    "Timers",
+    `heartbeat ${tickMs} ms, election timeout ${tickMs * electionTick} ms (${timerSource})`,
+  );
   add("Clocks", describeClocks(trace));
-  for (const [i, file] of files.entries()) output.push(`${i === 0 ? "  Trace     " : indent}${file}`);
+  for (const [i, file] of files.entries())
+    output.push(`${i === 0 ? "  Trace     " : indent}${file}`);
   return output.join("\n");
 }
 
@@ -102,7 +113,9 @@ function describeAssumptions({ steps }: Trace): string {
   }
   const writes = steps.filter(({ action }) => action.kind === "propose").length;
   if (writes > 0) assumptions.push(countOf(writes, "client write"));
-  return assumptions.length === 0 ? "no further crash, partition, message loss or client write" : assumptions.join(", ");
+  return assumptions.length === 0
+    ? "no further crash, partition, message loss or client write"
+    : assumptions.join(", ");
 }
 
 function describeClocks({ history }: Trace): string {

@@ -57,12 +57,18 @@ export function reproduceEpisode(
   };
   const lines = episodeLines(episode);
   const { setup, path } = findStrictestSetup(variant, best.scenario, actions);
-  const electionRounds = path.filter(({ events }) => events.some(({ kind }) => kind === "becameCandidate")).length;
+  const electionRounds = path.filter(({ events }) =>
+    events.some(({ kind }) => kind === "becameCandidate"),
+  ).length;
   const summary = `it prints ${best.matchedLines} of the ${lines.length} election lines in the logs`;
   const trace =
     stopReason === null && electionRounds > 1
       ? recordRoundsCounterexample(setup, actions, electionRounds)
-      : recordTrace({ ...setup, kind: "walk", property: "MatchesLogs", reason: summary }, machineOf(clusterOf(setup)), path);
+      : recordTrace(
+          { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
+          machineOf(clusterOf(setup)),
+          path,
+        );
 
   const cite = ({ fields, line }: Awaited): EpisodeMatch["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
@@ -88,7 +94,10 @@ export function reproduceEpisode(
       electionTick: timers.electionTick,
       electionRounds,
       durationMs: history.stepTimesMs.at(-1) ?? 0,
-      leader: leader === undefined ? null : { member: episode.members[leader.id - 1]!.name, term: leader.term },
+      leader:
+        leader === undefined
+          ? null
+          : { member: episode.members[leader.id - 1]!.name, term: leader.term },
       states,
       stopReason,
     },
@@ -98,7 +107,8 @@ export function reproduceEpisode(
 function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSettings): Scenario {
   const cluster = deriveInitialState(episode);
   const restarted = restartedMember(episode);
-  const moment = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
+  const moment =
+    restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
     name: "rejoin",
     own: "from-logs",
@@ -115,11 +125,13 @@ function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSett
 }
 
 function locateMatchedLines({ members }: LogEpisode, nodes: readonly MatchNode[]) {
-  return nodes.slice(1).flatMap(({ cursors }, step) =>
-    members
-      .flatMap(({ lines }, i) => lines?.slice(nodes[step]!.cursors[i], cursors[i]) ?? [])
-      .map(({ line }) => ({ step, ...line.place })),
-  );
+  return nodes
+    .slice(1)
+    .flatMap(({ cursors }, step) =>
+      members
+        .flatMap(({ lines }, i) => lines?.slice(nodes[step]!.cursors[i], cursors[i]) ?? [])
+        .map(({ line }) => ({ step, ...line.place })),
+    );
 }
 
 /** Returns the smallest fault budgets and the most orderly network that allow a sequence of actions. */
@@ -128,15 +140,21 @@ function findStrictestSetup(
   searched: Scenario,
   actions: readonly Action[],
 ): { setup: Setup; path: MachineStep[] } {
-  const count = (kind: Action["kind"]): number => actions.filter((action) => action.kind === kind).length;
-  const faulty = actions.filter(({ kind }) => kind === "crash" || kind === "isolate").map(({ member }) => member);
+  const count = (kind: Action["kind"]): number =>
+    actions.filter((action) => action.kind === kind).length;
+  const faulty = actions
+    .filter(({ kind }) => kind === "crash" || kind === "isolate")
+    .map(({ member }) => member);
   const scenario = {
     ...searched,
     targets: [...new Set(faulty)],
     budgets: {
       ...noFaults,
-      crashes: count("crash"), partitions: count("isolate"), heals: count("heal"),
-      proposals: count("propose"), transfers: count("transfer"),
+      crashes: count("crash"),
+      partitions: count("isolate"),
+      heals: count("heal"),
+      proposals: count("propose"),
+      transfers: count("transfer"),
     },
   };
   for (const skew of [1, 2, "async"] as const) {
@@ -165,7 +183,11 @@ function takeActions(machine: Machine, actions: readonly Action[]): MachineStep[
 }
 
 /** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
-function recordRoundsCounterexample(given: Setup, actions: readonly Action[], rounds: number): Trace {
+function recordRoundsCounterexample(
+  given: Setup,
+  actions: readonly Action[],
+  rounds: number,
+): Trace {
   // The model counts campaigns only where they are bounded.
   const setup = { ...given, regime: overrideConfig(given.regime, { maxCampaigns: rounds }) };
   const property = propertyNamed(`ElectionRounds:${rounds - 1}`)!;

@@ -64,18 +64,25 @@ export class EpisodeTiming {
    *
    * @param isRunning - Whether a member, given by index, was running before the step.
    */
-  step(zone: Zone, before: MatchPosition, after: MatchPosition, isRunning: (member: number) => boolean): Zone | null {
+  step(
+    zone: Zone,
+    before: MatchPosition,
+    after: MatchPosition,
+    isRunning: (member: number) => boolean,
+  ): Zone | null {
     const next = zone.clone();
     next.advance(now);
     for (const [i, { lines }] of this.members.entries()) {
       // Time cannot pass the next tick or the next line of any member.
       const dueMs = before.ticks[i]! * this.tickMs;
       const minMs = after.ticks[i] === before.ticks[i] ? -Infinity : dueMs;
-      if (isRunning(i) && !next.constrain(now, firstTick(i), minMs, dueMs + this.toleranceMs)) return null;
+      if (isRunning(i) && !next.constrain(now, firstTick(i), minMs, dueMs + this.toleranceMs))
+        return null;
       for (let line = before.cursors[i]!; line <= after.cursors[i]!; line += 1) {
         const [earliest, latest] = this.window(lines?.[line]);
         const isPrinted = line < after.cursors[i]!;
-        if (!next.constrain(now, clockZero(i), isPrinted ? earliest : -Infinity, latest)) return null;
+        if (!next.constrain(now, clockZero(i), isPrinted ? earliest : -Infinity, latest))
+          return null;
       }
     }
     return next;
@@ -87,7 +94,10 @@ export class EpisodeTiming {
    * @param positions - The initial position and the position after each step.
    * @returns The time of each step since the start, and each timestamped member's clock at the start.
    */
-  solve(finalZone: Zone, positions: readonly MatchPosition[]): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
+  solve(
+    finalZone: Zone,
+    positions: readonly MatchPosition[],
+  ): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
     const zone = finalZone.clone();
     const middle = (variable: number): number =>
       Math.round((zone.max(variable, start) - zone.max(start, variable)) / 2);
@@ -95,9 +105,13 @@ export class EpisodeTiming {
     const clocks: [string, number][] = [];
     let referenceZero: number | undefined;
     for (const [i, { name, lines, clockOffset }] of this.members.entries()) {
-      if (!lines?.some(({ line }) => line.stamp !== null) || !Number.isFinite(middle(clockZero(i)))) continue;
+      if (!lines?.some(({ line }) => line.stamp !== null) || !Number.isFinite(middle(clockZero(i))))
+        continue;
       referenceZero ??= middle(clockZero(i)) - clockOffset.estimateMs;
-      clocks.push([name, 0 - zone.fix(clockZero(i), start, referenceZero + clockOffset.estimateMs)]);
+      clocks.push([
+        name,
+        0 - zone.fix(clockZero(i), start, referenceZero + clockOffset.estimateMs),
+      ]);
     }
     const phases = this.members.map((_, i) => zone.fix(firstTick(i), start, middle(firstTick(i))));
 
@@ -106,7 +120,8 @@ export class EpisodeTiming {
     const stepTimesMs = positions.slice(1).map((after, step) => {
       const before = positions[step]!;
       for (const [i, { lines }] of this.members.entries()) {
-        if (after.ticks[i] !== before.ticks[i]) timeMs = Math.max(timeMs, phases[i]! + before.ticks[i]! * this.tickMs);
+        if (after.ticks[i] !== before.ticks[i])
+          timeMs = Math.max(timeMs, phases[i]! + before.ticks[i]! * this.tickMs);
         for (const line of lines?.slice(before.cursors[i], after.cursors[i]) ?? []) {
           timeMs = Math.max(timeMs, this.window(line)[0] - zone.max(start, clockZero(i)));
         }

@@ -1,12 +1,25 @@
 /** The cluster as a system to explore: members with their inbound channels, and the environment. */
 
 import {
-  actionKinds, bounds, boundsWithReads, demandKey, environmentKey, guard, observeEnvironment,
+  actionKinds,
+  bounds,
+  boundsWithReads,
+  demandKey,
+  environmentKey,
+  guard,
+  observeEnvironment,
 } from "./environment.ts";
 import { noDemand } from "./effect.ts";
 import type { Spending } from "./environment.ts";
 import {
-  carries, hasRoomFrom, memberKey, memberNameOf, messageKey, newNames, observeMember, withMessage,
+  carries,
+  hasRoomFrom,
+  memberKey,
+  memberNameOf,
+  messageKey,
+  newNames,
+  observeMember,
+  withMessage,
 } from "./member.ts";
 import type { Member } from "./member.ts";
 import { hasHeard } from "../raft/election.ts";
@@ -37,15 +50,22 @@ export function wholeCluster(
   const bySlot = rulesBySlot(rules, scenario);
   const steps = stepsOf(bySlot, regime.reductions.timeouts, names);
   const context: Context = {
-    bySlot, regime, steps, ampleOf,
+    bySlot,
+    regime,
+    steps,
+    ampleOf,
     isTarget: (slot) => scenario.targets.includes(slot + 1),
-    isPossible: (spending) => (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
-    breakages: scenario, changes: changesOf(scenario, rules),
+    isPossible: (spending) =>
+      (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
+    breakages: scenario,
+    changes: changesOf(scenario, rules),
   };
   const hasClients = initial.shared.clients !== undefined;
   const moves = movesIn(context, hasClients);
   return {
-    name, slots: rules.members.length, initial: [initial],
+    name,
+    slots: rules.members.length,
+    initial: [initial],
     members: scenarioIdentities(scenario),
     partKey: memberKey,
     partName: memberNameOf(names),
@@ -61,7 +81,11 @@ export function wholeCluster(
     observeShared: observeEnvironment,
     actionKinds: kindsIn(scenario),
     bounds: hasClients ? boundsWithReads : bounds,
-    steps, carries, hasHeard, rules, bySlot,
+    steps,
+    carries,
+    hasHeard,
+    rules,
+    bySlot,
     abstraction: "none",
     atRest: (_slot, member) => member,
   };
@@ -96,10 +120,14 @@ function receive(member: Member, message: Message, regime: Regime): Received {
     return { outcomes: [{ part: member, demand: null }], refusedBy: null };
   }
   if (member.stalled !== undefined) {
-    return { outcomes: [{ part: withMessage(member, message, regime), demand: null }], refusedBy: null };
+    return {
+      outcomes: [{ part: withMessage(member, message, regime), demand: null }],
+      refusedBy: null,
+    };
   }
   if (!hasRoomFrom(member, message.from, regime)) return { outcomes: [], refusedBy: "capacity" };
-  const demand = regime.network.delay === "sync" ? { ...noDemand(member.node.id - 1), inFlight: 1 } : null;
+  const demand =
+    regime.network.delay === "sync" ? { ...noDemand(member.node.id - 1), inFlight: 1 } : null;
   return {
     outcomes: [{ part: withMessage(member, message, regime), demand }],
     refusedBy: null,

@@ -68,7 +68,10 @@ const removes = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
   node.applied !== undefined &&
   node.log.runs.some(
     ({ change, last }) =>
-      change?.kind === "remove" && change.member === node.id && last > applied && last <= (node.applied ?? 0),
+      change?.kind === "remove" &&
+      change.member === node.id &&
+      last > applied &&
+      last <= (node.applied ?? 0),
   );
 
 /** The move that takes this action, from the step of the rules. */
@@ -76,7 +79,10 @@ export function effectOf(
   action: Action,
   slot: number,
   member: Member,
-  { step: { events, sent, panic, readStates }, result }: { readonly step: Step; readonly result: Result },
+  {
+    step: { events, sent, panic, readStates },
+    result,
+  }: { readonly step: Step; readonly result: Result },
   { clock, spends, sender, taken }: SideEffects,
 ): MemberMove {
   const { kind } = action;
@@ -131,7 +137,11 @@ function withoutUnread(node: NodeState): NodeState {
 }
 
 /** A move of the environment, in which the rules do not run. */
-export const environmentMove = (action: Action, part: Member, demand: Demand | null): MemberMove => ({
+export const environmentMove = (
+  action: Action,
+  part: Member,
+  demand: Demand | null,
+): MemberMove => ({
   action,
   kind: action.kind,
   part,

@@ -89,7 +89,9 @@ export const environmentKey = (environment: Environment): string => {
   const { clocks, left, campaigns, stepDowns, inFlight } = environment;
   const spent = spendings.map((name) => left[name]).join();
   const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
-  return environment.clients === undefined ? key : `${key} ${clientsKey(environment.clients, left)}`;
+  return environment.clients === undefined
+    ? key
+    : `${key} ${clientsKey(environment.clients, left)}`;
 };
 
 const clientsKey = ({ committed, floors, stale }: Clients, left: Left): string =>
@@ -122,7 +124,11 @@ export function guard(
 ): { shared: Environment; marks: number; refusedBy: null } | { shared: null; refusedBy: string } {
   const { spends } = demand;
   const { clients } = environment;
-  if (clients !== undefined && regime.reductions.abstraction === "reads" && isOver(clients, environment.left)) {
+  if (
+    clients !== undefined &&
+    regime.reductions.abstraction === "reads" &&
+    isOver(clients, environment.left)
+  ) {
     return { shared: null, refusedBy: "reads" };
   }
   const mayStillSpend = spends === null ? 1 : (environment.left[spends] ?? 0);
@@ -178,7 +184,9 @@ function clientsAfter(clients: Clients, { slot, read }: Demand): Clients {
 
 /** In lock step a member ticks only after those before it. */
 const isInTurn = ({ clocks }: Environment, { slot, clock }: Demand, { network }: Regime): boolean =>
-  network.delay !== "lockstep" || clock !== "ticks" || clocks.slice(0, slot).every((at) => at !== 0);
+  network.delay !== "lockstep" ||
+  clock !== "ticks" ||
+  clocks.slice(0, slot).every((at) => at !== 0);
 
 interface Clocks {
   readonly relative: readonly number[];
@@ -216,7 +224,10 @@ function clockAfter(at: number, clock: NonNullable<Demand["clock"]>): number {
 }
 
 /** The environment with what belongs to members in new slots. */
-export function renamedEnvironment(environment: Environment, slots: readonly number[]): Environment {
+export function renamedEnvironment(
+  environment: Environment,
+  slots: readonly number[],
+): Environment {
   const placed = <Value>(values: readonly Value[], none: Value): readonly Value[] =>
     values.map((_, slot) => values[slots.indexOf(slot)] ?? none);
   const { clocks, clients } = environment;
@@ -226,7 +237,11 @@ export function renamedEnvironment(environment: Environment, slots: readonly num
   const slot = slots[stale?.slot ?? 0] ?? 0;
   return {
     ...renamed,
-    clients: { ...clients, floors: placed(clients.floors, noIndex), stale: stale && { ...stale, slot } },
+    clients: {
+      ...clients,
+      floors: placed(clients.floors, noIndex),
+      stale: stale && { ...stale, slot },
+    },
   };
 }
 
@@ -262,7 +277,12 @@ export const actionKinds = [
 
 export type Action =
   /** `fires`: does an open timeout that this tick reaches expire? false where it does not matter. */
-  | { readonly kind: "tick"; readonly member: NodeId; readonly fires: boolean; readonly draws: Draws }
+  | {
+      readonly kind: "tick";
+      readonly member: NodeId;
+      readonly fires: boolean;
+      readonly draws: Draws;
+    }
   /** "duplicate" delivers a message and leaves a copy in the channel. */
   | {
       readonly kind: "deliver" | "duplicate";
@@ -295,7 +315,11 @@ export type Action =
     }
   | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
   /** Of one link, or of all links of the member. */
-  | { readonly kind: "isolate" | "cut" | "heal"; readonly member: NodeId; readonly link?: BrokenLink }
+  | {
+      readonly kind: "isolate" | "cut" | "heal";
+      readonly member: NodeId;
+      readonly link?: BrokenLink;
+    }
   /** It stands still while the others tick once; in the end it goes on. */
   | { readonly kind: "stall" | "resume"; readonly member: NodeId }
   | {

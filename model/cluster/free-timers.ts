@@ -41,7 +41,10 @@ export interface FreeTick {
   readonly spends: Spending;
 }
 
-export function freeTicks(member: Member, { checkQuorum, electionTick }: Rules): readonly FreeTick[] {
+export function freeTicks(
+  member: Member,
+  { checkQuorum, electionTick }: Rules,
+): readonly FreeTick[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: false }));
@@ -75,7 +78,9 @@ export function withFreeTimers(
     const [outcome] = steps.outcomes(node, { kind: "deliver", message });
     if (outcome === undefined) return false;
     const { sent, readStates, node: after } = outcome.step;
-    return sent.length === 0 && readStates === undefined && nodeKey(timeless(after)) === nodeKey(node);
+    return (
+      sent.length === 0 && readStates === undefined && nodeKey(timeless(after)) === nodeKey(node)
+    );
   };
   return memoizedByObject((member) => {
     if (!member.up) return member;

@@ -3,7 +3,18 @@
 import { maxDelayTicks } from "./regime.ts";
 import type { Message } from "../raft/message.ts";
 import type {
-  Ballot, Base, Index, Log, Membership, NodeId, NodeState, Progress, Reads, Role, EntryRun, Term,
+  Ballot,
+  Base,
+  Index,
+  Log,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+  Reads,
+  Role,
+  EntryRun,
+  Term,
 } from "../raft/node.ts";
 import { memoizedByObject } from "../memoized.ts";
 import { noNode } from "../raft/node.ts";
@@ -85,45 +96,50 @@ const progressKey = (progress: Progress): string =>
 
 const readsKey = ({ pending, postponed, count }: Reads): string => {
   const asked = pending.map(
-    ({ context, from, index, acks, number }) => `${context}:${from}:${index}:${acks.join(".")}:${number}`,
+    ({ context, from, index, acks, number }) =>
+      `${context}:${from}:${index}:${acks.join(".")}:${number}`,
   );
   return `reads ${asked.join()};${postponed.map(({ context, from }) => `${context}:${from}`).join()};${count}`;
 };
 
-export const nodeKey: (node: NodeState) => string = memoizedByObject(keyOf<NodeState>({
-  id: String,
-  term: String,
-  vote: String,
-  lead: String,
-  role: String,
-  electionElapsed: String,
-  heartbeatElapsed: String,
-  timeout: String,
-  timeoutOpen: String,
-  votes: (votes) => votes.map(ballotKey).join(),
-  leadTransferee: String,
-  pendingConfIndex: String,
-  commit: String,
-  applied: ifThere,
-  log: logKey,
-  progress: (progress) => progress.map(progressKey).join(),
-  reads: (reads) => reads && readsKey(reads),
-}));
+export const nodeKey: (node: NodeState) => string = memoizedByObject(
+  keyOf<NodeState>({
+    id: String,
+    term: String,
+    vote: String,
+    lead: String,
+    role: String,
+    electionElapsed: String,
+    heartbeatElapsed: String,
+    timeout: String,
+    timeoutOpen: String,
+    votes: (votes) => votes.map(ballotKey).join(),
+    leadTransferee: String,
+    pendingConfIndex: String,
+    commit: String,
+    applied: ifThere,
+    log: logKey,
+    progress: (progress) => progress.map(progressKey).join(),
+    reads: (reads) => reads && readsKey(reads),
+  }),
+);
 
-export const messageKey: (message: Message) => string = memoizedByObject(keyOf<Message>({
-  type: String,
-  from: String,
-  to: String,
-  term: String,
-  logTerm: String,
-  index: String,
-  commit: String,
-  reject: String,
-  rejectHint: String,
-  entries: runsKey,
-  context: String,
-  membership: (membership) => membership && membershipKey(membership),
-}));
+export const messageKey: (message: Message) => string = memoizedByObject(
+  keyOf<Message>({
+    type: String,
+    from: String,
+    to: String,
+    term: String,
+    logTerm: String,
+    index: String,
+    commit: String,
+    reject: String,
+    rejectHint: String,
+    entries: runsKey,
+    context: String,
+    membership: (membership) => membership && membershipKey(membership),
+  }),
+);
 
 export interface Envelope {
   readonly message: Message;
@@ -188,7 +204,10 @@ export const memberKey: (member: Member) => string = memberTextOf(nodeKey, messa
 
 /** A short text, for users of the same `Names`. */
 export const memberNameOf = ({ node, message }: Names): ((member: Member) => string) =>
-  memberTextOf((of) => String(node(of)), (of) => String(message(of)));
+  memberTextOf(
+    (of) => String(node(of)),
+    (of) => String(message(of)),
+  );
 
 export const memberOf = (node: NodeState): Member => ({
   node,
@@ -203,7 +222,8 @@ export const memberOf = (node: NodeState): Member => ({
 
 /** Does a message from one member reach another, as far as this member's links show? */
 export const carries = ({ node, cut, broken = [] }: Member, from: NodeId, to: NodeId): boolean =>
-  !cut && !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
+  !cut &&
+  !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
 
 /** The member with one of its links broken or healed. */
 export function withLink(member: Member, link: BrokenLink, isBroken: boolean): Member {
@@ -246,7 +266,10 @@ export function mayTick(member: Member, { network }: Regime): boolean {
  * Positions in the inbox whose message may be delivered next: the first of each channel, or each distinct
  * one.
  */
-export function deliverable({ inbox }: Member, { network: { order, delay } }: Regime): readonly number[] {
+export function deliverable(
+  { inbox }: Member,
+  { network: { order, delay } }: Regime,
+): readonly number[] {
   const byGroup = order === "fifo" ? bySender : bySenderAndText;
   const positions: number[] = [];
   // The inbox is in this order, so equal messages are neighbours.
@@ -259,8 +282,10 @@ export function deliverable({ inbox }: Member, { network: { order, delay } }: Re
 }
 
 /** As a channel keeps them; without order, equal contents give equal lists. */
-export const ordered = (inbox: readonly Envelope[], { network: { order } }: Regime): readonly Envelope[] =>
-  inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
+export const ordered = (
+  inbox: readonly Envelope[],
+  { network: { order } }: Regime,
+): readonly Envelope[] => inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
 
 const bySender = (a: Envelope, b: Envelope): number => a.message.from - b.message.from;
 

@@ -3,7 +3,13 @@
 import { marks } from "./environment.ts";
 import type { Action, Demand, Spending } from "./environment.ts";
 import {
-  effectOf, crashed, noDemand, noSideEffects, resultOf, spending, environmentMove,
+  effectOf,
+  crashed,
+  noDemand,
+  noSideEffects,
+  resultOf,
+  spending,
+  environmentMove,
 } from "./effect.ts";
 import type { SideEffects, MemberMove, Result } from "./effect.ts";
 import { freeTicks } from "./free-timers.ts";
@@ -39,7 +45,10 @@ export interface Context {
 
 /** Which of these moves may come before all others (reductions/ample.ts); null: none. */
 export type AmpleOf = (
-  slot: number, member: Member, moves: readonly MemberMove[], context: Context,
+  slot: number,
+  member: Member,
+  moves: readonly MemberMove[],
+  context: Context,
 ) => number | null;
 
 export interface MemberMoves {
@@ -65,7 +74,11 @@ export function movesOf(slot: number, member: Member, context: Context): MemberM
     ...requests(slot, member, context),
     ...faults(slot, member, context),
   ];
-  return { moves, ample: context.ampleOf(slot, member, moves, context), refused: tickable ? [] : ["delay"] };
+  return {
+    moves,
+    ample: context.ampleOf(slot, member, moves, context),
+    refused: tickable ? [] : ["delay"],
+  };
 }
 
 /** One move for each way in which the step's timeouts can be drawn. */
@@ -99,11 +112,15 @@ function ticks(slot: number, member: Member, context: Context): readonly MemberM
 
 function ticksAtAnyTime(slot: number, member: Member, context: Context): readonly MemberMove[] {
   const all = freeTicks(member, rulesAt(context.bySlot, slot));
-  return all.filter(({ spends }) => context.isPossible(spends)).flatMap(({ member: ready, fires, spends }) =>
-    movesOfStep(slot, ready, { kind: "tick", fires }, { ...noSideEffects, spends }, context, {
-      kind: "tick", member: member.node.id, fires,
-    }),
-  );
+  return all
+    .filter(({ spends }) => context.isPossible(spends))
+    .flatMap(({ member: ready, fires, spends }) =>
+      movesOfStep(slot, ready, { kind: "tick", fires }, { ...noSideEffects, spends }, context, {
+        kind: "tick",
+        member: member.node.id,
+        fires,
+      }),
+    );
 }
 
 /** A campaign of a member that is cut off spends budget; a pre-vote does not. */
@@ -179,7 +196,9 @@ function requests(slot: number, member: Member, context: Context): readonly Memb
   const { node } = member;
   const mayPropose = context.isPossible("proposals") && hasLead(node);
   const mayTransfer = context.isPossible("transfers") && node.role === "leader";
-  const targets = rulesAt(context.bySlot, slot).members.filter((to) => mayTransfer && to !== node.id);
+  const targets = rulesAt(context.bySlot, slot).members.filter(
+    (to) => mayTransfer && to !== node.id,
+  );
   const request = (input: OpenInput, spends: Spending, action: Undrawn<Action>) =>
     movesOfStep(slot, member, input, { ...noSideEffects, spends }, context, action);
   const proposed = mayPropose
@@ -211,7 +230,9 @@ function readRequests(slot: number, member: Member, context: Context): readonly 
   const { kind, context: id, member: after } = asking;
   const effects = { ...noSideEffects, spends } as const;
   return movesOfStep(slot, after, { kind: "readIndex", context: id }, effects, context, {
-    kind, member: member.node.id, context: id,
+    kind,
+    member: member.node.id,
+    context: id,
   });
 }
 
@@ -234,7 +255,9 @@ function nextChange(node: NodeState, { changes, bySlot }: Context): Change | nul
       : voters.includes(member) || (kind === "addLearner" && learners.includes(member));
   const next = changes.find((change) => !isDone(change));
   if (next === undefined) return null;
-  const learner = learners.includes(next.member) ? progress.find(({ id }) => id === next.member) : undefined;
+  const learner = learners.includes(next.member)
+    ? progress.find(({ id }) => id === next.member)
+    : undefined;
   const isReady = learner === undefined || learner.match === lastIndex(log);
   return isReady || next.kind === "remove" ? next : null;
 }
@@ -246,7 +269,8 @@ function faults(slot: number, member: Member, context: Context): readonly Member
     demand: Demand | null,
   ): MemberMove => environmentMove({ kind, member: member.node.id }, part, demand);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
-  const isAllowed = (spends: Spending): boolean => context.isTarget(slot) && context.isPossible(spends);
+  const isAllowed = (spends: Spending): boolean =>
+    context.isTarget(slot) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): Demand => ({
@@ -262,9 +286,13 @@ function faults(slot: number, member: Member, context: Context): readonly Member
   const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
   const missing: Demand = { ...breaking("partitions", 0), clock: "ticks" };
   return [
-    ...(mayConnect ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)] : []),
+    ...(mayConnect
+      ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)]
+      : []),
     ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
-    ...(mayCut && pauseTicks === undefined ? [fault("isolate", cutOff, breaking("partitions", waiting))] : []),
+    ...(mayCut && pauseTicks === undefined
+      ? [fault("isolate", cutOff, breaking("partitions", waiting))]
+      : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
       ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
@@ -280,9 +308,15 @@ function linkFaults(slot: number, member: Member, context: Context): readonly Me
   return own.flatMap(({ to, oneWay }) => {
     const link = { to, oneWay };
     const isBroken = member.broken?.some((known) => known.to === to) === true;
-    const [kind, spends] = isBroken ? (["heal", "heals"] as const) : (["cut", "partitions"] as const);
+    const [kind, spends] = isBroken
+      ? (["heal", "heals"] as const)
+      : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
-    const demand: Demand = { ...noDemand(slot), clock: "waits", spends: unlimitedFaults === true ? null : spends };
+    const demand: Demand = {
+      ...noDemand(slot),
+      clock: "waits",
+      spends: unlimitedFaults === true ? null : spends,
+    };
     const action = { kind, member: member.node.id, link } as const;
     return [environmentMove(action, withLink(member, link, !isBroken), demand)];
   });
@@ -388,7 +422,11 @@ function everyDraw(
   run: RunStep,
 ): readonly Draws[] {
   const first = rules.electionTick;
-  const { drawn } = run(node, input, Array.from({ length: mostDraws }, () => first));
+  const { drawn } = run(
+    node,
+    input,
+    Array.from({ length: mostDraws }, () => first),
+  );
   const timeouts = Array.from({ length: first }, (_, at) => first + at);
   let choices: readonly (readonly number[])[] = [[]];
   for (let at = 0; at < drawn; at += 1) {

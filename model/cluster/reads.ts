@@ -40,14 +40,22 @@ export function nextRequest(member: Member, { repeatedRead }: Rules): Asking | n
   const keepsId = isRepeated && repeatedRead === "sameId";
   const context = keepsId ? first : `${node.id}.${count + 1}`;
   const after = keepsId ? reading : { count: count + 1, waiting: [...waiting, context] };
-  return { kind: isRepeated ? "readAgain" : "read", context, member: { ...member, reading: after } };
+  return {
+    kind: isRepeated ? "readAgain" : "read",
+    context,
+    member: { ...member, reading: after },
+  };
 }
 
 /**
  * The moves of a member, with what its server and its clients learn of each. `isAlwaysTold`: the
  * environment must allow each move, even if clients learn nothing.
  */
-export const withAnswers = (found: MemberMoves, before: Member, isAlwaysTold: boolean): MemberMoves => ({
+export const withAnswers = (
+  found: MemberMoves,
+  before: Member,
+  isAlwaysTold: boolean,
+): MemberMoves => ({
   ...found,
   moves: found.moves.map((move) => answered(move, before, isAlwaysTold)),
 });
@@ -65,7 +73,11 @@ function answered(move: MemberMove, before: Member, isAlwaysTold: boolean): Memb
   const isSame = isWaiting || reading.waiting.length === 0;
   const next = isSame ? part : { ...part, reading: { ...reading, waiting: [] } };
   if (!isAlwaysTold && !changesClients(read, before)) return { ...move, part: next };
-  return { ...move, part: next, demand: { ...(move.demand ?? noDemand(before.node.id - 1)), read } };
+  return {
+    ...move,
+    part: next,
+    demand: { ...(move.demand ?? noDemand(before.node.id - 1)), read },
+  };
 }
 
 /** Does the environment have to know of this? */

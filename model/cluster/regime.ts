@@ -57,18 +57,34 @@ export interface Regime {
 export type ConfigOverrides = Partial<NetworkModel & SearchBounds & Reductions>;
 
 const groupOfField = {
-  delay: "network", order: "network", loss: "network", dup: "network", skew: "network", timers: "network",
-  capacity: "bounds", maxCampaigns: "bounds", countedStepDowns: "bounds",
-  timeouts: "reductions", termNormalization: "reductions", por: "reductions", symmetry: "reductions",
+  delay: "network",
+  order: "network",
+  loss: "network",
+  dup: "network",
+  skew: "network",
+  timers: "network",
+  capacity: "bounds",
+  maxCampaigns: "bounds",
+  countedStepDowns: "bounds",
+  timeouts: "reductions",
+  termNormalization: "reductions",
+  por: "reductions",
+  symmetry: "reductions",
   abstraction: "reductions",
 } as const satisfies Record<keyof ConfigOverrides, keyof Regime>;
 
 /** Copies the three groups of `base`, which may be a trace or a result, and replaces the given fields. */
 export function overrideConfig(base: Regime, overrides: ConfigOverrides = {}): Regime {
-  const config = { network: { ...base.network }, bounds: { ...base.bounds }, reductions: { ...base.reductions } };
+  const config = {
+    network: { ...base.network },
+    bounds: { ...base.bounds },
+    reductions: { ...base.reductions },
+  };
   for (const [field, value] of Object.entries(overrides)) {
-    if (!Object.hasOwn(groupOfField, field)) throw new Error(`unknown configuration field "${field}"`);
-    if (value !== undefined) Object.assign(config[groupOfField[field as keyof ConfigOverrides]], { [field]: value });
+    if (!Object.hasOwn(groupOfField, field))
+      throw new Error(`unknown configuration field "${field}"`);
+    if (value !== undefined)
+      Object.assign(config[groupOfField[field as keyof ConfigOverrides]], { [field]: value });
   }
   return config;
 }
@@ -115,7 +131,8 @@ export const readBudgets = {
 };
 
 export interface Budgets
-  extends Readonly<Record<keyof typeof clusterBudgets, number>>,
+  extends
+    Readonly<Record<keyof typeof clusterBudgets, number>>,
     Readonly<Partial<Record<keyof typeof readBudgets, number>>> {}
 
 /** Each kind of step, so many times. */

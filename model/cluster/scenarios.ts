@@ -4,7 +4,16 @@ import { initialEnvironment } from "./environment.ts";
 import type { Environment } from "./environment.ts";
 import { freshNode } from "../raft/restart.ts";
 import { index, noIndex, noNode, noTerm, nodeId, term } from "../raft/node.ts";
-import type { Change, Index, Log, Membership, NodeId, NodeState, Progress, Term } from "../raft/node.ts";
+import type {
+  Change,
+  Index,
+  Log,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+  Term,
+} from "../raft/node.ts";
 import { memberOf, withLink } from "./member.ts";
 import type { BrokenLink, Member } from "./member.ts";
 import { noFaults } from "./regime.ts";
@@ -98,21 +107,24 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "rejoin",
-    description: "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
+    description:
+      "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
     budgets: noFaults,
     targets: [],
   },
   {
     ...incident,
     name: "rejoin-far-behind",
-    description: "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
+    description:
+      "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
     budgets: noFaults,
     targets: [],
   },
   {
     ...incident,
     name: "partition",
-    description: "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
+    description:
+      "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
     budgets: { ...noFaults, crashes: 1, restarts: 1, partitions: 1, heals: 1, soloCampaigns: 1 },
     targets: [2],
   },
@@ -127,7 +139,8 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "bootstrap",
-    description: "A new cluster: no term, no log, no leader; any member may crash and restart once.",
+    description:
+      "A new cluster: no term, no log, no leader; any member may crash and restart once.",
     term: 0,
     ...coarse,
     budgets: { ...noFaults, crashes: 1, restarts: 1 },
@@ -136,7 +149,8 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "figure-8",
-    description: "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
+    description:
+      "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
     term: 4,
     ...coarse,
     budgets: { ...noFaults, proposals: 1 },
@@ -146,7 +160,8 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "replace-member",
-    description: "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
+    description:
+      "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
     members: 4,
     electionTick: 3,
     budgets: { ...noFaults, crashes: 1 },
@@ -166,7 +181,8 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "reads",
-    description: "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
+    description:
+      "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
     budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
     targets: [3],
   },
@@ -183,13 +199,16 @@ const incidentMembers: readonly Identity[] = [
 ];
 
 /** Those of the incident first. */
-export const identities = (members: number): readonly Identity[] => incidentMembers.slice(0, members);
+export const identities = (members: number): readonly Identity[] =>
+  incidentMembers.slice(0, members);
 
 /** Returns the members of a scenario. One derived from logs has the real names and ids. */
 export const scenarioIdentities = ({ members, cluster }: Scenario): readonly Identity[] =>
   identities(members).map((standard, i) => {
     const given = cluster?.[i];
-    return given?.id === undefined ? standard : { node: standard.node, name: given.name, id: given.id };
+    return given?.id === undefined
+      ? standard
+      : { node: standard.node, name: given.name, id: given.id };
   });
 
 export const settingsOf = (scenario: Scenario): Settings => ({
@@ -207,7 +226,9 @@ export interface Start {
 
 /** The rules of each member, by slot. */
 export const rulesBySlot = (rules: Rules, { memberOverrides = {} }: Scenario): readonly Rules[] =>
-  rules.members.map((id) => (memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] }));
+  rules.members.map((id) =>
+    memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] },
+  );
 
 export function initialState(rules: Rules, scenario: Scenario, regime: Regime): Start {
   const bySlot = rulesBySlot(rules, scenario);
@@ -223,11 +244,16 @@ export function initialState(rules: Rules, scenario: Scenario, regime: Regime): 
 /** A member at the start, as plain data; its position in the list is its number. */
 type Given = Omit<StartingMember, "name">;
 
-function initialMembers(bySlot: readonly Rules[], rules: Rules, scenario: Scenario): readonly Member[] {
+function initialMembers(
+  bySlot: readonly Rules[],
+  rules: Rules,
+  scenario: Scenario,
+): readonly Member[] {
   const { cluster, steps } = scenario;
   const { members } = rules;
   // Where the membership may change, the logs say who is a member.
-  const mayChange = steps !== undefined || cluster?.some(({ log }) => log.some(({ change }) => change));
+  const mayChange =
+    steps !== undefined || cluster?.some(({ log }) => log.some(({ change }) => change));
   const voters = scenario.voters ?? (mayChange === true ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
@@ -260,7 +286,14 @@ function memberOfScenario(id: NodeId, { name, term: at }: Scenario, rules: Rules
       if (id === rejoinerId) {
         // Terms 151, 152, 151: it campaigned alone, voted for itself, and has just restarted.
         const log = [{ term: at, last: staleIndex }];
-        return { ...healthy, condition: "restarted", term: at + 1, vote: id, commit: staleIndex, log };
+        return {
+          ...healthy,
+          condition: "restarted",
+          term: at + 1,
+          vote: id,
+          commit: staleIndex,
+          log,
+        };
       }
       return name === "rejoin" ? healthy : { ...healthy, compacted: freshIndex };
     case "bootstrap":
@@ -279,12 +312,23 @@ function memberOfScenario(id: NodeId, { name, term: at }: Scenario, rules: Rules
 
 /** A member that has this leader, or leads, and whose log ends at `last`; all of it is committed. */
 const following = (leader: NodeId, at: number, last: number, id: NodeId): Given => ({
-  condition: "up", role: id === leader ? "leader" : "follower", term: at, vote: leader, lead: leader,
-  commit: last, log: [{ term: at, last }],
+  condition: "up",
+  role: id === leader ? "leader" : "follower",
+  term: at,
+  vote: leader,
+  lead: leader,
+  commit: last,
+  log: [{ term: at, last }],
 });
 
 const neverRun: Given = {
-  condition: "up", role: "follower", term: 0, vote: noNode, lead: noNode, commit: 0, log: [],
+  condition: "up",
+  role: "follower",
+  term: 0,
+  vote: noNode,
+  lead: noNode,
+  commit: 0,
+  log: [],
 };
 
 /**
@@ -293,7 +337,13 @@ const neverRun: Given = {
  */
 function memberOfFigure8(id: NodeId, { members }: Settings): Given {
   const [first = noNode] = members;
-  const other: Given = { ...neverRun, term: 4, vote: first, commit: 1, log: [{ term: 1, last: 1 }] };
+  const other: Given = {
+    ...neverRun,
+    term: 4,
+    vote: first,
+    commit: 1,
+    log: [{ term: 1, last: 1 }],
+  };
   if (id === first) {
     const log = [...other.log, { term: 2, last: 2 }, { term: 4, last: 3 }];
     return { ...other, role: "leader", lead: id, log };
@@ -306,7 +356,9 @@ function memberOfFigure8(id: NodeId, { members }: Settings): Given {
 const justElected = (member: Member): Member => {
   const { id, progress } = member.node;
   const unheard = (peer: Progress): Progress =>
-    peer.id === id ? peer : { ...replicating(peer.id, noIndex, true), next: index(2), state: "probe" };
+    peer.id === id
+      ? peer
+      : { ...replicating(peer.id, noIndex, true), next: index(2), state: "probe" };
   return { ...member, node: { ...member.node, progress: progress.map(unheard) } };
 };
 
@@ -342,7 +394,11 @@ export interface StartingMember {
   readonly lead: number;
   readonly commit: number;
   /** Entries of one term each, up to and including index `last`, from index 1 on. */
-  readonly log: readonly { readonly term: number; readonly last: number; readonly change?: Change }[];
+  readonly log: readonly {
+    readonly term: number;
+    readonly last: number;
+    readonly change?: Change;
+  }[];
   /** The log is compacted up to this index. */
   readonly compacted?: number;
   /** The member's hexadecimal id. Only scenarios derived from logs have it. */
@@ -400,7 +456,9 @@ function progressOf(
   const log = logOf(other);
   const match = agreedUpTo(own, log);
   const isCurrent = match === lastIndex(own) && match === lastIndex(log);
-  return isCurrent && other.condition === "up" ? replicating(peer, match, true) : probing(peer, match);
+  return isCurrent && other.condition === "up"
+    ? replicating(peer, match, true)
+    : probing(peer, match);
 }
 
 /** The last index up to which two logs are the same. */

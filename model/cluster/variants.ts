@@ -108,10 +108,14 @@ export const variants: readonly Variant[] = [
     "Only messages that leaders send can name a leader (58b98c6a1, first in 3.3.0).",
     { ...etcd314, higherTermLead: "leadersOnly" },
   ),
-  variant("etcd-3.1.4+no-tick-advance", "The election timer of a restarted member is not advanced.", {
-    ...etcd314,
-    restartTicks: "none",
-  }),
+  variant(
+    "etcd-3.1.4+no-tick-advance",
+    "The election timer of a restarted member is not advanced.",
+    {
+      ...etcd314,
+      restartTicks: "none",
+    },
+  ),
   variant(
     "etcd-3.1.4+late-tick-advance",
     "A restarted member's timer is advanced only once its peers connect (9680b8a15).",
@@ -121,11 +125,19 @@ export const variants: readonly Variant[] = [
     ...etcd314,
     checkQuorum: false,
   }),
-  variant("etcd-3.1.4+prevote", "Pre-vote as the library of 3.1.4 had it; its server never set it.", {
-    ...etcd314,
-    preVote: true,
-  }),
-  variant("etcd-3.4", "Its defaults: check-quorum, no pre-vote. Version 3.4.23 was recorded.", etcd34),
+  variant(
+    "etcd-3.1.4+prevote",
+    "Pre-vote as the library of 3.1.4 had it; its server never set it.",
+    {
+      ...etcd314,
+      preVote: true,
+    },
+  ),
+  variant(
+    "etcd-3.4",
+    "Its defaults: check-quorum, no pre-vote. Version 3.4.23 was recorded.",
+    etcd34,
+  ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
     ...etcd34,
     preVote: true,
@@ -139,20 +151,36 @@ export const variants: readonly Variant[] = [
     "With --pre-vote and --initial-election-tick-advance=false.",
     { ...etcd34, preVote: true, restartTicks: "none" },
   ),
-  ...withOptions("etcd-3.5", "Its defaults: check-quorum and pre-vote. Version 3.5.33 was recorded.", etcd35),
-  ...withOptions("etcd-3.6", "Its defaults, as in 3.5. Version 3.6.0 of the library was recorded.", etcd36),
-  variant("raft-basic", "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.", {
-    ...etcd34,
-    checkQuorum: false,
-    preVote: false,
-    answersOldLeader: "always",
-    restartTicks: "none",
-  }),
+  ...withOptions(
+    "etcd-3.5",
+    "Its defaults: check-quorum and pre-vote. Version 3.5.33 was recorded.",
+    etcd35,
+  ),
+  ...withOptions(
+    "etcd-3.6",
+    "Its defaults, as in 3.5. Version 3.6.0 of the library was recorded.",
+    etcd36,
+  ),
+  variant(
+    "raft-basic",
+    "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.",
+    {
+      ...etcd34,
+      checkQuorum: false,
+      preVote: false,
+      answersOldLeader: "always",
+      restartTicks: "none",
+    },
+  ),
 ];
 
 /** Of other programs than etcd: a question is about them only if it names them. */
 export const otherPrograms: readonly Variant[] = [
-  variant("hashicorp-raft-1.3", "The library of Consul, Nomad and Vault before pre-vote.", hashicorp13),
+  variant(
+    "hashicorp-raft-1.3",
+    "The library of Consul, Nomad and Vault before pre-vote.",
+    hashicorp13,
+  ),
   variant("hashicorp-raft-1.7", "The same with pre-vote, as in Nomad 1.9 and Vault 1.21.", {
     ...hashicorp13,
     preVote: true,
@@ -186,7 +214,9 @@ interface Changed {
  * What changed from patch to patch, beside the variant that has all other rules. From etcd's changelogs,
  * and the sources of `raft.go`, `v3_server.go` and `server.go` at each tag.
  */
-const releases: Readonly<Record<string, { readonly like: string; readonly changed: readonly Changed[] }>> = {
+const releases: Readonly<
+  Record<string, { readonly like: string; readonly changed: readonly Changed[] }>
+> = {
   "3.1": {
     like: "etcd-3.1.4",
     changed: [
@@ -203,8 +233,20 @@ const releases: Readonly<Record<string, { readonly like: string; readonly change
       { from: 42, rules: {} },
     ],
   },
-  "3.5": { like: "etcd-3.5", changed: [{ from: 0, rules: { repeatedRead: "sameId" } }, { from: 28, rules: {} }] },
-  "3.6": { like: "etcd-3.6", changed: [{ from: 0, rules: { repeatedRead: "sameId" } }, { from: 9, rules: {} }] },
+  "3.5": {
+    like: "etcd-3.5",
+    changed: [
+      { from: 0, rules: { repeatedRead: "sameId" } },
+      { from: 28, rules: {} },
+    ],
+  },
+  "3.6": {
+    like: "etcd-3.6",
+    changed: [
+      { from: 0, rules: { repeatedRead: "sameId" } },
+      { from: 9, rules: {} },
+    ],
+  },
 };
 
 /**
@@ -212,7 +254,8 @@ const releases: Readonly<Record<string, { readonly like: string; readonly change
  * version is not modelled.
  */
 export function releaseNamed(name: string): Variant | null {
-  const [, minor = "", patch, options = ""] = /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
+  const [, minor = "", patch, options = ""] =
+    /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
   const base = variants.find((one) => one.name === `${version?.like ?? ""}${options}`);
   const isMixed = minor === "3.1" && options !== "";
@@ -231,7 +274,9 @@ export const leaseReads = "+lease-reads";
 
 /** The same, but a leader answers reads by its lease; etcd's own server does not. */
 export const withLeaseReads = <One extends Variant>(variant: One): One => ({
-  ...variant, name: `${variant.name}${leaseReads}`, rules: { ...variant.rules, readOnly: "leaseBased" },
+  ...variant,
+  name: `${variant.name}${leaseReads}`,
+  rules: { ...variant.rules, readOnly: "leaseBased" },
 });
 
 /* Mutants: real variants with one planted bug each. */

@@ -73,7 +73,10 @@ type SnapshotLine = With<"index" | "term" | "commit">;
 type RestoringLine = SnapshotLine & With<"lastIndex" | "lastTerm" | "applied" | "offset">;
 
 type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate", With<"term">> &
-  Record<"becameLeader" | "startingElection" | "droppedProposal" | "droppedTransfer", With<"term">> &
+  Record<
+    "becameLeader" | "startingElection" | "droppedProposal" | "droppedTransfer",
+    With<"term">
+  > &
   Record<"droppedReadIndex", With<"term">> &
   Record<"quorumNotActive" | "notPromotable" | "transferToLearner" | "transferToSelf", With> &
   Record<"newRaft", With<"peers" | "term" | "commit" | "applied" | "lastIndex" | "lastTerm">> &

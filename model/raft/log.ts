@@ -34,7 +34,8 @@ export const firstOf = (entries: readonly EntryRun[], after: Index): readonly En
   entries.slice(0, 1).map((run) => upTo(run, nextIndex(after)));
 
 /** The run, cut off after an index. */
-const upTo = (run: EntryRun, to: Index): EntryRun => (run.last <= to ? run : { term: run.term, last: to });
+const upTo = (run: EntryRun, to: Index): EntryRun =>
+  run.last <= to ? run : { term: run.term, last: to };
 
 /** The last index of entries that begin after an index. */
 export const endOf = (entries: readonly EntryRun[], after: Index): Index =>
@@ -72,7 +73,11 @@ export function appendOne(log: Log, term: Term, change?: Change): Log {
  * The first index at which this log and these entries (which begin after `after`) differ; null if it
  * holds them all (log.go `findConflict`).
  */
-export function firstDifference(log: Log, after: Index, entries: readonly EntryRun[]): Index | null {
+export function firstDifference(
+  log: Log,
+  after: Index,
+  entries: readonly EntryRun[],
+): Index | null {
   let at = nextIndex(after);
   for (const { term, last } of entries) {
     while (at <= last) {

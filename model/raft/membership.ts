@@ -11,7 +11,10 @@ import type { Rules, Settings, VersionRules } from "./rules.ts";
 
 type Counting = Settings & Pick<VersionRules, "changeCounts">;
 
-export function membershipOf({ log, applied }: NodeState, { members, changeCounts }: Counting): Membership {
+export function membershipOf(
+  { log, applied }: NodeState,
+  { members, changeCounts }: Counting,
+): Membership {
   const at = changeCounts === "onceInLog" ? lastIndex(log) : (applied ?? log.base.last);
   return membershipAt(log, at) ?? { voters: members, learners: [] };
 }

@@ -10,44 +10,75 @@ export interface Rule<Value extends string | boolean = string | boolean> {
   readonly values: readonly Value[];
 }
 
-const rule = <const Value extends string | boolean>(description: string, ...values: Value[]): Rule<Value> => ({
-  description, values,
+const rule = <const Value extends string | boolean>(
+  description: string,
+  ...values: Value[]
+): Rule<Value> => ({
+  description,
+  values,
 });
 
 /** What differs between etcd 3.1 and 3.4, and etcd's options. Every variant says what it has. */
 export const versionRules = {
-  checkQuorum: rule("Does a leader step down without a quorum, and do voters that hear it refuse others?", true, false),
+  checkQuorum: rule(
+    "Does a leader step down without a quorum, and do voters that hear it refuse others?",
+    true,
+    false,
+  ),
   preVote: rule("Does a member ask whether it could win before it raises its term?", true, false),
   higherTermLead: rule(
     "Whom a member follows after a message of a higher term: any sender that asks for no vote, or only a leader.",
-    "sender", "leadersOnly",
+    "sender",
+    "leadersOnly",
   ),
   answersOldLeader: rule(
     "With which option a member answers a leader of a lower term, which so learns of the higher one.",
-    "checkQuorum", "checkQuorumOrPreVote", "always", "never",
+    "checkQuorum",
+    "checkQuorumOrPreVote",
+    "always",
+    "never",
   ),
-  lowerTermPreVote: rule("What happens to a request for a pre-vote of a lower term.", "ignored", "rejected"),
-  preVoteGrantTerm: rule("The term of a granted pre-vote: the voter's, or the request's.", "voters", "requests"),
-  preCandidateKeeps: rule("What a member still knows when it asks for pre-votes.", "votesAndLead", "neither"),
+  lowerTermPreVote: rule(
+    "What happens to a request for a pre-vote of a lower term.",
+    "ignored",
+    "rejected",
+  ),
+  preVoteGrantTerm: rule(
+    "The term of a granted pre-vote: the voter's, or the request's.",
+    "voters",
+    "requests",
+  ),
+  preCandidateKeeps: rule(
+    "What a member still knows when it asks for pre-votes.",
+    "votesAndLead",
+    "neither",
+  ),
   voteNeeds: rule(
     "What a member must lack to vote at its own term: a vote, or also a leader.",
-    "noVote", "noVoteAndNoLead",
+    "noVote",
+    "noVoteAndNoLead",
   ),
   tally: rule(
     "A campaign is decided by exactly a quorum of answers, or by a quorum or more; it is then lost once that is out of reach.",
-    "exactly", "atLeast",
+    "exactly",
+    "atLeast",
   ),
   newLeader: rule(
     "How a new leader tracks itself; 3.4: as a replica, active from the first quorum check on; 3.6: active at once.",
-    "3.1", "3.4", "3.6",
+    "3.1",
+    "3.4",
+    "3.6",
   ),
   appendsAfterAccept: rule(
     "What a leader sends after an accepted append: one more, or as many as the window has room for.",
-    "once", "whileRoom",
+    "once",
+    "whileRoom",
   ),
   restartTicks: rule(
     "By how many ticks a server advances the election timer after a restart, and when.",
-    "electionTickLess1AtOnce", "electionTickLess2OncePeersConnect", "none",
+    "electionTickLess1AtOnce",
+    "electionTickLess2OncePeersConnect",
+    "none",
   ),
   wording: rule("Whose words its log lines have.", "3.1", "3.4", "3.5"),
 };
@@ -56,47 +87,74 @@ export const versionRules = {
 export const laterRules = {
   refusalHint: rule(
     "3.5: what a refused append hints at: the last index, or the last at which the logs may agree, a term at a time.",
-    "lastIndex", "byTerm",
+    "lastIndex",
+    "byTerm",
   ),
-  timeoutNow: rule("3.5: MsgTimeoutNow is handled, and logged, as an election timeout.", "campaigns", "asTimeout"),
+  timeoutNow: rule(
+    "3.5: MsgTimeoutNow is handled, and logged, as an election timeout.",
+    "campaigns",
+    "asTimeout",
+  ),
   forwardsAs: rule(
     "3.5: whose a forwarded request is; a transfer goes to the member that was asked for if it keeps its sender.",
-    "itself", "sender",
+    "itself",
+    "sender",
   ),
-  ownVote: rule("3.6: a candidate counts its own vote once it is on disk.", "first", "afterRequests"),
+  ownVote: rule(
+    "3.6: a candidate counts its own vote once it is on disk.",
+    "first",
+    "afterRequests",
+  ),
   commitNews: rule(
     "Who gets another append after one that commits nothing: a member that was paused; 3.6: one whose commit can move.",
-    "toPaused", "ifItMoves",
+    "toPaused",
+    "ifItMoves",
   ),
   fullWindow: rule(
     "What an answer to a heartbeat does for a full window; 3.6: the member gets an empty append.",
-    "freesOne", "emptyAppend",
+    "freesOne",
+    "emptyAppend",
   ),
-  knownMatch: rule("3.6: a probed member that confirms its known match replicates again.", "ignored", "replicates"),
+  knownMatch: rule(
+    "3.6: a probed member that confirms its known match replicates again.",
+    "ignored",
+    "replicates",
+  ),
   snapshotEnds: rule(
     "When appends follow a snapshot: once it is held; 3.6: as soon as the log goes on from what the member holds.",
-    "onceHeld", "onceLogGoesOn",
+    "onceHeld",
+    "onceLogGoesOn",
   ),
-  lateRefusal: rule("3.6: a late refusal never moves `next` back to `match` or below.", "anyNext", "aboveMatch"),
+  lateRefusal: rule(
+    "3.6: a late refusal never moves `next` back to `match` or below.",
+    "anyNext",
+    "aboveMatch",
+  ),
 };
 
 /** How reads are answered. The first value of each rule is that of the latest releases, and the default. */
 export const readRules = {
   readOnly: rule(
     "Why a leader may answer: a quorum confirms that it leads, or it believes so (before etcd 0.4 always).",
-    "safe", "leaseBased",
+    "safe",
+    "leaseBased",
   ),
   earlyRead: rule(
     "A read before the leader's first commit. Up to 3.1.1 it is answered (etcd#7331), up to 3.4.19 dropped.",
-    "postponed", "dropped", "answered",
+    "postponed",
+    "dropped",
+    "answered",
   ),
   heartbeatContext: rule(
     "What heartbeats confirm: one request, by its id; from raft 3.7 on all reads up to one, by number.",
-    "request", "number",
+    "request",
+    "number",
   ),
   repeatedRead: rule(
     "With which id a server asks again. The same: up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418); none: up to 3.4.19.",
-    "newId", "sameId", "none",
+    "newId",
+    "sameId",
+    "none",
   ),
 };
 
@@ -107,20 +165,52 @@ export const readRules = {
 export const otherLibrariesRules = {
   preVoteNeeds: rule(
     "When a pre-vote is granted: for a later term; if the present vote is free; or while no leader is known, whatever the logs.",
-    "laterTerm", "freeVote", "noLeader",
+    "laterTerm",
+    "freeVote",
+    "noLeader",
   ),
   preCandidateVote: rule("What asking for pre-votes does to the vote on disk.", "kept", "cleared"),
-  grantedPreVote: rule("What granting a pre-vote does to a follower's election timer.", "changesNothing", "resetsTimer"),
-  preVoteTerm: rule("For which term pre-votes are asked: the next, or the present one.", "next", "present"),
-  candidateOnPreVote: rule("What a candidate does with a pre-vote request of its own term.", "answers", "ignores"),
-  candidateOnTimeout: rule("With pre-vote, what a candidate does at a timeout.", "asksFirst", "campaigns"),
+  grantedPreVote: rule(
+    "What granting a pre-vote does to a follower's election timer.",
+    "changesNothing",
+    "resetsTimer",
+  ),
+  preVoteTerm: rule(
+    "For which term pre-votes are asked: the next, or the present one.",
+    "next",
+    "present",
+  ),
+  candidateOnPreVote: rule(
+    "What a candidate does with a pre-vote request of its own term.",
+    "answers",
+    "ignores",
+  ),
+  candidateOnTimeout: rule(
+    "With pre-vote, what a candidate does at a timeout.",
+    "asksFirst",
+    "campaigns",
+  ),
   lease: rule(
     "When voters that know a leader refuse requests: with check-quorum, always, or until their own timer expires.",
-    "withCheckQuorum", "always", "untilTimeout",
+    "withCheckQuorum",
+    "always",
+    "untilTimeout",
   ),
-  refusedVote: rule("Is a request answered that a lease or a lower term forbids?", "silent", "answered"),
-  repeatedVote: rule("Does a candidate that has the vote already get it again whatever its log?", "comparesLogs", "granted"),
-  deposedTerm: rule("The term of a leader that a follower has answered with a higher one.", "higher", "own"),
+  refusedVote: rule(
+    "Is a request answered that a lease or a lower term forbids?",
+    "silent",
+    "answered",
+  ),
+  repeatedVote: rule(
+    "Does a candidate that has the vote already get it again whatever its log?",
+    "comparesLogs",
+    "granted",
+  ),
+  deposedTerm: rule(
+    "The term of a leader that a follower has answered with a higher one.",
+    "higher",
+    "own",
+  ),
   lostCampaign: rule("What a candidate does that can no longer win.", "follows", "waits"),
   /**
    * A timer that runs on, and expires within an election timeout of a leader's message or a granted vote,
@@ -128,21 +218,38 @@ export const otherLibrariesRules = {
    */
   followersTimer: rule(
     "What a follower's timer does when it hears its leader, grants a vote, or enters a higher term.",
-    "restarts", "runsOn",
+    "restarts",
+    "runsOn",
   ),
-  timeoutDrawn: rule("When the random election timeout is drawn: at every reset, or once in a process.", "atReset", "once"),
+  timeoutDrawn: rule(
+    "When the random election timeout is drawn: at every reset, or once in a process.",
+    "atReset",
+    "once",
+  ),
   idleFollower: rule(
     "Does a follower's timer run? Or does it sleep until a leader, or anybody who asks for its vote, is heard again?",
-    "ticks", "sleepsUntilLed", "sleepsUntilAsked",
+    "ticks",
+    "sleepsUntilLed",
+    "sleepsUntilAsked",
   ),
-  refusedAppend: rule("What an append that a follower refuses does to its timer.", "resetsTimer", "changesNothing"),
+  refusedAppend: rule(
+    "What an append that a follower refuses does to its timer.",
+    "resetsTimer",
+    "changesNothing",
+  ),
   changeCounts: rule("When a membership change counts.", "onceApplied", "onceInLog"),
   changeNeeds: rule(
     "When a leader accepts a membership change: once all from before its term is applied; always; or once it has committed.",
-    "allApplied", "nothing", "ownTermCommitted",
+    "allApplied",
+    "nothing",
+    "ownTermCommitted",
   ),
   learnerVotes: rule("Does a member vote that believes it is a learner?", "always", "never"),
-  snapshotKeeps: rule("What stays of a log that conflicts with a snapshot.", "nothing", "conflictingEntries"),
+  snapshotKeeps: rule(
+    "What stays of a log that conflicts with a snapshot.",
+    "nothing",
+    "conflictingEntries",
+  ),
 };
 
 /** Those that a variant may leave out. */

@@ -69,9 +69,16 @@ export function ampleOf(
   const hasQuietAnswers = regime.network.order === "fifo" && ticksWait && !mayBeAsked;
   const found = moves.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;
-    const [outcome, ...others] = steps.outcomes(member.node, { kind: "deliver", message: action.message });
+    const [outcome, ...others] = steps.outcomes(member.node, {
+      kind: "deliver",
+      message: action.message,
+    });
     if (outcome === undefined || others.length > 0) return false;
-    return isAmple(member.node, action.message, outcome.step, { hasQuietAnswers, ticksWait, mayLose });
+    return isAmple(member.node, action.message, outcome.step, {
+      hasQuietAnswers,
+      ticksWait,
+      mayLose,
+    });
   });
   return found === -1 ? null : found;
 }

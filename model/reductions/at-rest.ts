@@ -75,13 +75,18 @@ export const isPunctual = ({ network }: Regime): boolean =>
 /** Forgets which timeout was drawn, and resets a timer that a message will reset. */
 export function withIdleTimer(member: Member, rules: Rules, regime: Regime): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
-  if (!up || node.role === "leader" || owedTicks > 0 || advancing || isSettled(member, rules)) return member;
+  if (!up || node.role === "leader" || owedTicks > 0 || advancing || isSettled(member, rules))
+    return member;
   const resetsTimer =
-    isPunctual(regime) && node.lead === noNode && inbox.some((one) => resetsTimerOf(one.message, node.term));
+    isPunctual(regime) &&
+    node.lead === noNode &&
+    inbox.some((one) => resetsTimerOf(one.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
   const { timeout, timeoutOpen } = atLeast(rules.electionTick, rules);
   const isSame =
-    node.electionElapsed === electionElapsed && node.timeout === timeout && node.timeoutOpen === timeoutOpen;
+    node.electionElapsed === electionElapsed &&
+    node.timeout === timeout &&
+    node.timeoutOpen === timeoutOpen;
   return isSame ? member : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
 }
 
@@ -113,14 +118,16 @@ export function withoutDeadTimer(member: Member, rules: Rules): Member {
     (type !== "MsgPreVoteResp" || reject) &&
     (type !== "MsgVote" || !mayHaveLease);
   const isHeard = inbox.some(({ message }) => isOfLeader(message));
-  const isDrawnAnew = (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
+  const isDrawnAnew =
+    (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
   if (!isHeard && !isDrawnAnew) return member;
   const timer = isDrawnAnew ? atLeast(rules.electionTick, rules) : {};
   return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
 }
 
 /** May the messages of a settled cluster be delivered in one order? */
-export const isOrderly = ({ network: { loss, order } }: Regime): boolean => loss === 0 && order === "fifo";
+export const isOrderly = ({ network: { loss, order } }: Regime): boolean =>
+  loss === 0 && order === "fifo";
 
 /** In a settled cluster the first delivery comes before all other moves. */
 export function deliveringFirst(found: MemberMoves, member: Member, rules: Rules): MemberMoves {
@@ -137,11 +144,18 @@ export function rejectsOutdated(rules: Rules): boolean {
   const [voter, asker] = rules.members;
   if (voter === undefined || asker === undefined || !rules.preVote) return false;
   const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: term(1), last: index(2) }] };
-  const node = freshNode(voter, { term: term(1), vote: noNode, commit: noIndex, log }, rules, "open");
+  const node = freshNode(
+    voter,
+    { term: term(1), vote: noNode, commit: noIndex, log },
+    rules,
+    "open",
+  );
   if (quorum(node, rules) < 2) return false;
   const asked = { term: term(2), logTerm: term(1), index: index(1) };
   const message = messageTo(voter, "MsgPreVote", { ...node, id: asker }, asked);
-  return step(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(({ reject }) => reject);
+  return step(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
+    ({ reject }) => reject,
+  );
 }
 
 /** What decides whether a member is outdated. */
@@ -159,7 +173,9 @@ export function standingOf({ node, up, cut, owedTicks, inbox }: Member): Standin
     node.votes.some(({ from, granted }) => granted && from !== node.id) ||
     inbox.some(({ message }) => message.type === "MsgPreVoteResp" && !message.reject);
   const isIdle = node.role === "follower" || node.role === "preCandidate";
-  const appends = inbox.flatMap(({ message }) => (message.type === "MsgApp" ? [message.index] : []));
+  const appends = inbox.flatMap(({ message }) =>
+    message.type === "MsgApp" ? [message.index] : [],
+  );
   return {
     log: node.log,
     term: node.term,
@@ -191,9 +207,16 @@ export function withoutOutdated(
 ): Member {
   const isOutdated = outdated.includes(slot);
   const inbox = member.inbox.filter(({ message: { type, from } }) =>
-    isOutdated ? type !== "MsgPreVoteResp" : !(type === "MsgPreVote" && outdated.includes(from - 1)),
+    isOutdated
+      ? type !== "MsgPreVoteResp"
+      : !(type === "MsgPreVote" && outdated.includes(from - 1)),
   );
-  const idle = { role: "follower", electionElapsed: 0, votes: [], ...atLeast(rules.electionTick, rules) } as const;
+  const idle = {
+    role: "follower",
+    electionElapsed: 0,
+    votes: [],
+    ...atLeast(rules.electionTick, rules),
+  } as const;
   const node = isOutdated ? { ...member.node, ...idle } : member.node;
   return { ...member, node, inbox };
 }

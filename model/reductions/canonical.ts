@@ -39,7 +39,12 @@ import { sortKeyOf, permutationsOf, renaming, sorting, withoutElapsed } from "./
 import type { Classes, SortKey, Permutation } from "./symmetry.ts";
 import type { Rules } from "../raft/rules.ts";
 import {
-  isOrderly, isPunctual, outdatedOf, rejectsOutdated, standingOf, withoutOutdated,
+  isOrderly,
+  isPunctual,
+  outdatedOf,
+  rejectsOutdated,
+  standingOf,
+  withoutOutdated,
 } from "./at-rest.ts";
 import type { Standing } from "./at-rest.ts";
 import type { Settling } from "./settled.ts";
@@ -64,7 +69,8 @@ export interface Reductions {
 export function canonicalForm(members: number, reductions: Reductions): MemberCanonical | null {
   const { numbers, classes, regime, settling, areTermsFar, isDownForGood, hasClients } = reductions;
   const forgetsTerms = numbers && settling !== null;
-  if (forgetsTerms && regime.reductions.abstraction === "progress") return progressForm(settling, reductions);
+  if (forgetsTerms && regime.reductions.abstraction === "progress")
+    return progressForm(settling, reductions);
   const signatureOf = signing(forgetsTerms ? "terms" : "nothing", true, areTermsFar);
   const numbered = (_slot: number, member: Member): string => signatureOf(member);
   if (classes.length > 0) return symmetricForm(members, numbers ? numbered : () => "", reductions);
@@ -72,15 +78,21 @@ export function canonicalForm(members: number, reductions: Reductions): MemberCa
   // Nobody reads the state of a member that stays down, and its old term would keep all later terms live.
   // A member that has never run may still start.
   const ignoresDown = isDownForGood && regime.reductions.abstraction === "progress";
-  const isIgnored = ({ up, node }: Member): boolean => ignoresDown && !up && node.applied !== noIndex;
+  const isIgnored = ({ up, node }: Member): boolean =>
+    ignoresDown && !up && node.applied !== noIndex;
   return {
     signature: (_slot, member) => (isIgnored(member) ? noSignature : signatureOf(member)),
     relabelling: (signatures) => {
       const found = relabellingOf(
-        numberingOf(signatures, forgetsTerms, areTermsFar, false, hasClients), null, regime,
+        numberingOf(signatures, forgetsTerms, areTermsFar, false, hasClients),
+        null,
+        regime,
       );
       if (found === null) return null;
-      return { ...found, apply: (slot, member) => (isIgnored(member) ? member : found.apply(slot, member)) };
+      return {
+        ...found,
+        apply: (slot, member) => (isIgnored(member) ? member : found.apply(slot, member)),
+      };
     },
     symmetries: [],
   };
@@ -90,7 +102,8 @@ export function canonicalForm(members: number, reductions: Reductions): MemberCa
 function progressForm(settling: Settling, { regime, rules }: Reductions): MemberCanonical {
   // A leader of 3.6 reads its followers' commit indexes to decide what to send.
   const commitsAreRead = rules.commitNews === "ifItMoves";
-  const forgetsCommits = !commitsAreRead && regime.network.order === "fifo" && regime.network.loss === 0;
+  const forgetsCommits =
+    !commitsAreRead && regime.network.order === "fifo" && regime.network.loss === 0;
   const signatureOf = signing(forgetsCommits ? "termsAndCommits" : "terms");
   const read = memoizedByText((signature) => JSON.parse(signature) as readonly [string, string]);
   const known = new Map<string, MemberRelabelling | null>();
@@ -117,7 +130,8 @@ function progressForm(settling: Settling, { regime, rules }: Reductions): Member
 }
 
 function signatureRead(signature: string, numberOf: (text: string) => number) {
-  const [text = "", sortKey = "", localView = "", settled = "", standing = ""] = signature.split(separator);
+  const [text = "", sortKey = "", localView = "", settled = "", standing = ""] =
+    signature.split(separator);
   const numbered = { number: numberOf(text), settled: numberOf(settled) };
   const standings = standing === "" ? [] : [JSON.parse(standing) as Standing];
   return { ...numbered, localView, standings, sortKey: JSON.parse(sortKey) as SortKey };
@@ -148,7 +162,9 @@ function symmetricForm(
       const found = signatures.map(read);
       const leader = settling?.leaderOf(found.map((one) => one.localView)) ?? null;
       const timers = settling === null || leader === null ? null : settling.withoutTimers;
-      const sortKeys = found.map((one) => (timers === null ? one.sortKey : withoutElapsed(one.sortKey)));
+      const sortKeys = found.map((one) =>
+        timers === null ? one.sortKey : withoutElapsed(one.sortKey),
+      );
       const permutation = sorting(sortKeys, classes);
       // A numbering depends on all members together, whatever their order.
       const numbersOf = found.map(({ number, settled }) => (timers === null ? number : settled));
@@ -160,7 +176,9 @@ function symmetricForm(
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
       const relabelling = ofEitherGap(
         (isNear) =>
-          numbers ? numberingOf(signatureTexts, settling !== null, areTermsFar, isNear, hasClients) : null,
+          numbers
+            ? numberingOf(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
+            : null,
         (numbering) => {
           const plain = relabellingOf(numbering, permutation, regime);
           const timed = outdated.length === 0 ? plain : afterOutdated(plain, outdated, rules);
@@ -259,7 +277,10 @@ function relabellingOf(
  * What was committed when a read was asked is only compared with the answer, which is a position of the
  * state, or of a later one that a step makes of these. So the next position of the state says as much.
  */
-function renumberedClients(environment: Environment, { indexOf, ceilingOf }: Numbering): Environment {
+function renumberedClients(
+  environment: Environment,
+  { indexOf, ceilingOf }: Numbering,
+): Environment {
   const { clients } = environment;
   if (clients === undefined) return environment;
   const ceiling = (at: Index): Index => (at === noIndex ? at : index(ceilingOf(at)));

@@ -88,14 +88,23 @@ const everyones: Known<VersionRules> = {
   learnerVotes: ["always", "never"],
   snapshotKeeps: ["nothing", "conflictingEntries"],
   bug: [
-    null, "voteNotKeptOverRestart", "twoVotesInOneTerm", "noLogComparisonInVotes", "minorityQuorum",
-    "commitsOlderTermByCounting", "preVoteChangesTerm", "leaderOverwritesItsLog", "commitTakenFromMessage",
+    null,
+    "voteNotKeptOverRestart",
+    "twoVotesInOneTerm",
+    "noLogComparisonInVotes",
+    "minorityQuorum",
+    "commitsOlderTermByCounting",
+    "preVoteChangesTerm",
+    "leaderOverwritesItsLog",
+    "commitTakenFromMessage",
   ],
 };
 
 /** With these bugs a term decreases, or an old entry moves to another index, so numbers keep their values. */
 const unnumbered = [
-  "termNotKeptOverRestart", "truncatesCommittedEntries", "appendWithoutConsistencyCheck",
+  "termNotKeptOverRestart",
+  "truncatesCommittedEntries",
+  "appendWithoutConsistencyCheck",
 ] as const;
 
 const rulesKnown: Readonly<Record<Reduction, Known<VersionRules>>> = {
@@ -110,8 +119,17 @@ type KnownBy<Names extends string> = Readonly<Record<Names, readonly Reduction[]
 
 /** Every reduction knows these. */
 type StartFields =
-  | "name" | "own" | "description" | "members" | "term" | "electionTick" | "tickMs" | "budgets" | "targets"
-  | "oneEntryPerAppend" | "cluster";
+  | "name"
+  | "own"
+  | "description"
+  | "members"
+  | "term"
+  | "electionTick"
+  | "tickMs"
+  | "budgets"
+  | "targets"
+  | "oneEntryPerAppend"
+  | "cluster";
 
 const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
   broken: ["numbers", "names", "ample"],
@@ -156,12 +174,16 @@ export function covers(
   regime: Regime,
 ): boolean {
   const knows = (given: object, knownBy: KnownBy<string>): boolean =>
-    Object.entries(given).every(([name, value]) => !value || knownBy[name]?.includes(reduction) !== false);
+    Object.entries(given).every(
+      ([name, value]) => !value || knownBy[name]?.includes(reduction) !== false,
+    );
   const knowsRules = bySlot.every((rules) => ruleUnknownTo(reduction, rules) === null);
   const { budgets } = scenario;
   return (
     knowsRules &&
-    knows(scenario, scenarioKnownBy) && knows(budgets, budgetsKnownBy) && knows({ ...regime.network, lockStep: regime.network.delay === "lockstep" }, regimeKnownBy)
+    knows(scenario, scenarioKnownBy) &&
+    knows(budgets, budgetsKnownBy) &&
+    knows({ ...regime.network, lockStep: regime.network.delay === "lockstep" }, regimeKnownBy)
   );
 }
 

@@ -34,7 +34,8 @@ export function withLossesKnown(byLeft: readonly Cluster[], whole: Cluster): Clu
       const left = leftOf(member);
       const found = clusterWith(left).moves(slot, member);
       const moves = found.moves.map((move) => {
-        const part = move.kind === "lose" ? afterLoss(slot, move.part, left - 1) : withLeft(move.part, left);
+        const part =
+          move.kind === "lose" ? afterLoss(slot, move.part, left - 1) : withLeft(move.part, left);
         return { ...move, part };
       });
       return { ...found, moves };
@@ -42,10 +43,17 @@ export function withLossesKnown(byLeft: readonly Cluster[], whole: Cluster): Clu
     receive: (slot, member: Counting, message) => {
       const left = leftOf(member);
       const found = clusterWith(left).receive(slot, member, message);
-      const outcomes = found.outcomes.map((outcome) => ({ ...outcome, part: withLeft(outcome.part, left) }));
+      const outcomes = found.outcomes.map((outcome) => ({
+        ...outcome,
+        part: withLeft(outcome.part, left),
+      }));
       return { ...found, outcomes };
     },
-    canonical: canonicalWithLosses(byLeft.map(({ canonical }) => canonical), leftOf, afterLoss),
+    canonical: canonicalWithLosses(
+      byLeft.map(({ canonical }) => canonical),
+      leftOf,
+      afterLoss,
+    ),
   };
 }
 
@@ -61,7 +69,8 @@ function canonicalWithLosses(
   return {
     signature: (slot, member) => {
       const left = leftOf(member);
-      const next = left === 0 ? "" : signatureWith(left - 1, slot, afterLoss(slot, member, left - 1));
+      const next =
+        left === 0 ? "" : signatureWith(left - 1, slot, afterLoss(slot, member, left - 1));
       return JSON.stringify([left, signatureWith(left, slot, member), next] satisfies Signature);
     },
     relabelling: (signatures) => {

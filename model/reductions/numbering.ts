@@ -79,7 +79,9 @@ const leastOf = (numbers: readonly number[]): readonly number[] =>
   numbers.length === 0 ? [] : [Math.min(...numbers)];
 
 function signatureFrom(text: string): Signature {
-  const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(text) as [
+  const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
+    text,
+  ) as [
     number[],
     [number, number, number][],
     [number, number, number][],
@@ -113,7 +115,9 @@ export function numberingOf(
 ): Numbering | null {
   const read = signatures.map(signatureFrom);
   const liveTerms = read.flatMap((signature) => signature.liveTerms);
-  const deadBelow = Math.min(...(forgets ? read.flatMap((signature) => signature.appending) : liveTerms));
+  const deadBelow = Math.min(
+    ...(forgets ? read.flatMap((signature) => signature.appending) : liveTerms),
+  );
   const extents = read.flatMap((signature) => signature.extents);
   const terms = termNumbers(liveTerms, extents, deadBelow);
   const live = areTermsFar && !liveTerms.includes(0) ? liveNumbers(liveTerms, extents) : null;
@@ -132,7 +136,8 @@ export function numberingOf(
   const indexes = indexNumbers([...ends, ...readCommits, ...positions], isNear);
   const isForgotten = areCommitsUnread && commits.some((at) => at !== 0);
   const areTermsSame = terms.shift === 0 && (live === null || changeNothing(live.numbers));
-  const isSame = areTermsSame && changeNothing(terms.dead) && changeNothing(indexes.numbers) && !isForgotten;
+  const isSame =
+    areTermsSame && changeNothing(terms.dead) && changeNothing(indexes.numbers) && !isForgotten;
   if (isSame && !hasClients) return null;
   const indexOf = (index: number): number => {
     const number = indexes.numbers.get(index);
@@ -141,14 +146,18 @@ export function numberingOf(
   };
   return {
     key: JSON.stringify([
-      terms.shift, [...terms.dead], [...indexes.numbers], areCommitsUnread,
+      terms.shift,
+      [...terms.dead],
+      [...indexes.numbers],
+      areCommitsUnread,
       ...(live === null ? [] : [[...live.numbers]]),
     ]),
     termOf,
     entryTermOf,
     commitOf: (index) => (areCommitsUnread ? 0 : indexOf(index)),
     indexOf,
-    ceilingOf: (index) => indexOf(Math.min(...[...indexes.numbers.keys()].filter((at) => at >= index))),
+    ceilingOf: (index) =>
+      indexOf(Math.min(...[...indexes.numbers.keys()].filter((at) => at >= index))),
     isWithinFarGap: indexes.shrunk.length > 0 || (live !== null && live.shrunk.length > 0),
     mayBeNear: indexes.shrunk.length === 1 && indexes.shrunk[0] === 1 && live === null,
   };
@@ -218,7 +227,6 @@ const ascending = (a: number, b: number): number => a - b;
 const sortedDistinct = (values: readonly number[]): readonly number[] =>
   [...new Set(values)].sort(ascending);
 
-
 /**
  * Signatures as text, memoized by node, by message, and by what they contribute together. `growsLogs`: may
  * a member still be elected, or take a proposal? `areTermsFar`: may terms drift apart without end?
@@ -240,15 +248,18 @@ export function signing(
   );
   const textOf = memoizedByText((all) => {
     const signatures = all.split(",").flatMap((number) => added[Number(number)] ?? []);
-    return signatureText({
-      liveTerms: signatures.flatMap(({ liveTerms }) => liveTerms),
-      extents: signatures.flatMap(({ extents }) => extents),
-      boundaries: signatures.flatMap(({ boundaries }) => boundaries),
-      positions: signatures.flatMap(({ positions }) => positions),
-      commits: signatures.flatMap(({ commits }) => commits),
-      appends: signatures.flatMap(({ appends }) => appends),
-      appending: forgets === "nothing" ? [] : signatures.flatMap(({ appending }) => appending),
-    }, areTermsFar);
+    return signatureText(
+      {
+        liveTerms: signatures.flatMap(({ liveTerms }) => liveTerms),
+        extents: signatures.flatMap(({ extents }) => extents),
+        boundaries: signatures.flatMap(({ boundaries }) => boundaries),
+        positions: signatures.flatMap(({ positions }) => positions),
+        commits: signatures.flatMap(({ commits }) => commits),
+        appends: signatures.flatMap(({ appends }) => appends),
+        appending: forgets === "nothing" ? [] : signatures.flatMap(({ appending }) => appending),
+      },
+      areTermsFar,
+    );
   });
   return ({ node, inbox }) =>
     textOf([ofNode(node), ...inbox.map(({ message }) => ofMessage(message))].join());
@@ -310,14 +321,19 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
     ...withNext(last),
     ...(growsLogs ? [last + 2] : []),
     // An append begins one before `next`, which is always set, never counted up.
-    ...progress.flatMap(({ match, next, inflights, sentCommit = match, pendingSnapshot = match }) => [
-      ...withNext(match),
-      next - 1, next,
-      ...inflights,
-      sentCommit,
-      ...withNext(pendingSnapshot),
-    ]),
-    ...(applied === undefined ? [] : [...withNext(applied), pendingConfIndex, ...changesIn(log.runs)]),
+    ...progress.flatMap(
+      ({ match, next, inflights, sentCommit = match, pendingSnapshot = match }) => [
+        ...withNext(match),
+        next - 1,
+        next,
+        ...inflights,
+        sentCommit,
+        ...withNext(pendingSnapshot),
+      ],
+    ),
+    ...(applied === undefined
+      ? []
+      : [...withNext(applied), pendingConfIndex, ...changesIn(log.runs)]),
     ...(reads === undefined ? [] : reads.pending.map(({ index }) => index)),
   ];
 }

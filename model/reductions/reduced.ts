@@ -12,7 +12,12 @@ import type { Cluster } from "../cluster/system.ts";
 import type { Rules } from "../raft/rules.ts";
 import { ampleOf } from "./ample.ts";
 import {
-  deliveringFirst, isOrderly, isPunctual, withAmpleDeliveries, withIdleTimer, withoutDeadTimer,
+  deliveringFirst,
+  isOrderly,
+  isPunctual,
+  withAmpleDeliveries,
+  withIdleTimer,
+  withoutDeadTimer,
 } from "./at-rest.ts";
 import { canonicalForm } from "./canonical.ts";
 import { covers } from "./known.ts";
@@ -36,7 +41,13 @@ export function cluster(name: string, rules: Rules, scenario: Scenario, regime: 
 }
 
 /** `lossMax`: how many messages might be lost from the start; `regime.network.loss`: how many are left. */
-function clusterIn(name: string, rules: Rules, scenario: Scenario, regime: Regime, lossMax: number): Cluster {
+function clusterIn(
+  name: string,
+  rules: Rules,
+  scenario: Scenario,
+  regime: Regime,
+  lossMax: number,
+): Cluster {
   const bySlot = rulesBySlot(rules, scenario);
   const isCovered = (reduction: Reduction): boolean => covers(reduction, bySlot, scenario, regime);
   const mayDeliverFirst = regime.reductions.por && isCovered("ample");
@@ -45,20 +56,28 @@ function clusterIn(name: string, rules: Rules, scenario: Scenario, regime: Regim
   const hasChanges = changesOf(scenario, rules).length > 0;
   const { abstraction = "none" } = regime.reductions;
   const areTermsFar = hasBreakages(scenario) || hasChanges || mayFallBehind(rules, scenario);
-  const mayForget = (abstraction === "progress" || abstraction === "safety") && !areTermsFar && isCovered("timers");
+  const mayForget =
+    (abstraction === "progress" || abstraction === "safety") && !areTermsFar && isCovered("timers");
   const settling = mayForget ? settlingOf(rules, regime, scenario.budgets, lossMax) : null;
   const whole: Cluster = {
     ...plain,
     canonical: canonicalForm(rules.members.length, {
       numbers: regime.reductions.termNormalization && isCovered("numbers"),
-      classes: regime.reductions.symmetry === true && isCovered("names") ? classesOf(rules.members.length, scenario) : [],
-      regime, settling, areTermsFar, rules,
+      classes:
+        regime.reductions.symmetry === true && isCovered("names")
+          ? classesOf(rules.members.length, scenario)
+          : [],
+      regime,
+      settling,
+      areTermsFar,
+      rules,
       isDownForGood: !hasChanges && staysDown(scenario),
       hasClients,
     }),
     abstraction: settling === null ? "none" : abstraction,
   };
-  if (regime.network.timers === "free") return withTimersFree(whole, lastingAnswers(rules, scenario, regime));
+  if (regime.network.timers === "free")
+    return withTimersFree(whole, lastingAnswers(rules, scenario, regime));
   if (settling === null) return whole;
   return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
 }
@@ -75,10 +94,15 @@ const mayFallBehind = (
   budgets.crashes > budgets.restarts ||
   members.some(({ condition }) => condition === "down" || condition === "isolated");
 
-const staysDown = ({ budgets }: Scenario): boolean => budgets.crashes === 0 && budgets.restarts === 0;
+const staysDown = ({ budgets }: Scenario): boolean =>
+  budgets.crashes === 0 && budgets.restarts === 0;
 
 /** Which answers to a leader may still count later, though they change nothing now (free-timers.ts)? */
-function lastingAnswers(rules: Rules, { budgets, steps }: Scenario, { network: { dup } }: Regime): LastingAnswers {
+function lastingAnswers(
+  rules: Rules,
+  { budgets, steps }: Scenario,
+  { network: { dup } }: Regime,
+): LastingAnswers {
   if (budgets.proposals > 0 || dup > 0 || steps !== undefined) return "all";
   return rules.repeatedRead === "sameId" ? "ofReads" : "none";
 }
@@ -95,7 +119,11 @@ function withTimersFree(whole: Cluster, lasting: LastingAnswers): Cluster {
 function withMembersAtRest(whole: Cluster, regime: Regime): Cluster {
   const delivered = withAmpleDeliveries(whole.moves, whole.partName);
   const atRest = (slot: number, member: Member): Member =>
-    withIdleTimer(regime.network.delay === "sync" ? member : delivered(slot, member), whole.rules, regime);
+    withIdleTimer(
+      regime.network.delay === "sync" ? member : delivered(slot, member),
+      whole.rules,
+      regime,
+    );
   const delivering: Cluster = {
     ...whole,
     moves: (slot, member) => deliveringFirst(whole.moves(slot, member), member, whole.rules),
@@ -116,8 +144,10 @@ function withDeliveriesMade(whole: Cluster, regime: Regime): Cluster {
 function withRested(whole: Cluster, atRest: (slot: number, member: Member) => Member): Cluster {
   const rested =
     (slot: number) =>
-    <Step extends { readonly part: Member }>(step: Step): Step =>
-      ({ ...step, part: atRest(slot, step.part) });
+    <Step extends { readonly part: Member }>(step: Step): Step => ({
+      ...step,
+      part: atRest(slot, step.part),
+    });
   return {
     ...whole,
     unreduced: whole.unreduced ?? whole,

@@ -75,7 +75,10 @@ export function sortKeyOf({ node, up, cut, inbox, reading }: Member, isFiner: bo
 }
 
 /** The same key without the timer. */
-export const withoutElapsed = (key: SortKey): SortKey => ({ ...key, numbers: key.numbers.with(0, 0) });
+export const withoutElapsed = (key: SortKey): SortKey => ({
+  ...key,
+  numbers: key.numbers.with(0, 0),
+});
 
 /** The permutation that sorts each class; null: it is sorted. */
 export function sorting(keys: readonly SortKey[], classes: Classes): Permutation | null {
@@ -185,7 +188,9 @@ function renamedNode(node: NodeState, permutation: Permutation): NodeState {
     log: node.log,
     progress: progress.sort((a, b) => a.id - b.id),
   };
-  return node.reads === undefined ? renamed : { ...renamed, reads: renamedReads(node.reads, permutation) };
+  return node.reads === undefined
+    ? renamed
+    : { ...renamed, reads: renamedReads(node.reads, permutation) };
 }
 
 /** Requests to read are named by the member that asks. */

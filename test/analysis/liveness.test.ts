@@ -4,14 +4,29 @@ import test from "node:test";
 import fc from "fast-check";
 
 import {
-  alwaysEventually, alwaysEventuallyPossible, stableStates,
+  alwaysEventually,
+  alwaysEventuallyPossible,
+  stableStates,
 } from "../../checker/analysis/liveness.ts";
 import { isClosed } from "../../checker/analysis/paths.ts";
 import type { Eventually } from "../../checker/analysis/liveness.ts";
 import type { Graph } from "../../checker/explore/graph.ts";
 import {
-  assertLasso, assertWalk, campaign, chain, cutTo, deposition, distance, edgesOf, election,
-  exploredGraphs, fault, flags, graphOf, reachability, time,
+  assertLasso,
+  assertWalk,
+  campaign,
+  chain,
+  cutTo,
+  deposition,
+  distance,
+  edgesOf,
+  election,
+  exploredGraphs,
+  fault,
+  flags,
+  graphOf,
+  reachability,
+  time,
 } from "./toys.ts";
 import { isDeep } from "../deep.ts";
 
@@ -94,10 +109,12 @@ function plainly(graph: Graph, good: Uint8Array): { isViolated: boolean; isStuck
     return isTime && isBad(source) && isBad(target) && reaches(target, source);
   });
   const isStuck = [...good.subarray(0, graph.states)].map((isGood, state) => {
-    return !edges.some(([source, target, bits]) => {
-      const isWayOut = (bits & time) !== 0 || !isBad(target);
-      return (bits & fault) === 0 && isWayOut && isBad(source) && reaches(state, source);
-    }) && isGood === 0;
+    return (
+      !edges.some(([source, target, bits]) => {
+        const isWayOut = (bits & time) !== 0 || !isBad(target);
+        return (bits & fault) === 0 && isWayOut && isBad(source) && reaches(state, source);
+      }) && isGood === 0
+    );
   });
   return { isViolated, isStuck };
 }
@@ -107,10 +124,19 @@ function assertShown(graph: Graph, good: Uint8Array, found: Eventually): void {
     assertLasso(graph, found.lasso);
     const edges = edgesOf(graph);
     const bits = found.lasso.cycle.edges.map((edge) => edges[edge]?.[2] ?? 0);
-    assert.ok(bits.some((some) => (some & time) !== 0), "no time passes");
-    assert.ok(bits.every((some) => (some & fault) === 0), "a fault");
+    assert.ok(
+      bits.some((some) => (some & time) !== 0),
+      "no time passes",
+    );
+    assert.ok(
+      bits.every((some) => (some & fault) === 0),
+      "a fault",
+    );
     const { states } = found.lasso.cycle;
-    assert.ok(states.every((state) => good[state] === 0), "a good state");
+    assert.ok(
+      states.every((state) => good[state] === 0),
+      "a good state",
+    );
   }
   if (found.kind === "stuck") assertWalk(graph, found.path);
 }
@@ -130,7 +156,10 @@ test("good states come always, or not, as brute force finds", () => {
       assert.equal(found.kind === "stuck", !isViolated && stuck > 0);
       if (found.kind === "stuck") {
         assert.equal(found.states, stuck);
-        assert.equal(found.path.edges.length, distance(graph, (state) => isStuck[state] === true));
+        assert.equal(
+          found.path.edges.length,
+          distance(graph, (state) => isStuck[state] === true),
+        );
       }
       assertShown(graph, good, found);
       kinds[found.kind] += 1;
@@ -165,7 +194,10 @@ test("good states stay possible, or not, as brute force finds, also in a partial
       const found = alwaysEventuallyPossible(graph, good, { without: fault });
       assert.equal(found.kind === "violated" ? found.states : 0, isLost.filter((is) => is).length);
       const length = found.kind === "violated" ? found.path.edges.length : Infinity;
-      assert.equal(length, distance(graph, (state) => isLost[state] === true));
+      assert.equal(
+        length,
+        distance(graph, (state) => isLost[state] === true),
+      );
       const part = alwaysEventuallyPossible(cutTo(graph, states), good, { without: fault });
       if (isClosed(cutTo(graph, states))) assert.deepEqual(part, found);
       if (part.kind === "holds") return;
@@ -179,12 +211,27 @@ test("good states stay possible, or not, as brute force finds, also in a partial
 test("very many states in a row or in a ring are judged without a deep stack", () => {
   const states = isDeep ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
-  const row = alwaysEventually(chain(states, () => time), good, marks);
+  const row = alwaysEventually(
+    chain(states, () => time),
+    good,
+    marks,
+  );
   assert.equal(row.kind === "stuck" && row.path.edges.length, states - 1);
-  const ring = alwaysEventually(chain(states, () => time, 0), good, marks);
+  const ring = alwaysEventually(
+    chain(states, () => time, 0),
+    good,
+    marks,
+  );
   assert.equal(ring.kind === "violated" && ring.lasso.cycle.edges.length, states);
   good[states - 1] = 1;
-  assert.equal(alwaysEventually(chain(states, () => time), good, marks).kind, "holds");
+  assert.equal(
+    alwaysEventually(
+      chain(states, () => time),
+      good,
+      marks,
+    ).kind,
+    "holds",
+  );
 });
 
 const unrest = { restless: campaign | deposition, faults: fault };

@@ -7,8 +7,21 @@ import { componentsOf, everything } from "../../checker/analysis/components.ts";
 import type { Components, Part } from "../../checker/analysis/components.ts";
 import type { Graph } from "../../checker/explore/graph.ts";
 import {
-  assertLasso, assertWalk, campaign, chain, cutTo, distance, edgesOf, election, exploredGraphs, fault,
-  flags, graphOf, grid, reachability, time,
+  assertLasso,
+  assertWalk,
+  campaign,
+  chain,
+  cutTo,
+  distance,
+  edgesOf,
+  election,
+  exploredGraphs,
+  fault,
+  flags,
+  graphOf,
+  grid,
+  reachability,
+  time,
 } from "./toys.ts";
 import { Walker, isClosed, shortestPath, sourceOf } from "../../checker/analysis/paths.ts";
 import type { Judge } from "../../checker/analysis/paths.ts";
@@ -60,10 +73,16 @@ function assertComponents(graph: Graph, { without, avoid }: Part, found: Compone
     }
   }
   for (const [source, target] of edges) {
-    assert.ok((componentOf[target] ?? 0) <= (componentOf[source] ?? 0), `${source} leads up to ${target}`);
+    assert.ok(
+      (componentOf[target] ?? 0) <= (componentOf[source] ?? 0),
+      `${source} leads up to ${target}`,
+    );
   }
   const numbers = [...order].map((state) => componentOf[state] ?? -1);
-  assert.deepEqual(numbers, numbers.toSorted((one, other) => one - other));
+  assert.deepEqual(
+    numbers,
+    numbers.toSorted((one, other) => one - other),
+  );
   assert.equal(new Set(order).size, componentOf.filter((number) => number !== -1).length);
   assert.equal(new Set(numbers).size, count);
 }
@@ -107,7 +126,10 @@ test("a path found is a shortest one", () => {
       assertWalk(graph, path);
       assert.equal(path.states[0], 0);
       assert.equal(path.states.at(-1), goal);
-      assert.equal(path.edges.length, distance(graph, (state) => state === goal));
+      assert.equal(
+        path.edges.length,
+        distance(graph, (state) => state === goal),
+      );
     }),
   );
 });
@@ -129,7 +151,10 @@ test("a walk counts its edges, and the next one begins afresh", () => {
   };
   assert.deepEqual(walker.find(2, toFive), { states: [2, 3, 4, 5], edges: [2, 3, 4] });
   assert.deepEqual(lengths, [1, 2, 3]);
-  assert.equal(walker.find(0, () => "ignore"), null);
+  assert.equal(
+    walker.find(0, () => "ignore"),
+    null,
+  );
 });
 
 test("a frontier state may be arrived at, and ends the walk otherwise", () => {
@@ -140,8 +165,14 @@ test("a frontier state may be arrived at, and ends the walk otherwise", () => {
     ]),
     1,
   );
-  assert.deepEqual(shortestPath(cut, (state) => state === 1), { states: [0, 1], edges: [0] });
-  assert.equal(shortestPath(cut, (state) => state === 2), null);
+  assert.deepEqual(
+    shortestPath(cut, (state) => state === 1),
+    { states: [0, 1], edges: [0] },
+  );
+  assert.equal(
+    shortestPath(cut, (state) => state === 2),
+    null,
+  );
 });
 
 test("a graph is closed when it has a state and no edge leaves it", () => {
@@ -181,7 +212,10 @@ test("weights may be given per edge", () => {
 
 test("a cycle is found behind a hundred edges that count and close none", () => {
   const way = Array.from({ length: 100 }, (_none, at) => [at, at + 1, campaign] as const);
-  const found = worstCase(graphOf(102, [...way, [100, 101, campaign], [101, 100, 0]]), counting(campaign));
+  const found = worstCase(
+    graphOf(102, [...way, [100, 101, campaign], [101, 100, 0]]),
+    counting(campaign),
+  );
   assert.ok(found.kind === "unbounded");
   assert.equal(found.lasso.stem.edges.length, 100);
   assert.equal(found.lasso.cycle.edges.length, 2);
@@ -320,7 +354,10 @@ function assertWitness(graph: Graph, options: WorstOptions, found: Worst): void 
   const weigh = (edge: number): number => all[edge]?.weight ?? 0;
   if (found.kind === "unbounded") {
     assertLasso(graph, found.lasso);
-    assert.ok(found.lasso.cycle.edges.some((edge) => weigh(edge) > 0), "nothing counts");
+    assert.ok(
+      found.lasso.cycle.edges.some((edge) => weigh(edge) > 0),
+      "nothing counts",
+    );
     return;
   }
   assertWalk(graph, found.path);
@@ -334,10 +371,16 @@ function assertWitness(graph: Graph, options: WorstOptions, found: Worst): void 
 }
 
 const questions = exploredGraphs(7, [campaign, election, time]).chain((graph) => {
-  const perEdge = fc
-    .array(fc.nat(3), { minLength: 20, maxLength: 20 })
-    .map((list) => (edge: number): number => list[edge % list.length] ?? 0);
-  const rare = fc.nat(19).map((wanted) => (edge: number): number => (edge === wanted ? 2 : 0));
+  const perEdge = fc.array(fc.nat(3), { minLength: 20, maxLength: 20 }).map(
+    (list) =>
+      (edge: number): number =>
+        list[edge % list.length] ?? 0,
+  );
+  const rare = fc.nat(19).map(
+    (wanted) =>
+      (edge: number): number =>
+        edge === wanted ? 2 : 0,
+  );
   const options = fc.record({
     weights: fc.oneof(fc.constantFrom(countMarks(time), countMarks(campaign)), perEdge, rare),
     until: fc.option(flags(graph.states)),
@@ -393,7 +436,10 @@ test("no shorter path than the witness counts as much", () => {
 test("very many states in a row, in a ring or in a grid are counted without a deep stack", () => {
   const states = isDeep ? 1_000_000 : 200_000;
   const side = isDeep ? 1000 : 500;
-  const row = worstCase(chain(states, (at) => (at % (states / 1000) === 0 ? time : 0)), counting(time));
+  const row = worstCase(
+    chain(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
+    counting(time),
+  );
   assert.equal(row.kind === "bounded" && row.worst, 1000);
   const ring = chain(states, (at) => (at === states - 1 ? time : 0), 0);
   const round = worstCase(ring, counting(time));

@@ -41,8 +41,12 @@ async function ourRun(parameters: Parameters): Promise<Run> {
   const before = process.cpuUsage();
   const { states, transitions, bytes } = await explore(rejoinT(boundsOf(parameters)), {
     properties: [oneLeaderPerTerm],
-    limits: noLimits, keepsGraph: false, exploresAll: true, nowMs: () => performance.now(),
-    isInterrupted: () => false, onProgress: () => undefined,
+    limits: noLimits,
+    keepsGraph: false,
+    exploresAll: true,
+    nowMs: () => performance.now(),
+    isInterrupted: () => false,
+    onProgress: () => undefined,
   });
   const { user, system } = process.cpuUsage(before);
   return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
@@ -54,9 +58,14 @@ function ours(parameters: Parameters): Run {
   return JSON.parse(ran(process.execPath, command, process.cwd()).stdout) as Run;
 }
 
-function ran(program: string, args: readonly string[], cwd: string): { stdout: string; stderr: string } {
+function ran(
+  program: string,
+  args: readonly string[],
+  cwd: string,
+): { stdout: string; stderr: string } {
   const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
-  if (status !== 0) throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
+  if (status !== 0)
+    throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
   return { stdout, stderr };
 }
 
@@ -64,7 +73,12 @@ function ran(program: string, args: readonly string[], cwd: string): { stdout: s
 function buildSpin(parameters: Parameters, folder: string): void {
   cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
   const { electionTick, termMax, capacity, inFlightMax } = boundsOf(parameters);
-  const model = [`-DET=${electionTick}`, `-DTMAX=${termMax}`, `-DCAP=${capacity}`, `-DKMAX=${inFlightMax}`];
+  const model = [
+    `-DET=${electionTick}`,
+    `-DTMAX=${termMax}`,
+    `-DCAP=${capacity}`,
+    `-DKMAX=${inFlightMax}`,
+  ];
   ran("spin", [...model, "-a", "rejoin-t.pml"], folder);
   const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];
   ran("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
@@ -73,7 +87,11 @@ function buildSpin(parameters: Parameters, folder: string): void {
 /** Its own start counts as one state and two transitions. */
 function spin(parameters: Parameters, folder: string): Run {
   const tableBits = Math.ceil(Math.log2(knownCounts[parameters].states)) + 1;
-  const { stdout, stderr } = ran("bash", ["-c", `time -p ./pan -E -m100000 -w${tableBits}`], folder);
+  const { stdout, stderr } = ran(
+    "bash",
+    ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
+    folder,
+  );
   const read = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? NaN);
   const states = read(stdout, /(\d+) states, stored/) - 1;
   return {
@@ -98,12 +116,15 @@ function compare(parameters: Parameters): void {
       }
       ratios.push(both[1].cpuSeconds / both[0].cpuSeconds);
       const [own, spins] = both.map(
-        ({ cpuSeconds, bytesPerState }) => `${cpuSeconds.toFixed(2)} s, ${bytesPerState.toFixed(1)} bytes a state`,
+        ({ cpuSeconds, bytesPerState }) =>
+          `${cpuSeconds.toFixed(2)} s, ${bytesPerState.toFixed(1)} bytes a state`,
       );
       console.log(`quorate ${own}; Spin ${spins}`);
     }
     const median = ratios.toSorted((one, other) => one - other)[Math.floor(runs / 2)] ?? NaN;
-    console.log(`${states} states, ${transitions} transitions: ${median.toFixed(1)} times as fast as Spin`);
+    console.log(
+      `${states} states, ${transitions} transitions: ${median.toFixed(1)} times as fast as Spin`,
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -111,6 +132,7 @@ function compare(parameters: Parameters): void {
 
 const asked = process.argv[2] ?? "2 3 1 6";
 const parameters = knownParameters.find((one) => one === asked);
-if (parameters === undefined) throw new Error(`"${asked}" is not known. Known: ${knownParameters.join("; ")}`);
+if (parameters === undefined)
+  throw new Error(`"${asked}" is not known. Known: ${knownParameters.join("; ")}`);
 if (process.argv.includes("--one")) console.log(JSON.stringify(await ourRun(parameters)));
 else compare(parameters);

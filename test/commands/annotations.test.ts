@@ -8,7 +8,11 @@ import { lanRegime } from "../../model/cluster/regime.ts";
 import type { Report, Result } from "../../traces/formats/document.ts";
 
 const result = (changed: Partial<Result>): Result => ({
-  variant: "mine", scenario: "rejoin", ...lanRegime, property: "ElectionSafety", verdict: "holds",
+  variant: "mine",
+  scenario: "rejoin",
+  ...lanRegime,
+  property: "ElectionSafety",
+  verdict: "holds",
   ...changed,
 });
 
@@ -25,7 +29,8 @@ function annotation(line: string): Annotation {
   const [, level = "", properties = "", message = ""] = found;
   const data = (text: string): string =>
     text.replaceAll("%0D", "\r").replaceAll("%0A", "\n").replaceAll("%25", "%");
-  const property = (text: string): string => data(text.replaceAll("%3A", ":").replaceAll("%2C", ","));
+  const property = (text: string): string =>
+    data(text.replaceAll("%3A", ":").replaceAll("%2C", ","));
   const pairs = properties.split(",").map((pair): [string, string] => {
     const at = pair.indexOf("=");
     return [pair.slice(0, at), property(pair.slice(at + 1))];
@@ -36,7 +41,9 @@ function annotation(line: string): Annotation {
 test("annotations say what is not as asked, and no text of theirs ends or begins a command", () => {
   const reason = "50 % of it, a\r\n::error::made up";
   const report: Report = {
-    format: "quorate-report", version: 2, explorations: [],
+    format: "quorate-report",
+    version: 2,
+    explorations: [],
     results: [
       result({}),
       result({ variant: "a:b,c", verdict: "violated", reason, depth: 7, trace: "t.json" }),
@@ -46,7 +53,10 @@ test("annotations say what is not as asked, and no text of theirs ends or begins
     ],
   };
   const lines = formatGithub(report).split("\n").map(annotation);
-  assert.deepEqual(lines.map(({ level }) => level), ["error", "warning", "error", "notice"]);
+  assert.deepEqual(
+    lines.map(({ level }) => level),
+    ["error", "warning", "error", "notice"],
+  );
   const [first, , third, sum] = lines;
   assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
   assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);

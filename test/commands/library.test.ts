@@ -25,7 +25,11 @@ test("check gives results, what shows them, and what was explored", async () => 
   );
   assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
   assert.equal(explorations[0]?.stopReason, null);
-  assert.equal((await quorate.check(prompt)).results.length, 12, "by default safety, liveness and election rounds");
+  assert.equal(
+    (await quorate.check(prompt)).results.length,
+    12,
+    "by default safety, liveness and election rounds",
+  );
 });
 
 test("a search is cut by its limits and by its signal, and tells its progress", async () => {
@@ -86,7 +90,7 @@ test("a trace is exported in each format that the library lists for texts", asyn
 
 test("the odds are those of the command line, and ask no more than a question", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
-  assert.equal(((odds.meanTicks ?? 0) * odds.tickMs / 1000).toFixed(2), "3.72");
+  assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
 });
 
@@ -97,7 +101,11 @@ test("logs are read from files and from texts, and both are explained alike", as
   assert.deepEqual(fromText, fromFile);
   const { episodes } = await quorate.explain(fromText, { model: false });
   assert.deepEqual(episodes.at(-1)?.stable, { leader: "mn-0", term: 159 });
-  for (const source of [join(root, "none.txt"), { name: "a text", text: "no log\n" }, { name: "b", text: "" }]) {
+  for (const source of [
+    join(root, "none.txt"),
+    { name: "a text", text: "no log\n" },
+    { name: "b", text: "" },
+  ]) {
     await assert.rejects(quorate.parseLogs([source]), UsageError);
   }
 });
@@ -114,7 +122,13 @@ test("what is known is listed, and what is not is refused with what is", async (
   assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));
   assert.ok(names(quorate.scenarios).includes("rejoin"));
   assert.ok(names(quorate.properties).includes("EventuallyStableLeader"));
-  await assert.rejects(quorate.check({ variant: "etcd-4" }), /no variant "etcd-4"\. Did you mean etcd-3\.4/);
-  await assert.rejects(quorate.check({ variant: "etcd-3.4", scenario: "dawn" }), /no scenario "dawn"/);
+  await assert.rejects(
+    quorate.check({ variant: "etcd-4" }),
+    /no variant "etcd-4"\. Did you mean etcd-3\.4/,
+  );
+  await assert.rejects(
+    quorate.check({ variant: "etcd-3.4", scenario: "dawn" }),
+    /no scenario "dawn"/,
+  );
   await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /no property "Luck"/);
 });

@@ -105,17 +105,30 @@ test("the searches of one question share its time, and each has some", async () 
   const startMs = nowMs();
   const run = { ...silentRun({ ...noLimits, secondsMax: 2 }), nowMs };
   const setup = setupOf("etcd-3.4", { regime: { delay: 2, loss: 1 } });
-  const { explorations } = await evaluateAll(setup, propertiesNamed(["ElectionRounds", "safety", "StepDowns:9"]), run);
+  const { explorations } = await evaluateAll(
+    setup,
+    propertiesNamed(["ElectionRounds", "safety", "StepDowns:9"]),
+    run,
+  );
   assert.ok(nowMs() - startMs < 3000);
   assert.ok(explorations.length >= 3);
-  for (const { stopReason, states } of explorations) assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
+  for (const { stopReason, states } of explorations)
+    assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
 });
 
 test("a search that fills the heap is cut, and the process goes on", { skip: whenDeep }, () => {
   const asked = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
   const { status, stdout } = spawnSync(
     process.execPath,
-    ["--max-old-space-size=60", "--import", "tsx", "checker/cli.ts", ...asked, "--property", "ElectionSafety"],
+    [
+      "--max-old-space-size=60",
+      "--import",
+      "tsx",
+      "checker/cli.ts",
+      ...asked,
+      "--property",
+      "ElectionSafety",
+    ],
     { encoding: "utf8" },
   );
   assert.equal(status, 3);

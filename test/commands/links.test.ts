@@ -32,31 +32,52 @@ async function judged(
   properties: readonly string[],
 ): Promise<Readonly<Record<string, string | number>>> {
   const scenario = { ...healthy, ...change } as ScenarioFile;
-  const found = await check({ variant, scenario, regime: { delay: "sync" } }, { properties, maxStates });
+  const found = await check(
+    { variant, scenario, regime: { delay: "sync" } },
+    { properties, maxStates },
+  );
   for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
   return Object.fromEntries(found.results.map((one) => [one.property, one.worst ?? one.verdict]));
 }
 
 test("a follower that a lease locks out never follows, and deposes nobody", async () => {
   const change = { broken: ["mn-0--sn-2"] };
-  const found = await judged("etcd-3.4", change, ["StepDowns", "EventuallyStableLeader", "EventuallyFollowed", "ElectionRounds"]);
+  const found = await judged("etcd-3.4", change, [
+    "StepDowns",
+    "EventuallyStableLeader",
+    "EventuallyFollowed",
+    "ElectionRounds",
+  ]);
   assert.deepEqual(found, {
-    StepDowns: 0, "EventuallyStableLeader": "holds", "EventuallyFollowed": "violated", ElectionRounds: "unbounded",
+    StepDowns: 0,
+    EventuallyStableLeader: "holds",
+    EventuallyFollowed: "violated",
+    ElectionRounds: "unbounded",
   });
-  assert.deepEqual(await judged("etcd-3.4", {}, ["EventuallyFollowed"]), { "EventuallyFollowed": "holds" });
+  assert.deepEqual(await judged("etcd-3.4", {}, ["EventuallyFollowed"]), {
+    EventuallyFollowed: "holds",
+  });
 });
 
-test("the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases", { skip: whenDeep }, async () => {
-  const change = { broken: ["mn-0--sn-2"] };
-  assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
-});
+test(
+  "the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases",
+  { skip: whenDeep },
+  async () => {
+    const change = { broken: ["mn-0--sn-2"] };
+    assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
+    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  },
+);
 
-test("a link that comes and goes deposes the leader each time without pre-vote, and never with it", { skip: whenDeep }, async () => {
-  const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-  assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
-  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
-});
+test(
+  "a link that comes and goes deposes the leader each time without pre-vote, and never with it",
+  { skip: whenDeep },
+  async () => {
+    const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+    assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
+    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  },
+);
 
 test("a link broken one way is not the same as broken the other way", async () => {
   const ask = ["Elections"];
@@ -68,10 +89,13 @@ test("a link broken one way is not the same as broken the other way", async () =
 
 test("a leader that stands still loses its place once another had time to stand for election", async () => {
   const stalled = (pauseTicks: number): Partial<ScenarioFile> => ({
-    electionTick: 5, pauseTicks, targets: ["sn-2"],
+    electionTick: 5,
+    pauseTicks,
+    targets: ["sn-2"],
     budgets: { ...healthy.budgets, partitions: 1 },
   });
-  const within = async (ticks: number) => await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
+  const within = async (ticks: number) =>
+    await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
   assert.deepEqual(await within(2), { StepDowns: 0 });
   assert.deepEqual(await within(3), { StepDowns: 1 });
 });
@@ -83,13 +107,17 @@ test("members may have rules and timeouts of their own", async () => {
   const elsewhere = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
   assert.deepEqual(await judged("etcd-3.4+prevote", without, ask), { [ask[0] ?? ""]: "violated" });
   assert.deepEqual(await judged("etcd-3.4+prevote", elsewhere, ask), { [ask[0] ?? ""]: "holds" });
-  const slow = { broken: ["sn-2--mn-0", "sn-2--mn-1"], memberOverrides: { "mn-0": { electionTick: 8 } } };
+  const slow = {
+    broken: ["sn-2--mn-0", "sn-2--mn-1"],
+    memberOverrides: { "mn-0": { electionTick: 8 } },
+  };
   const found = await judged("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
   assert.deepEqual(found["Elections"], 1);
 });
 
 test("what is no link is refused, with an example", async () => {
-  const ask = async (broken: string) => await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
+  const ask = async (broken: string) =>
+    await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
   await assert.rejects(ask("mn-0"), /"mn-0" is no link. Give one as mn-0--mn-1/);
   await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);
@@ -126,7 +154,10 @@ async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[
     const reference = sampled[`${variant}: ${members === 3 ? broken.join() : numbered}`];
     if (reference === undefined) continue;
     const [expected, error] = reference;
-    assert.ok(Math.abs((meanTicks ?? 0) - expected) < 4 * error, `${variant}: ${broken.join()}: ${meanTicks}`);
+    assert.ok(
+      Math.abs((meanTicks ?? 0) - expected) < 4 * error,
+      `${variant}: ${broken.join()}: ${meanTicks}`,
+    );
   }
   return rows;
 }
@@ -134,18 +165,28 @@ async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[
 test("every pattern of links broken one way or both has its answer, as the real library gives it", async () => {
   const rows = await linksRows("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
-  const exact = rows.find((row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2");
+  const exact = rows.find(
+    (row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2",
+  );
   assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
   // With pre-vote there is a worst case wherever somebody can lead.
-  const settling = rows.filter(({ variant, couldLead }) => variant.endsWith("+prevote") && couldLead.length > 0);
+  const settling = rows.filter(
+    ({ variant, couldLead }) => variant.endsWith("+prevote") && couldLead.length > 0,
+  );
   assert.ok(settling.every(({ worst }) => typeof worst === "number"));
 });
 
 test("where a search saw only a part, that a cluster settles is argued", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
-  const read = readDocument("quorate-links", (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out);
+  const read = readDocument(
+    "quorate-links",
+    (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
+  );
   assert.ok(read.ok);
-  assert.deepEqual(read.value.rows.map(({ isArgued, stopReason }) => [isArgued, stopReason]), [[true, null]]);
+  assert.deepEqual(
+    read.value.rows.map(({ isArgued, stopReason }) => [isArgued, stopReason]),
+    [[true, null]],
+  );
 });
 
 test("rules for which nothing is argued are refused, and the error asks check the same question", async () => {
@@ -153,25 +194,41 @@ test("rules for which nothing is argued are refused, and the error asks check th
   const own = join(folder, "once.json");
   const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
   writeFileSync(own, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
-  const { code, err } = await quorate("links", own, "--election-tick", "4", "--broken", "mn-0--sn-2");
+  const { code, err } = await quorate(
+    "links",
+    own,
+    "--election-tick",
+    "4",
+    "--broken",
+    "mn-0--sn-2",
+  );
   assert.equal(code, 2);
-  assert.match(err, /links knows "timeoutDrawn" only .* check .*--election-tick 4 .*--broken mn-0--sn-2/);
+  assert.match(
+    err,
+    /links knows "timeoutDrawn" only .* check .*--election-tick 4 .*--broken mn-0--sn-2/,
+  );
   rmSync(folder, { recursive: true });
 });
 
-test("five members settle around the only one that reaches a majority", { skip: whenDeep }, async () => {
-  const variants = ["etcd-3.4", "etcd-3.4+prevote"];
-  if (isDeep) {
-    const rows = await linksRows(...variants, "--members", "5");
-    assert.equal(rows.length, 2 * 90);
-    assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
-  }
-  const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
-  assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
-  const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
-  const [hub] = await linksRows("etcd-3.4+prevote", ...star);
-  assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
-});
+test(
+  "five members settle around the only one that reaches a majority",
+  { skip: whenDeep },
+  async () => {
+    const variants = ["etcd-3.4", "etcd-3.4+prevote"];
+    if (isDeep) {
+      const rows = await linksRows(...variants, "--members", "5");
+      assert.equal(rows.length, 2 * 90);
+      assert.ok(
+        rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"),
+      );
+    }
+    const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
+    assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
+    const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
+    const [hub] = await linksRows("etcd-3.4+prevote", ...star);
+    assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
+  },
+);
 
 test("variants without check-quorum are refused", async () => {
   const { code, err } = await quorate("links", "raft-basic");

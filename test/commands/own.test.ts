@@ -19,7 +19,10 @@ import type { Regime } from "../../model/cluster/regime.ts";
 
 const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
 
-const own = (name: string, isBroken: (members: readonly MemberView[]) => boolean): UserProperty => ({
+const own = (
+  name: string,
+  isBroken: (members: readonly MemberView[]) => boolean,
+): UserProperty => ({
   name,
   description: "A claim.",
   checkState: ({ members }) => (isBroken(members) ? "it is broken" : null),
@@ -52,12 +55,18 @@ async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
 test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
   const { regime } = setupOf(prompt.variant, { budgets: {}, regime: prompt.regime });
   const full = unreduced(regime);
-  assert.equal(await finds(termsBelow153, overrideConfig(full, { termNormalization: true })), false);
+  assert.equal(
+    await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
+    false,
+  );
   assert.equal(await finds(oneAnswer, overrideConfig(full, { por: true })), false);
   const { results, explorations } = await check(prompt, { properties: [termsBelow153, oneAnswer] });
   assert.deepEqual(
     results.map(({ property, verdict }) => [property, verdict]),
-    [["TermsBelow153", "violated"], ["OneAnswerAtATime", "violated"]],
+    [
+      ["TermsBelow153", "violated"],
+      ["OneAnswerAtATime", "violated"],
+    ],
   );
   assert.equal(explorations.length, 1);
   for (const result of results) assert.deepEqual(overrideConfig(result), { ...full });
@@ -67,24 +76,40 @@ test("a reduction that is asked for together with a property of one's own is ref
   const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
     const asking = { ...prompt, regime: { delay: "sync", ...reduction } } as const;
-    await assert.rejects(check(asking, { properties: [oneAnswer] }), /could hide what OneAnswerAtATime asks/);
+    await assert.rejects(
+      check(asking, { properties: [oneAnswer] }),
+      /could hide what OneAnswerAtATime asks/,
+    );
   }
 });
 
 test("built-in properties keep their reductions beside one of one's own", async () => {
   const asked = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(prompt, asked);
-  const labels = results.map(({ property, reductions }) => [property, reductions.termNormalization]);
-  assert.deepEqual(labels, [["ElectionSafety", true], ["TermsBelow153", false]]);
+  const labels = results.map(({ property, reductions }) => [
+    property,
+    reductions.termNormalization,
+  ]);
+  assert.deepEqual(labels, [
+    ["ElectionSafety", true],
+    ["TermsBelow153", false],
+  ]);
   assert.equal(explorations.length, 2);
 });
 
 test("a verdict that a bound on campaigns limits says so", async () => {
   const calm = own("NoPanicHere", (members) => members.some(({ panic }) => panic !== null));
-  const asking = { ...prompt, variant: "etcd-3.1.4", regime: { delay: "sync", maxCampaigns: 1 } } as const;
+  const asking = {
+    ...prompt,
+    variant: "etcd-3.1.4",
+    regime: { delay: "sync", maxCampaigns: 1 },
+  } as const;
   const { results } = await check(asking, { properties: [calm] });
   assert.equal(results[0]?.verdict, "unknown");
-  assert.match(results[0].notes?.join() ?? "", /^no violation within 1 campaign; the limit was reached [\d,]+ times/);
+  assert.match(
+    results[0].notes?.join() ?? "",
+    /^no violation within 1 campaign; the limit was reached [\d,]+ times/,
+  );
 });
 
 test("a trace of one's own property replays, and is judged again where the property is given", async () => {
@@ -93,8 +118,15 @@ test("a trace of one's own property replays, and is judged again where the prope
   assert.equal(trace.propertyFrom, "TermsBelow153");
   assert.equal(replay(trace).ok, true);
   assert.equal(replay(trace, termsBelow153).ok, true);
-  const other = replay(trace, own("TermsBelow153", () => false));
-  assert.deepEqual(other, { ok: false, step: -1, why: "every step replays, but none violates TermsBelow153." });
+  const other = replay(
+    trace,
+    own("TermsBelow153", () => false),
+  );
+  assert.deepEqual(other, {
+    ok: false,
+    step: -1,
+    why: "every step replays, but none violates TermsBelow153.",
+  });
 });
 
 test("what goes wrong in a property is an error of the property, with the step", async () => {
@@ -103,15 +135,19 @@ test("what goes wrong in a property is an error of the property, with the step",
   const noMember = undefined as unknown as MemberView;
   const failing: readonly (readonly [RegExp, (members: readonly MemberView[]) => unknown])[] = [
     [/checkState threw TypeError: .*term.*Fix the property/, () => noMember.term],
-    [/checkState threw TypeError: .*read only/, (members) => Object.assign(members[0] ?? {}, { term: 1 })],
+    [
+      /checkState threw TypeError: .*read only/,
+      (members) => Object.assign(members[0] ?? {}, { term: 1 }),
+    ],
     [/checkState returned nothing; give a sentence, or null/, () => undefined],
     [/checkState returned true; give a sentence/, () => true],
     [/checkState returned a promise/, () => Promise.resolve(null)],
     [/checkState returned an empty text/, () => " "],
   ];
   for (const [expected, ask] of failing) {
-    const checkState = (({ members }) =>
-      candidate(members) ? ask(members) : null) as NonNullable<UserProperty["checkState"]>;
+    const checkState = (({ members }) => (candidate(members) ? ask(members) : null)) as NonNullable<
+      UserProperty["checkState"]
+    >;
     const property = { name: "Failing", description: "It fails.", checkState };
     await assert.rejects(check(prompt, { properties: [property] }), expected);
   }
@@ -126,26 +162,71 @@ function folder(context: TestContext): string {
 test("a property's file is TypeScript or JavaScript, and what is wrong with it is one error", async (context) => {
   const base = folder(context);
   const sources: readonly (readonly [string, string, RegExp | string])[] = [
-    ["a.ts", "export const property: object = { name: 'A', description: 's', checkState: (s: object) => null };", "A"],
-    ["b.mjs", "export const properties = [{ name: 'B', description: 's', checkTransition: () => null }];", "B"],
-    ["c.cjs", "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };", "C"],
+    [
+      "a.ts",
+      "export const property: object = { name: 'A', description: 's', checkState: (s: object) => null };",
+      "A",
+    ],
+    [
+      "b.mjs",
+      "export const properties = [{ name: 'B', description: 's', checkTransition: () => null }];",
+      "B",
+    ],
+    [
+      "c.cjs",
+      "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };",
+      "C",
+    ],
     ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
     ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
     ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
     ["h.ts", "export const property = () => null;", /h\.ts: is no object with name/],
-    ["i.ts", "export const property = { name: 'I', description: 's', broken: () => null };", /broken: is not one of name/],
-    ["j.ts", "export const property = { name: 'J', description: 's', checkState: true };", /J: checkState.* must be functions/],
-    ["k.ts", "export const property = { name: 'K', description: 's' };", /K: lacks checkState and checkTransition/],
-    ["l.ts", "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };", /of quorate's own/],
-    ["m.ts", "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };", /of quorate's own/],
-    ["n.ts", "export const property = { name: 'N', checkState: () => null };", /description: is no sentence/],
-    ["o.ts", "export const property = { name: 'a,b', description: 's', checkState: () => null };", /name: is "a,b"/],
+    [
+      "i.ts",
+      "export const property = { name: 'I', description: 's', broken: () => null };",
+      /broken: is not one of name/,
+    ],
+    [
+      "j.ts",
+      "export const property = { name: 'J', description: 's', checkState: true };",
+      /J: checkState.* must be functions/,
+    ],
+    [
+      "k.ts",
+      "export const property = { name: 'K', description: 's' };",
+      /K: lacks checkState and checkTransition/,
+    ],
+    [
+      "l.ts",
+      "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };",
+      /of quorate's own/,
+    ],
+    [
+      "m.ts",
+      "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };",
+      /of quorate's own/,
+    ],
+    [
+      "n.ts",
+      "export const property = { name: 'N', checkState: () => null };",
+      /description: is no sentence/,
+    ],
+    [
+      "o.ts",
+      "export const property = { name: 'a,b', description: 's', checkState: () => null };",
+      /name: is "a,b"/,
+    ],
   ];
   for (const [name, source, expected] of sources) {
     const path = join(base, name);
     writeFileSync(path, source);
     if (typeof expected !== "string") await assert.rejects(propertiesIn(path), expected, name);
-    else assert.deepEqual((await propertiesIn(path)).map((property) => property.name), [expected], name);
+    else
+      assert.deepEqual(
+        (await propertiesIn(path)).map((property) => property.name),
+        [expected],
+        name,
+      );
   }
   await assert.rejects(propertiesIn(join(base, "none.ts")), /none\.ts: there is no such file/);
 });
@@ -157,11 +238,21 @@ const asRejoin: ScenarioFile = {
   extends: "rejoin",
   electionTick: 3,
   cluster: [
-    { name: "sn-2", role: "leader", term: 151, log: [{ term: 151, last: 2603551 }], commit: 2603551 },
+    {
+      name: "sn-2",
+      role: "leader",
+      term: 151,
+      log: [{ term: 151, last: 2603551 }],
+      commit: 2603551,
+    },
     { name: "mn-0", term: 151, vote: "sn-2", log: [{ term: 151, last: 2603551 }], commit: 2603551 },
     {
-      name: "mn-1", condition: "restarted", term: 152, vote: "mn-1",
-      log: [{ term: 151, last: 2602517 }], commit: 2602517,
+      name: "mn-1",
+      condition: "restarted",
+      term: 152,
+      vote: "mn-1",
+      log: [{ term: 151, last: 2602517 }],
+      commit: 2602517,
     },
   ],
 };
@@ -182,7 +273,9 @@ test("a scenario that begins member by member as rejoin does has rejoin's states
 test("a scenario that cannot be is refused with the member and what is wrong with it", async () => {
   const [first, second, third] = asRejoin.cluster ?? [];
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
-  const withThird = (change: object): object => ({ cluster: [first, second, { ...third, ...change }] });
+  const withThird = (change: object): object => ({
+    cluster: [first, second, { ...third, ...change }],
+  });
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ extends: "rejoins" }, /no scenario "rejoins"\. Did you mean rejoin\?/],
     [{ name: "rejoin" }, /"rejoin" is a scenario of quorate's own/],
@@ -193,7 +286,15 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
     [withThird({ name: "mn-7" }), /cluster\[2\]\.name: no member "mn-7"/],
     [withThird({ commit: 2602518 }), /\(mn-1\)\.commit: is 2602518, but the log ends/],
     [withThird({ term: 150 }), /\(mn-1\)\.term: is 150, but the log has an entry of term 151/],
-    [withThird({ log: [{ term: 2, last: 5 }, { term: 1, last: 9 }] }), /\(mn-1\)\.log\[1\]: give entries by/],
+    [
+      withThird({
+        log: [
+          { term: 2, last: 5 },
+          { term: 1, last: 9 },
+        ],
+      }),
+      /\(mn-1\)\.log\[1\]: give entries by/,
+    ],
     [withThird({ role: "leader" }), /\(mn-1\)\.role: a member that is restarted does not lead/],
     [withThird({ lead: "mn-1" }), /\(mn-1\)\.lead: is the member itself/],
     [withThird({ condition: "asleep" }), /condition: is "asleep"; give one of "up"/],
@@ -202,13 +303,24 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
     const scenario = { ...asRejoin, ...change } as ScenarioFile;
     await assert.rejects(check({ ...prompt, scenario }), expected, JSON.stringify(change));
   }
-  await assert.rejects(check({ ...prompt, scenario: asRejoin, members: 3 }), /gives every member itself/);
+  await assert.rejects(
+    check({ ...prompt, scenario: asRejoin, members: 3 }),
+    /gives every member itself/,
+  );
 });
 
 test("a variant of one's own has a name of its own and extends a known one", async () => {
-  const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" } as const;
+  const variant = {
+    format: "quorate-variant",
+    version: 2,
+    name: "mine",
+    extends: "etcd-3.4",
+  } as const;
   const rules = { preVote: true };
-  const { traces } = await check({ ...prompt, variant: { ...variant, rules } }, { properties: ["TimeToStableLeader"] });
+  const { traces } = await check(
+    { ...prompt, variant: { ...variant, rules } },
+    { properties: ["TimeToStableLeader"] },
+  );
   const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
   assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
   assert.equal(replay(trace).ok, true);

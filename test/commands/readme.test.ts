@@ -20,8 +20,18 @@ for (const figure of figures) {
 
 /** Long searches may become smaller: their tables hold answers, and sizes as they were. */
 const answersIn = (rows: readonly object[]): readonly object[] =>
-  rows.map((row) => Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))));
-const sizes = ["states", "transitions", "depth", "stableStates", "lowerBounds", "limitingBounds", "stopReason"];
+  rows.map((row) =>
+    Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))),
+  );
+const sizes = [
+  "states",
+  "transitions",
+  "depth",
+  "stableStates",
+  "lowerBounds",
+  "limitingBounds",
+  "stopReason",
+];
 
 test("the README has exactly the two commands for set-up, and a minute's length", () => {
   const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);
@@ -30,11 +40,26 @@ test("the README has exactly the two commands for set-up, and a minute's length"
 });
 
 test("what a README links or names in a table exists", () => {
-  for (const file of ["README.md", ...["model", "checker", "checker/validate", "checker/examples", "traces", "traces/examples", "test"].map((folder) => `${folder}/README.md`)]) {
+  for (const file of [
+    "README.md",
+    ...[
+      "model",
+      "checker",
+      "checker/validate",
+      "checker/examples",
+      "traces",
+      "traces/examples",
+      "test",
+    ].map((folder) => `${folder}/README.md`),
+  ]) {
     const text = read(file);
     const links = [...text.matchAll(/\]\(([^)#:]+)\)/g)].map(([, to = ""]) => to);
-    const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [...cell.matchAll(/`([^`]+)`/g)]);
-    const named = rows.map(([, name = ""]) => name).filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
+    const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [
+      ...cell.matchAll(/`([^`]+)`/g),
+    ]);
+    const named = rows
+      .map(([, name = ""]) => name)
+      .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
     // In a row the files after the first are its neighbours.
     const folder = (at: string): string => join(root, dirname(file), at);
     for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);

@@ -23,15 +23,32 @@ test("a renamed command, flag, variant or property is an error that gives the ne
 
 test("version 1 variant and scenario files are upgraded", () => {
   const variant = { format: "quorate-variant", version: 1, name: "mine", rules: {} } as const;
-  assert.deepEqual(readDocument(variant.format, JSON.stringify({ ...variant, says: "x", extends: "etcd-3.5-prevote" })), {
-    ok: true,
-    value: { ...variant, version: 2, description: "x", extends: "etcd-3.5+no-prevote" },
-  });
-  const scenario = { format: "quorate-scenario", version: 1, name: "mine", extends: "rejoin" } as const;
-  assert.deepEqual(readDocument(scenario.format, JSON.stringify({ ...scenario, loose: ["1--2"], budgets: { cuts: 1 } })), {
-    ok: true,
-    value: { ...scenario, version: 2, flappingLinks: ["1--2"], budgets: { partitions: 1 } },
-  });
+  assert.deepEqual(
+    readDocument(
+      variant.format,
+      JSON.stringify({ ...variant, says: "x", extends: "etcd-3.5-prevote" }),
+    ),
+    {
+      ok: true,
+      value: { ...variant, version: 2, description: "x", extends: "etcd-3.5+no-prevote" },
+    },
+  );
+  const scenario = {
+    format: "quorate-scenario",
+    version: 1,
+    name: "mine",
+    extends: "rejoin",
+  } as const;
+  assert.deepEqual(
+    readDocument(
+      scenario.format,
+      JSON.stringify({ ...scenario, loose: ["1--2"], budgets: { cuts: 1 } }),
+    ),
+    {
+      ok: true,
+      value: { ...scenario, version: 2, flappingLinks: ["1--2"], budgets: { partitions: 1 } },
+    },
+  );
 });
 
 test("other version 1 documents are rejected", () => {

@@ -33,8 +33,13 @@ const taken = (steps: readonly MachineStep[], action: Action): MachineStep | und
 
 const anything = {
   budgets: {
-    crashes: 99, restarts: 99, partitions: 99, heals: 99, soloCampaigns: 99,
-    proposals: 99, transfers: 99,
+    crashes: 99,
+    restarts: 99,
+    partitions: 99,
+    heals: 99,
+    soloCampaigns: 99,
+    proposals: 99,
+    transfers: 99,
   },
   regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
@@ -47,8 +52,18 @@ test("a walk is the same again, takes every kind of action, and each is enabled"
   assert.notDeepEqual(walks[3], walks[4]);
   const kinds = new Set(walks.flat().map(({ kind }) => kind));
   assert.deepEqual([...kinds].sort(), [
-    "advance", "crash", "deliver", "duplicate", "heal", "isolate", "lose", "peersConnect",
-    "propose", "restart", "tick", "transfer",
+    "advance",
+    "crash",
+    "deliver",
+    "duplicate",
+    "heal",
+    "isolate",
+    "lose",
+    "peersConnect",
+    "propose",
+    "restart",
+    "tick",
+    "transfer",
   ]);
   let state = machine.initial;
   for (const action of walks[3] ?? []) {
@@ -59,12 +74,21 @@ test("a walk is the same again, takes every kind of action, and each is enabled"
 });
 
 const usual: SimulateOptions = {
-  seed: 1, walks: 60, steps: 200, property: [], expect: [], format: "json", quiet: true, out: false,
+  seed: 1,
+  walks: 60,
+  steps: 200,
+  property: [],
+  expect: [],
+  format: "json",
+  quiet: true,
+  out: false,
 };
 
 async function simulated(variant: string, options: Partial<SimulateOptions>) {
   const printed: string[] = [];
-  const code = await simulateCommand(variant, { ...usual, ...options }, (text) => printed.push(text));
+  const code = await simulateCommand(variant, { ...usual, ...options }, (text) =>
+    printed.push(text),
+  );
   return { code, text: printed.join("\n") };
 }
 
@@ -136,15 +160,23 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
 
 test("walks that find nothing exit 0, the same bytes again, and never hold", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
-  const [first, second] = [await simulated("etcd-3.4", options), await simulated("etcd-3.4", options)];
-  const withoutRun = ({ text }: { text: string }): unknown =>
-    ({ ...(JSON.parse(text) as object), run: null });
+  const [first, second] = [
+    await simulated("etcd-3.4", options),
+    await simulated("etcd-3.4", options),
+  ];
+  const withoutRun = ({ text }: { text: string }): unknown => ({
+    ...(JSON.parse(text) as object),
+    run: null,
+  });
   assert.equal(first.code, 0);
   assert.deepEqual(withoutRun(first), withoutRun(second));
   const read = readDocument("quorate-simulation", first.text);
   assert.ok(read.ok);
   assert.deepEqual([read.value.walks, read.value.steps, read.value.stopReason], [3, 180, null]);
-  assert.deepEqual(read.value.results.map(({ verdict }) => verdict), ["unknown", "unknown"]);
+  assert.deepEqual(
+    read.value.results.map(({ verdict }) => verdict),
+    ["unknown", "unknown"],
+  );
   const better = read.value.results.map((one) => ({ ...one, verdict: "holds" }));
   const holds = { ...read.value, results: better };
   assert.ok(!readDocument("quorate-simulation", documentText(holds as never)).ok);
@@ -162,7 +194,10 @@ test("what a walk cannot judge is refused with what it can", async () => {
 });
 
 test("stops at the first violation", async () => {
-  const { code, text } = await simulated("mutant:two-votes-in-one-term", { seed: 3, format: "text" });
+  const { code, text } = await simulated("mutant:two-votes-in-one-term", {
+    seed: 3,
+    format: "text",
+  });
   assert.equal(code, 1);
   assert.match(text, /Found 1 violation in 1 walk /);
 });

@@ -76,17 +76,25 @@ async function assertFirstTraces(recordings: string): Promise<void> {
   }
 }
 
-test("the model agrees with the first trace of every recording of 3.1 and 3.4", wholeOracle, async () => {
-  await assertFirstTraces(oracle);
-});
+test(
+  "the model agrees with the first trace of every recording of 3.1 and 3.4",
+  wholeOracle,
+  async () => {
+    await assertFirstTraces(oracle);
+  },
+);
 
-test("the model agrees with every recorded step of the library, and the README says how many", { skip: whenDeep, ...wholeOracle }, async () => {
-  const { exit, out } = await conform(oracle);
-  assert.equal(exit, 0, out.join("\n"));
-  const counts = out.at(-1) ?? "";
-  assert.match(counts, /^\d+ traces, \d+ actions, 0 differences$/);
-  assert.ok(readFileSync(fromHere("../README.md"), "utf8").includes(counts), counts);
-});
+test(
+  "the model agrees with every recorded step of the library, and the README says how many",
+  { skip: whenDeep, ...wholeOracle },
+  async () => {
+    const { exit, out } = await conform(oracle);
+    assert.equal(exit, 0, out.join("\n"));
+    const counts = out.at(-1) ?? "";
+    assert.match(counts, /^\d+ traces, \d+ actions, 0 differences$/);
+    assert.ok(readFileSync(fromHere("../README.md"), "utf8").includes(counts), counts);
+  },
+);
 
 test("the model agrees with the sample of both versions, zipped or not", async (context) => {
   const zipped = write(context, "sample.jsonl.gz", gzipSync(sample));
@@ -104,38 +112,56 @@ const laterOracle = existsSync(later)
   ? {}
   : { skip: "../shared/oracle-later is missing: only a part of it was held against the model" };
 
-test("the model agrees with the first trace of every recording of 3.5, 3.6 and other sizes", laterOracle, async () => {
-  await assertFirstTraces(later);
-});
+test(
+  "the model agrees with the first trace of every recording of 3.5, 3.6 and other sizes",
+  laterOracle,
+  async () => {
+    await assertFirstTraces(later);
+  },
+);
 
-test("the model agrees with 3.5, 3.6 and clusters of 1 to 5 members", { skip: whenDeep, ...laterOracle }, async () => {
-  const { exit, out } = await conform(later);
-  assert.equal(exit, 0, out.join("\n"));
-});
+test(
+  "the model agrees with 3.5, 3.6 and clusters of 1 to 5 members",
+  { skip: whenDeep, ...laterOracle },
+  async () => {
+    const { exit, out } = await conform(later);
+    assert.equal(exit, 0, out.join("\n"));
+  },
+);
 
-test("the model agrees where servers ask to read, and with no other rules for reads", { skip: whenDeep }, async () => {
-  const recording = fromHere("reads.jsonl.gz");
-  const { exit, out } = await conform(recording);
-  assert.equal(exit, 0, out.join("\n"));
-  const others: readonly Partial<VersionRules>[] = [
-    { readOnly: "leaseBased" }, { earlyRead: "dropped" }, { earlyRead: "answered" }, { heartbeatContext: "number" },
-  ];
-  const found = new Set<Partial<VersionRules>>();
-  let replays: (readonly [Partial<VersionRules>, Replay])[] = [];
-  for await (const { text, where } of linesOf(recording)) {
-    const read = readLine(text, where);
-    if (read.kind === "header") {
-      const { header } = read;
-      replays = others.map((rules) => [rules, replayOf(header, { ...rulesOf(header), ...rules })]);
-    } else {
-      const { line } = read;
-      const differing = replays.filter(([, { replay }]) => replay(line) !== null);
-      for (const [rules] of differing) found.add(rules);
-      replays = replays.filter((one) => !differing.includes(one));
+test(
+  "the model agrees where servers ask to read, and with no other rules for reads",
+  { skip: whenDeep },
+  async () => {
+    const recording = fromHere("reads.jsonl.gz");
+    const { exit, out } = await conform(recording);
+    assert.equal(exit, 0, out.join("\n"));
+    const others: readonly Partial<VersionRules>[] = [
+      { readOnly: "leaseBased" },
+      { earlyRead: "dropped" },
+      { earlyRead: "answered" },
+      { heartbeatContext: "number" },
+    ];
+    const found = new Set<Partial<VersionRules>>();
+    let replays: (readonly [Partial<VersionRules>, Replay])[] = [];
+    for await (const { text, where } of linesOf(recording)) {
+      const read = readLine(text, where);
+      if (read.kind === "header") {
+        const { header } = read;
+        replays = others.map((rules) => [
+          rules,
+          replayOf(header, { ...rulesOf(header), ...rules }),
+        ]);
+      } else {
+        const { line } = read;
+        const differing = replays.filter(([, { replay }]) => replay(line) !== null);
+        for (const [rules] of differing) found.add(rules);
+        replays = replays.filter((one) => !differing.includes(one));
+      }
     }
-  }
-  assert.equal(found.size, others.length);
-});
+    assert.equal(found.size, others.length);
+  },
+);
 
 test("the model agrees where members come and go, snapshots are sent, and changes wait", async () => {
   const { exit, out } = await conform(fromHere("members.jsonl.gz"), fromHere("chosen.jsonl.gz"));

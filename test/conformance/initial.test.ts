@@ -4,7 +4,10 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import {
-  initialNode, messageOf, recordedMessage, recordedState,
+  initialNode,
+  messageOf,
+  recordedMessage,
+  recordedState,
 } from "../../checker/conform/replay.ts";
 import type { RecordedInitial, RecordedMessage } from "../../checker/conform/recording.ts";
 import { variantNamed } from "../../checker/check/setup.ts";
@@ -19,7 +22,10 @@ test("states and messages of random walks come back from their recorded form", (
     for (const { after, sent } of execution.steps) {
       for (const { node } of after.parts) {
         const whole = closed(node, node.timeout);
-        const recorded = { ...recordedState(whole, "3.4.23", rules), id: node.id } as unknown as RecordedInitial;
+        const recorded = {
+          ...recordedState(whole, "3.4.23", rules),
+          id: node.id,
+        } as unknown as RecordedInitial;
         assert.equal(nodeKey(initialNode(recorded, rules)), nodeKey(whole), `seed ${seed}`);
         states += 1;
       }

@@ -17,20 +17,25 @@ const ofDebian = "/usr/share/gocode/src/go.etcd.io/etcd/raft/testdata";
 const given = (process.env["QUORATE_RAFT_TESTDATA"] ?? "").split(",").filter((one) => one !== "");
 
 /** What the model lacks, as the player names it. */
-const lacking = /^(joint consensus|the option (async-storage-writes|max-committed-size-per-ready)) /;
+const lacking =
+  /^(joint consensus|the option (async-storage-writes|max-committed-size-per-ready)) /;
 
 const isVersion = (name = ""): name is keyof typeof versions => name in versions;
 
 for (const one of [`3.4:${ofDebian}`, ...given]) {
   const [version, folder = ""] = one.split(":");
-  if (!isVersion(version)) throw new Error(`QUORATE_RAFT_TESTDATA: ${one} does not begin with 3.4:, 3.5: or 3.6:`);
+  if (!isVersion(version))
+    throw new Error(`QUORATE_RAFT_TESTDATA: ${one} does not begin with 3.4:, 3.5: or 3.6:`);
   const skip = existsSync(folder) ? false : `${folder} is missing: install golang-etcd-server-dev`;
   test(`the library's own tests of ${version} agree with the model`, { skip }, (context) => {
     const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
     assert.ok(files.length > 0, `${folder} has no .txt files`);
     let whole = 0;
     for (const name of files) {
-      const { lacks, difference } = played(readFileSync(join(folder, name), "utf8"), versions[version]);
+      const { lacks, difference } = played(
+        readFileSync(join(folder, name), "utf8"),
+        versions[version],
+      );
       assert.equal(difference, null, name);
       if (lacks === null) whole += 1;
       else context.diagnostic(`${name} is played only up to what the model lacks: ${lacks}`);
@@ -83,8 +88,14 @@ status 1
 `;
 
 test("from 3.6 on a leader goes on after a snapshot as soon as it is sent", () => {
-  for (const [version, next, other] of [[etcd36, 7, 6], [etcd34, 6, 7]] as const) {
+  for (const [version, next, other] of [
+    [etcd36, 7, 6],
+    [etcd34, 6, 7],
+  ] as const) {
     assert.equal(played(snapshot(next), version).difference, null);
-    assert.match(played(snapshot(other), version).difference ?? "", /StateSnapshot match=0 next=\d/);
+    assert.match(
+      played(snapshot(other), version).difference ?? "",
+      /StateSnapshot match=0 next=\d/,
+    );
   }
 });

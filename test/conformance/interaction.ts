@@ -13,7 +13,14 @@ import { compacted, membershipOf } from "../../model/raft/membership.ts";
 import { messageTo, snapshotOf } from "../../model/raft/message.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { index, noIndex, noNode, noTerm, nodeId, term } from "../../model/raft/node.ts";
-import type { Change, Log, Membership, NodeId, NodeState, Progress } from "../../model/raft/node.ts";
+import type {
+  Change,
+  Log,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+} from "../../model/raft/node.ts";
 import { isPaused, isWindowFull, probing } from "../../model/raft/progress.ts";
 import { freshNode } from "../../model/raft/restart.ts";
 import type { Rules, VersionRules } from "../../model/raft/rules.ts";
@@ -53,14 +60,25 @@ function commandsIn(text: string): readonly Command[] {
     const rule = lines.indexOf("----", at);
     const end = [...lines, ""].indexOf("", rule);
     const [name = "", ...rest] = first.match(/[^\s=]+=\([^)]*\)|\S+/g) ?? [];
-    const options = rest.filter((word) => word.includes("=")).map((word) => {
-      const [key = "", value = ""] = word.split("=");
-      return [key, value.replace(/^\(|\)$/g, "").split(",").map((one) => one.trim())] as const;
-    });
+    const options = rest
+      .filter((word) => word.includes("="))
+      .map((word) => {
+        const [key = "", value = ""] = word.split("=");
+        return [
+          key,
+          value
+            .replace(/^\(|\)$/g, "")
+            .split(",")
+            .map((one) => one.trim()),
+        ] as const;
+      });
     found.push({
-      line: at + 1, name, words: rest.filter((word) => !word.includes("=")),
+      line: at + 1,
+      name,
+      words: rest.filter((word) => !word.includes("=")),
       options: Object.fromEntries(options),
-      input: lines.slice(at + 1, rule), printed: onOneLine(lines.slice(rule + 1, end)),
+      input: lines.slice(at + 1, rule),
+      printed: onOneLine(lines.slice(rule + 1, end)),
     });
     at = end;
   }
@@ -72,13 +90,17 @@ const onOneLine = (lines: readonly string[]): readonly string[] =>
   lines
     .join("\n")
     .replace(/\n\s*Snapshot: /g, " Snapshot: ")
-    .replace(/Entries:\[\n([^\]]*)\]/g, (_, entries: string) => `Entries:[${entries.trim().split(/\n\s*/).join(", ")}]`)
+    .replace(
+      /Entries:\[\n([^\]]*)\]/g,
+      (_, entries: string) => `Entries:[${entries.trim().split(/\n\s*/).join(", ")}]`,
+    )
     .split("\n");
 
 const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
 const levelOf = { D: 0, I: 1, W: 2, E: 3 } as const;
 
-const isSaid = (text: string): boolean => /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
+const isSaid = (text: string): boolean =>
+  /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
 const isMessage = (text: string): boolean => /^(dropped: )?\d+->\d+ Msg/.test(text);
 
 /** Without what entries say, and two numbers of the log that only 3.6 prints. */
@@ -102,8 +124,10 @@ function addPrinted(facts: Facts, { name, words, line, printed }: Command): void
     if (named !== undefined) member = isDropped ? "" : named;
     if (shownWhole.includes(name)) {
       // What a leader knows of itself depends on its next Ready.
-      if (name !== "status" || !text.startsWith(`${member}:`)) addFact(facts, `${name} in line ${line}`, text);
-    } else if (isSaid(text)) addFact(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
+      if (name !== "status" || !text.startsWith(`${member}:`))
+        addFact(facts, `${name} in line ${line}`, text);
+    } else if (isSaid(text))
+      addFact(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
     else if (isMessage(text)) addFact(facts, `${member} sends and receives`, text);
   }
 }
@@ -123,11 +147,21 @@ interface Server {
 const draws = [5, 5, 5, 5];
 const answers = ["MsgAppResp", "MsgVoteResp", "MsgPreVoteResp"];
 const roles = {
-  follower: "StateFollower", candidate: "StateCandidate",
-  preCandidate: "StatePreCandidate", leader: "StateLeader",
+  follower: "StateFollower",
+  candidate: "StateCandidate",
+  preCandidate: "StatePreCandidate",
+  leader: "StateLeader",
 } as const;
-const progressStates = { probe: "StateProbe", replicate: "StateReplicate", snapshot: "StateSnapshot" } as const;
-const changeKinds: Readonly<Record<string, Change["kind"]>> = { v: "addVoter", l: "addLearner", r: "remove" };
+const progressStates = {
+  probe: "StateProbe",
+  replicate: "StateReplicate",
+  snapshot: "StateSnapshot",
+} as const;
+const changeKinds: Readonly<Record<string, Change["kind"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "remove",
+};
 
 /** Plays a file under the rules of its version. */
 export function played(text: string, version: VersionRules): Played {
@@ -168,11 +202,17 @@ class Cluster {
   }
 
   /** Each with the command and its first two numbers. */
-  readonly #commands: Readonly<Record<string, (command: Command, one: number, other: number) => void>> = {
+  readonly #commands: Readonly<
+    Record<string, (command: Command, one: number, other: number) => void>
+  > = {
     "log-level": ({ words }) => void (this.#level = levelNamed(words[0])),
     "add-nodes": ({ options }, count) => {
       for (let made = 0; made < count; made += 1) {
-        const { server, events } = newServer(nodeId(this.#servers.length + 1), options, this.#version);
+        const { server, events } = newServer(
+          nodeId(this.#servers.length + 1),
+          options,
+          this.#version,
+        );
         this.#servers.push(server);
         this.#tell("new", events);
       }
@@ -192,7 +232,9 @@ class Cluster {
       const before = this.#level;
       const [level] = options["log-level"] ?? [];
       if (level !== undefined) this.#level = levelNamed(level);
-      this.#stabilize(words.length > 0 ? words.map(Number) : this.#servers.map(({ node }) => node.id));
+      this.#stabilize(
+        words.length > 0 ? words.map(Number) : this.#servers.map(({ node }) => node.id),
+      );
       this.#level = before;
     },
     "tick-heartbeat": (_, one) => this.#tick(one, 1),
@@ -200,7 +242,10 @@ class Cluster {
     status: (command, one) => {
       const { node, rules } = this.#serverOf(one);
       const others = node.progress.filter(({ id }) => id !== node.id);
-      this.#show(command, others.map((peer) => `${peer.id}: ${progressText(peer, node, rules)}`));
+      this.#show(
+        command,
+        others.map((peer) => `${peer.id}: ${progressText(peer, node, rules)}`),
+      );
     },
     "raft-state": (command) => this.#show(command, this.#servers.map(stateText)),
     "raft-log": (command, one) => this.#show(command, logText(this.#serverOf(one).node.log)),
@@ -250,7 +295,8 @@ class Cluster {
     const { node, sent, events, error, panic } = take(server.node, server.rules);
     if (panic !== null) throw new Error(panic);
     server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
-    const isOwnVote = (event: Event): boolean => event.kind === "receivedVote" && event.from === node.id;
+    const isOwnVote = (event: Event): boolean =>
+      event.kind === "receivedVote" && event.from === node.id;
     const own = this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
     this.#tell(String(node.id), own === -1 ? events : events.slice(0, own));
     server.later = [...server.later, ...(own === -1 ? [] : events.slice(own))];
@@ -268,7 +314,8 @@ class Cluster {
   }
 
   #tick(id: number, ticks: number): void {
-    for (let tick = 0; tick < ticks; tick += 1) this.#give(id, { kind: "tick", fires: false, draws });
+    for (let tick = 0; tick < ticks; tick += 1)
+      this.#give(id, { kind: "tick", fires: false, draws });
   }
 
   /** Sends, and applies what is committed. Was there anything to do? */
@@ -284,7 +331,10 @@ class Cluster {
     const isBehind = (node.applied ?? node.commit) < node.commit;
     // An answer of a stranger changes nothing, but after it the model applies what is committed.
     const message = messageTo(node.id, "MsgAppResp", node, { from: nodeId(99), term: noTerm });
-    if (isBehind) this.#take(server, (before, rules) => step(before, { kind: "deliver", message, draws }, rules));
+    if (isBehind)
+      this.#take(server, (before, rules) =>
+        step(before, { kind: "deliver", message, draws }, rules),
+      );
     const { voters } = membershipOf(server.node, server.rules);
     const isRemoved = server.node.role === "leader" && !voters.includes(node.id);
     if (isRemoved && server.stepsDown) {
@@ -296,7 +346,8 @@ class Cluster {
   }
 
   #deliver(to: number, isDropped: boolean, type?: string): boolean {
-    const isTaken = (one: Message): boolean => one.to === to && (type === undefined || one.type === type);
+    const isTaken = (one: Message): boolean =>
+      one.to === to && (type === undefined || one.type === type);
     const taken = this.#inFlight.filter(isTaken);
     this.#inFlight = this.#inFlight.filter((one) => !isTaken(one));
     for (const message of taken) {
@@ -312,7 +363,10 @@ class Cluster {
 
   #stabilize(ids: readonly number[]): void {
     for (let round = 0; round < 1000; round += 1) {
-      const isBusy = [...ids.map((id) => this.#ready(id)), ...ids.map((id) => this.#deliver(id, false))];
+      const isBusy = [
+        ...ids.map((id) => this.#ready(id)),
+        ...ids.map((id) => this.#deliver(id, false)),
+      ];
       if (!isBusy.includes(true)) return;
     }
     missing("it does not become stable");
@@ -329,8 +383,11 @@ function differenceOf(expected: Facts, facts: Facts): string | null {
   for (const of of new Set([...expected.keys(), ...facts.keys()])) {
     const [wanted, found] = [expected.get(of) ?? [], facts.get(of) ?? []];
     const count = Math.max(wanted.length, found.length);
-    const at = Array.from({ length: count }).findIndex((_, place) => wanted[place] !== found[place]);
-    if (at !== -1) return `${of}, ${at + 1}.: "${wanted[at] ?? ""}", but the model has "${found[at] ?? ""}"`;
+    const at = Array.from({ length: count }).findIndex(
+      (_, place) => wanted[place] !== found[place],
+    );
+    if (at !== -1)
+      return `${of}, ${at + 1}.: "${wanted[at] ?? ""}", but the model has "${found[at] ?? ""}"`;
   }
   return null;
 }
@@ -338,7 +395,15 @@ function differenceOf(expected: Facts, facts: Facts): string | null {
 /* Options and changes. */
 
 const known = [
-  "voters", "learners", "index", "inflight", "prevote", "checkquorum", "read-only", "step-down-on-removal", "content",
+  "voters",
+  "learners",
+  "index",
+  "inflight",
+  "prevote",
+  "checkquorum",
+  "read-only",
+  "step-down-on-removal",
+  "content",
 ];
 
 function newServer(
@@ -348,24 +413,49 @@ function newServer(
 ): { readonly server: Server; readonly events: readonly Event[] } {
   const unknown = Object.keys(options).find((key) => !known.includes(key));
   if (unknown !== undefined) throw new Lacking(`the option ${unknown}`);
-  const list = (key: string): readonly NodeId[] => (options[key] ?? []).map((one) => nodeId(Number(one)));
+  const list = (key: string): readonly NodeId[] =>
+    (options[key] ?? []).map((one) => nodeId(Number(one)));
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
   const rules: Rules = {
-    ...version, preVote: isOn("prevote"), checkQuorum: isOn("checkquorum"), restartTicks: "none",
-    electionTick: 3, heartbeatTick: 1, maxInflight: Number(options["inflight"]?.[0] ?? 2 ** 31),
-    oneEntryPerAppend: false, members: list("voters"),
+    ...version,
+    preVote: isOn("prevote"),
+    checkQuorum: isOn("checkquorum"),
+    restartTicks: "none",
+    electionTick: 3,
+    heartbeatTick: 1,
+    maxInflight: Number(options["inflight"]?.[0] ?? 2 ** 31),
+    oneEntryPerAppend: false,
+    members: list("voters"),
   };
   const last = index(Number(options["index"]?.[0] ?? 0));
   const membership = { voters: list("voters"), learners: list("learners") };
   const log: Log = { base: { term: term(last === noIndex ? 0 : 1), last, membership }, runs: [] };
   const disk = { term: noTerm, vote: noNode, commit: last, log };
-  const { node, events } = step(freshNode(id, disk, rules, 5), { kind: "restart", advance: 0, draws }, rules, true);
+  const { node, events } = step(
+    freshNode(id, disk, rules, 5),
+    { kind: "restart", advance: 0, draws },
+    rules,
+    true,
+  );
   const ignoresForgetting = options["read-only"]?.[0] === "lease-based";
-  return { server: { node, rules, stepsDown: isOn("step-down-on-removal"), ignoresForgetting, messages: [], later: [] }, events };
+  return {
+    server: {
+      node,
+      rules,
+      stepsDown: isOn("step-down-on-removal"),
+      ignoresForgetting,
+      messages: [],
+      later: [],
+    },
+    events,
+  };
 }
 
 function changeIn(input: readonly string[], options: Command["options"]): Change {
-  const changes = input.join(" ").split(/\s+/).filter((one) => one !== "");
+  const changes = input
+    .join(" ")
+    .split(/\s+/)
+    .filter((one) => one !== "");
   const [change = ""] = changes;
   const kind = changeKinds[change[0] ?? ""];
   const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
@@ -377,7 +467,9 @@ function changeIn(input: readonly string[], options: Command["options"]): Change
 
 function reportUnreachable(server: Server, of: number, print: (text: string) => void): void {
   const { node, rules } = server;
-  const progress = node.progress.map((peer) => (peer.id === of && peer.state === "replicate" ? probing(peer) : peer));
+  const progress = node.progress.map((peer) =>
+    peer.id === of && peer.state === "replicate" ? probing(peer) : peer,
+  );
   server.node = { ...node, progress };
   const peer = progress.find(({ id }) => id === of) ?? missing(`no progress of ${of}`);
   const why = `DEBUG ${node.id} failed to send message to ${of} because it is unreachable`;
@@ -387,7 +479,8 @@ function reportUnreachable(server: Server, of: number, print: (text: string) => 
 function forgetLeader(server: Server, print: (text: string, level: number) => void): void {
   const { id, role, lead, term: at } = server.node;
   if (role !== "follower" || lead === noNode) return;
-  if (server.ignoresForgetting) return print("ERROR ignoring MsgForgetLeader due to ReadOnlyLeaseBased", 3);
+  if (server.ignoresForgetting)
+    return print("ERROR ignoring MsgForgetLeader due to ReadOnlyLeaseBased", 3);
   print(`INFO ${id} forgetting leader ${lead} at term ${at}`, 1);
   server.node = { ...server.node, lead: noNode };
 }
@@ -405,7 +498,9 @@ function messageText(message: Message): string {
     ...(reject ? [`Rejected (Hint: ${rejectHint})`] : []),
     ...(commit > 0 ? [`Commit:${commit}`] : []),
     ...(sent.length > 0 ? [`Entries:[${sent.join(", ")}]`] : []),
-    ...(isSnapshot ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${membershipText(membership)}`] : []),
+    ...(isSnapshot
+      ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${membershipText(membership)}`]
+      : []),
   ].join(" ");
 }
 
@@ -420,7 +515,9 @@ const entriesText = (log: Log): readonly string[] =>
 
 function logText(log: Log): readonly string[] {
   const [first, last] = [log.base.last + 1, lastIndex(log)];
-  return last < first ? [`log is empty: first index=${first}, last index=${last}`] : entriesText(log);
+  return last < first
+    ? [`log is empty: first index=${first}, last index=${last}`]
+    : entriesText(log);
 }
 
 function stateText({ node, rules }: Server): string {

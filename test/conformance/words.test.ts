@@ -20,7 +20,8 @@ const untold: Readonly<Record<string, string>> = {
   "learnerVotes=never": "interaction.test.ts does",
   "repeatedVote=granted": "it matters after a vote that is half saved: museum.test.ts does",
   "snapshotEnds=onceHeld": "interaction.test.ts does",
-  "tally=atLeast": "of three or five voters the answer that makes a quorum of either ends a campaign",
+  "tally=atLeast":
+    "of three or five voters the answer that makes a quorum of either ends a campaign",
 };
 
 interface Planted {
@@ -48,26 +49,34 @@ function plantedIn(header: Header, caught: ReadonlySet<string>): readonly Plante
   });
 }
 
-test("with any other value of a rule the model differs from a recording", { skip: whenDeep }, async () => {
-  const [planted, caught] = [new Set<string>(), new Set<string>()];
-  for (const name of ["sample.jsonl", "later.jsonl.gz", "chosen.jsonl.gz", "words.jsonl.gz"]) {
-    let open: readonly Planted[] = [];
-    let own = null as Replay | null;
-    for await (const { text, where } of linesOf(fileURLToPath(new URL(name, import.meta.url)))) {
-      const read = readLine(text, where);
-      if (read.kind === "header") {
-        open = plantedIn(read.header, caught);
-        own = replayOf(read.header);
-        for (const one of open) planted.add(one.name);
-      } else {
-        const { line } = read;
-        assert.equal(own?.replay(line), null, where);
-        const differing = open.filter(({ isCaught }) => isCaught(line));
-        for (const one of differing) caught.add(one.name);
-        open = open.filter((one) => !differing.includes(one));
+test(
+  "with any other value of a rule the model differs from a recording",
+  { skip: whenDeep },
+  async () => {
+    const [planted, caught] = [new Set<string>(), new Set<string>()];
+    for (const name of ["sample.jsonl", "later.jsonl.gz", "chosen.jsonl.gz", "words.jsonl.gz"]) {
+      let open: readonly Planted[] = [];
+      let own = null as Replay | null;
+      for await (const { text, where } of linesOf(fileURLToPath(new URL(name, import.meta.url)))) {
+        const read = readLine(text, where);
+        if (read.kind === "header") {
+          open = plantedIn(read.header, caught);
+          own = replayOf(read.header);
+          for (const one of open) planted.add(one.name);
+        } else {
+          const { line } = read;
+          assert.equal(own?.replay(line), null, where);
+          const differing = open.filter(({ isCaught }) => isCaught(line));
+          for (const one of differing) caught.add(one.name);
+          open = open.filter((one) => !differing.includes(one));
+        }
       }
     }
-  }
-  const survivors = [...planted].filter((name) => !caught.has(name)).sort();
-  assert.deepEqual(survivors, Object.keys(untold).sort(), "record an execution in which this value matters");
-});
+    const survivors = [...planted].filter((name) => !caught.has(name)).sort();
+    assert.deepEqual(
+      survivors,
+      Object.keys(untold).sort(),
+      "record an execution in which this value matters",
+    );
+  },
+);

@@ -9,9 +9,17 @@ import { lateMessages } from "../../checker/drill/late-acknowledgements.ts";
 import type { MemberName } from "../../checker/drill/network.ts";
 
 test("a read is stale if somebody had been told something newer before it was asked", () => {
-  const at = (process: number, f: Operation["f"], [from, to]: readonly [number, number], revision: number) => {
+  const at = (
+    process: number,
+    f: Operation["f"],
+    [from, to]: readonly [number, number],
+    revision: number,
+  ) => {
     const one = { process, f, value: null, member: "mn-0", isSerializable: f === "read" } as const;
-    return [{ ...one, type: "invoke", time: from * 1e6, revision: null }, { ...one, type: "ok", time: to * 1e6, revision }] as const;
+    return [
+      { ...one, type: "invoke", time: from * 1e6, revision: null },
+      { ...one, type: "ok", time: to * 1e6, revision },
+    ] as const;
   };
   const seen = (...operations: readonly (readonly Operation[])[]) =>
     readsIn([operations.flat().toSorted((one, other) => one.time - other.time)], true);
@@ -20,7 +28,10 @@ test("a read is stale if somebody had been told something newer before it was as
   assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
   assert.equal(seen(written, at(1, "read", [15, 20], 2)).stale, 0);
   // Another read tells it too, before the write has ended.
-  assert.equal(seen(at(0, "write", [0, 90], 2), at(1, "read", [5, 20], 2), at(2, "read", [30, 40], 1)).stale, 1);
+  assert.equal(
+    seen(at(0, "write", [0, 90], 2), at(1, "read", [5, 20], 2), at(2, "read", [30, 40], 1)).stale,
+    1,
+  );
 });
 
 test("what followers send is late from the first request to read on, and goes on in order", () => {

@@ -31,7 +31,12 @@ import type { MemberName, Network } from "../../checker/drill/network.ts";
 import { relays } from "../../checker/drill/relays.ts";
 import type { IsBroken, Relays } from "../../checker/drill/relays.ts";
 import type { Setting } from "../../checker/drill/servers.ts";
-import type { Drill, DrillModel, DrillRun, JudgedLogs } from "../../traces/formats/sweep-document.ts";
+import type {
+  Drill,
+  DrillModel,
+  DrillRun,
+  JudgedLogs,
+} from "../../traces/formats/sweep-document.ts";
 import { readDocument } from "../../traces/formats/validate-document.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import { whenDeep } from "../deep.ts";
@@ -74,16 +79,33 @@ const logs: JudgedLogs = {
 /** The leader stays. */
 const stayed: DrillRun = {
   ...run,
-  campaigns: 0, elections: 0, stepDowns: 0, timeToStableMs: 0, soloCampaigns: 0,
+  campaigns: 0,
+  elections: 0,
+  stepDowns: 0,
+  timeToStableMs: 0,
+  soloCampaigns: 0,
 };
 
 /** Half of the times are 0.8 s, half 1.0 s. */
 const model: DrillModel = {
   scenario: "rejoin",
   odds: {
-    format: "quorate-odds", version: 2, variant: "etcd-3.4", electionTick: 5, tickMs: 100,
-    distribution: [[8, 0.5], [10, 0.5]],
-    meanTicks: 9, medianTicks: 8, p90Ticks: 10, p99Ticks: 10, expectedCampaigns: 2, expectedStepDowns: 1, truncatedProbability: 0,
+    format: "quorate-odds",
+    version: 2,
+    variant: "etcd-3.4",
+    electionTick: 5,
+    tickMs: 100,
+    distribution: [
+      [8, 0.5],
+      [10, 0.5],
+    ],
+    meanTicks: 9,
+    medianTicks: 8,
+    p90Ticks: 10,
+    p99Ticks: 10,
+    expectedCampaigns: 2,
+    expectedStepDowns: 1,
+    truncatedProbability: 0,
   },
   campaignsMax: "unbounded",
   electionsMin: 1,
@@ -94,7 +116,13 @@ const model: DrillModel = {
 };
 
 const never: DrillModel = {
-  ...model, odds: null, campaignsMax: 0, maxStepDowns: 0, ticksMax: 0, electionsMin: 0, electionsMax: 0,
+  ...model,
+  odds: null,
+  campaignsMax: 0,
+  maxStepDowns: 0,
+  ticksMax: 0,
+  electionsMin: 0,
+  electionsMax: 0,
 };
 
 const failing = (
@@ -103,7 +131,9 @@ const failing = (
   asked = setting,
   judged: readonly JudgedLogs[] = [logs],
 ): readonly string[] =>
-  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(({ description, holds }) => (holds ? [] : [description]));
+  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(
+    ({ description, holds }) => (holds ? [] : [description]),
+  );
 
 test("what the model allows passes every check", () => {
   assert.deepEqual(failing([run, { ...run, timeToStableMs: 750 }], model), []);
@@ -155,7 +185,8 @@ test("a member that campaigned twice alone is another start: it is counted, not 
 /** So many runs of each length, in ticks. */
 const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =>
   Object.entries(counts).flatMap(([ticks, count]) =>
-    Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })));
+    Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
+  );
 
 const notSpread = ["the times are spread as in the model's odds"];
 
@@ -164,9 +195,17 @@ test("times that are spread otherwise than the odds fail, though each is possibl
   assert.deepEqual(failing(runsOf({ 8: 180, 10: 220 }), model), [], "so much is chance");
   assert.deepEqual(failing(runsOf({ 8: 140, 10: 260 }), model), notSpread);
   assert.deepEqual(failing(runsOf({ 11: 400 }), model), notSpread);
-  assert.deepEqual(failing(runsOf({ 8: 7, 10: 13 }), model), [], "20 runs show nothing of the kind");
+  assert.deepEqual(
+    failing(runsOf({ 8: 7, 10: 13 }), model),
+    [],
+    "20 runs show nothing of the kind",
+  );
   const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, wasBusy: true }));
-  assert.deepEqual(failing([...runsOf({ 10: 400 }), ...busy], model), [], "those left out may be the short ones");
+  assert.deepEqual(
+    failing([...runsOf({ 10: 400 }), ...busy], model),
+    [],
+    "those left out may be the short ones",
+  );
 });
 
 test("thousands of rejoins on real servers took as long as the model says", () => {
@@ -174,7 +213,8 @@ test("thousands of rejoins on real servers took as long as the model says", () =
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as Rejoins;
   const odds = oddsOf(setupOf("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
   const runs = Object.entries(ticks).flatMap(([at, count]) =>
-    Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(at) * heartbeatMs })));
+    Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(at) * heartbeatMs })),
+  );
   assert.equal(runs.length, rejoins);
   assert.ok(agrees(agreementOf(runs, odds)));
   const slower = runs.map((one) => ({ ...one, timeToStableMs: one.timeToStableMs + heartbeatMs }));
@@ -190,7 +230,10 @@ interface Rejoins {
 test("servers that do as the model says hardly ever fail the comparison", (context) => {
   const { odds } = model;
   assert.ok(odds !== null);
-  const drawn = fc.sample(fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }), seeded(context, 1000));
+  const drawn = fc.sample(
+    fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
+    seeded(context, 1000),
+  );
   const failed = drawn.filter((isShort) => {
     const short = isShort.filter(Boolean).length;
     return !agrees(agreementOf(runsOf({ 8: short, 10: 50 - short }), odds));
@@ -205,16 +248,29 @@ test("the model is asked what is done to the servers", async () => {
     const found = await predicted(faults[fault], { ...setting, variant, preVote }, silent);
     return [found.electionsMin, found.electionsMax, found.campaignsMax];
   };
-  assert.deepEqual(await most("link", false), [0, 0, "unbounded"], "one is locked out, the leader stays");
+  assert.deepEqual(
+    await most("link", false),
+    [0, 0, "unbounded"],
+    "one is locked out, the leader stays",
+  );
   assert.deepEqual(await most("flapping", true), [0, 0, 0]);
   assert.deepEqual(await most("short-pause", false), [0, 0, 0]);
 });
 
 const drill: Drill = {
-  format: "quorate-drill", version: 2, etcd: "3.4.23", heartbeatMs: 100, electionMs: 500, relaysBecause: null,
+  format: "quorate-drill",
+  version: 2,
+  etcd: "3.4.23",
+  heartbeatMs: 100,
+  electionMs: 500,
+  relaysBecause: null,
   rows: [
     {
-      fault: "rejoin", variant: "etcd-3.4", preVote: false, tickAdvance: true, logger: "zap",
+      fault: "rejoin",
+      variant: "etcd-3.4",
+      preVote: false,
+      tickAdvance: true,
+      logger: "zap",
       runs: [run, { ...run, soloCampaigns: 2 }],
       logs: [{ ...logs, raftLines: 120 }],
       model,
@@ -228,7 +284,10 @@ test("a drill fits its schema, and one that does not is refused with where", () 
   assert.ok(readDocument("quorate-drill", JSON.stringify(drill)).ok);
   const without = readDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
   assert.ok(!without.ok && without.error.includes("etcd"));
-  const lacking = readDocument("quorate-drill", JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }));
+  const lacking = readDocument(
+    "quorate-drill",
+    JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }),
+  );
   assert.ok(!lacking.ok && lacking.error.includes("rows"));
 });
 
@@ -253,7 +312,10 @@ test("many runs are told as a table of their own, with what they cannot show", (
   assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so this is a real difference/);
   assert.match(textOf([run]), /^Servers and model agree, as far as 1 run can show\.\n/);
   const other = textOf([{ ...run, soloCampaigns: 2 }]);
-  assert.match(other, /^Not everything could be compared[^]*1 run not compared, because the member returned/);
+  assert.match(
+    other,
+    /^Not everything could be compared[^]*1 run not compared, because the member returned/,
+  );
 });
 
 /* What a drill refuses: anything that could lead it to a cluster that is not its own. */
@@ -277,12 +339,15 @@ function program(context: TestContext, says: string): string {
 
 test("a program that is missing, no etcd, or too old is one clear error", (context) => {
   const refused = (path: string, why: RegExp): void => {
-    assert.throws(() => programAt(path), (error: unknown) => {
-      assert.ok(error instanceof UsageError);
-      assert.match(error.message, why);
-      assert.doesNotMatch(error.message, /\n/);
-      return true;
-    });
+    assert.throws(
+      () => programAt(path),
+      (error: unknown) => {
+        assert.ok(error instanceof UsageError);
+        assert.match(error.message, why);
+        assert.doesNotMatch(error.message, /\n/);
+        return true;
+      },
+    );
   };
   refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
   refused(program(context, "hello"), /does not say that it is an etcd/);
@@ -292,16 +357,32 @@ test("a program that is missing, no etcd, or too old is one clear error", (conte
 
 test("each version is asked only for what it can do, and has its own rules in the model", () => {
   const asked = {
-    heartbeatMs: 100, electionMs: 500, preVote: "both", tickAdvance: "both", logger: "zap", clients: false,
+    heartbeatMs: 100,
+    electionMs: 500,
+    preVote: "both",
+    tickAdvance: "both",
+    logger: "zap",
+    clients: false,
   } as const;
   const variantsFor = (version: string, more: Partial<Parameters<typeof settingsOf>[0]> = {}) =>
-    settingsOf({ ...asked, ...more }, { path: "etcd", version }, faults.rejoin).map(({ variant }) => variant);
+    settingsOf({ ...asked, ...more }, { path: "etcd", version }, faults.rejoin).map(
+      ({ variant }) => variant,
+    );
   assert.deepEqual(variantsFor("3.1.12"), ["etcd-3.1.4"]);
   assert.deepEqual(variantsFor("3.2.26"), ["etcd-3.1.4+late-tick-advance"]);
-  assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), ["etcd-3.5+no-prevote", "etcd-3.5"]);
+  assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), [
+    "etcd-3.5+no-prevote",
+    "etcd-3.5",
+  ]);
   assert.equal(variantsFor("3.4.23").length, 4);
-  assert.throws(() => variantsFor("3.1.12", { preVote: "on" }), /--pre-vote on: etcd 3\.1\.12 cannot/);
-  assert.throws(() => variantsFor("3.3.15", { tickAdvance: "off" }), /--tick-advance off: .*3\.4 is the first/);
+  assert.throws(
+    () => variantsFor("3.1.12", { preVote: "on" }),
+    /--pre-vote on: etcd 3\.1\.12 cannot/,
+  );
+  assert.throws(
+    () => variantsFor("3.3.15", { tickAdvance: "off" }),
+    /--tick-advance off: .*3\.4 is the first/,
+  );
   assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /zap only/);
 });
 
@@ -404,42 +485,51 @@ const readFrom = (net: Network, from: MemberName, to: MemberName): string => {
   return spawnSync(program, args, { encoding: "utf8" }).stdout;
 };
 
-test("a machine is cut off, loses one link, or reboots, and comes back as it was", { skip: whenDeep }, async (context) => {
-  const net = await machineNetwork().catch((error: Error) => context.skip(`no namespaces here: ${error.message}`));
-  if (net === undefined) return;
-  const servers: ChildProcess[] = [];
-  context.after(() => {
-    for (const server of servers) server.kill();
-    net.close();
-  });
-  const serve = async (name: MemberName): Promise<void> => {
-    const { hostname, port } = new URL(net.urlsOf(name).listen);
-    const script = `require("net").createServer((call) => call.end("${name}"))
+test(
+  "a machine is cut off, loses one link, or reboots, and comes back as it was",
+  { skip: whenDeep },
+  async (context) => {
+    const net = await machineNetwork().catch((error: Error) =>
+      context.skip(`no namespaces here: ${error.message}`),
+    );
+    if (net === undefined) return;
+    const servers: ChildProcess[] = [];
+    context.after(() => {
+      for (const server of servers) server.kill();
+      net.close();
+    });
+    const serve = async (name: MemberName): Promise<void> => {
+      const { hostname, port } = new URL(net.urlsOf(name).listen);
+      const script = `require("net").createServer((call) => call.end("${name}"))
       .listen(${port}, "${hostname}", () => console.log("ready"))`;
-    const [program = "", ...args] = net.commandOn(name, [process.execPath, "-e", script]);
-    const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-    servers.push(server);
-    await once(server.stdout, "data");
-  };
-  await Promise.all((["mn-0", "mn-1"] as const).map(serve));
-  const heard = (): readonly string[] =>
-    [readFrom(net, "sn-2", "mn-0"), readFrom(net, "sn-2", "mn-1"), readFrom(net, "mn-1", "mn-0")];
-  const all = ["mn-0", "mn-1", "mn-0"];
-  assert.deepEqual(heard(), all);
-  await net.breakLinks("mn-0", null);
-  assert.deepEqual(heard(), ["", "mn-1", ""]);
-  await net.heal();
-  await net.breakLinks("mn-0", "mn-1");
-  assert.deepEqual(heard(), ["mn-0", "mn-1", ""]);
-  await net.heal();
-  assert.deepEqual(heard(), all);
-  await net.breakLinks("mn-0", null);
-  await net.reboot("mn-0");
-  await net.heal();
-  assert.deepEqual(heard(), ["", "mn-1", ""], "its server is gone");
-  await serve("mn-0");
-  assert.deepEqual(heard(), all);
-});
+      const [program = "", ...args] = net.commandOn(name, [process.execPath, "-e", script]);
+      const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+      servers.push(server);
+      await once(server.stdout, "data");
+    };
+    await Promise.all((["mn-0", "mn-1"] as const).map(serve));
+    const heard = (): readonly string[] => [
+      readFrom(net, "sn-2", "mn-0"),
+      readFrom(net, "sn-2", "mn-1"),
+      readFrom(net, "mn-1", "mn-0"),
+    ];
+    const all = ["mn-0", "mn-1", "mn-0"];
+    assert.deepEqual(heard(), all);
+    await net.breakLinks("mn-0", null);
+    assert.deepEqual(heard(), ["", "mn-1", ""]);
+    await net.heal();
+    await net.breakLinks("mn-0", "mn-1");
+    assert.deepEqual(heard(), ["mn-0", "mn-1", ""]);
+    await net.heal();
+    assert.deepEqual(heard(), all);
+    await net.breakLinks("mn-0", null);
+    await net.reboot("mn-0");
+    await net.heal();
+    assert.deepEqual(heard(), ["", "mn-1", ""], "its server is gone");
+    await serve("mn-0");
+    assert.deepEqual(heard(), all);
+  },
+);
 
 /* However a drill ends, its servers end with it. */
 

@@ -21,7 +21,12 @@ const { values } = parseArgs({
 
 const say = (text: string): void => console.log(text);
 const command = (args: readonly string[]): readonly string[] => [
-  "--import", "tsx", "checker/cli.ts", "drill", "--etcd", values.etcd,
+  "--import",
+  "tsx",
+  "checker/cli.ts",
+  "drill",
+  "--etcd",
+  values.etcd,
   ...args,
 ];
 
@@ -57,16 +62,20 @@ async function stopped(signal: "SIGINT" | "SIGTERM" | "SIGKILL"): Promise<boolea
   const ended = new Promise<number | string | null>((over) =>
     drill.on("close", (code, by) => over(code ?? by)),
   );
-  const own = (): readonly string[] => readdirSync(folder).filter((name) => name.startsWith("quorate-drill-"));
+  const own = (): readonly string[] =>
+    readdirSync(folder).filter((name) => name.startsWith("quorate-drill-"));
   const servers = (): number => processesOf(join(folder, "quorate-drill-")).length;
   for (let tries = 0; servers() < 3 && tries < 600; tries += 1) await pause(50);
   const ran = servers();
   drill.kill(signal);
   const exit = await ended;
-  for (let tries = 0; (own().length > 0 || servers() > 0) && tries < 100; tries += 1) await pause(50);
+  for (let tries = 0; (own().length > 0 || servers() > 0) && tries < 100; tries += 1)
+    await pause(50);
   const isGone = own().length === 0 && servers() === 0;
   const isWell = ran >= 3 && isGone && exit === (signal === "SIGKILL" ? signal : 3);
-  say(`${signal} while ${ran} processes ran: exit ${exit}, ${isGone ? "nothing is left" : "SOMETHING IS LEFT"}`);
+  say(
+    `${signal} while ${ran} processes ran: exit ${exit}, ${isGone ? "nothing is left" : "SOMETHING IS LEFT"}`,
+  );
   rmSync(folder, { recursive: true, force: true });
   return isWell;
 }
@@ -78,24 +87,42 @@ async function killedEarly(): Promise<boolean> {
     import { drillCluster } from "./checker/drill/servers.ts";
     await drillCluster({}, {}, false);
     process.kill(process.pid, "SIGKILL");`;
-  const { signal } = spawnSync(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
-    cwd: root,
-    env: { ...process.env, TMPDIR: folder },
-  });
-  const isLeft = (): boolean => readdirSync(folder).some((name) => name.startsWith("quorate-drill-"));
+  const { signal } = spawnSync(
+    process.execPath,
+    ["--import", "tsx", "--input-type=module", "-e", script],
+    {
+      cwd: root,
+      env: { ...process.env, TMPDIR: folder },
+    },
+  );
+  const isLeft = (): boolean =>
+    readdirSync(folder).some((name) => name.startsWith("quorate-drill-"));
   for (let tries = 0; isLeft() && tries < 200; tries += 1) await pause(50);
   const isWell = signal === "SIGKILL" && !isLeft();
-  say(`SIGKILL before any server ran: exit ${signal}, ${isLeft() ? "A FOLDER IS LEFT" : "nothing is left"}`);
+  say(
+    `SIGKILL before any server ran: exit ${signal}, ${isLeft() ? "A FOLDER IS LEFT" : "nothing is left"}`,
+  );
   rmSync(folder, { recursive: true, force: true });
   return isWell;
 }
 
 async function main(): Promise<number> {
   if (spawnSync(values.etcd, ["--version"]).error !== undefined) {
-    say(`test:etcd-cluster skipped: there is no ${values.etcd} (Debian: apt-get install etcd-server).`);
+    say(
+      `test:etcd-cluster skipped: there is no ${values.etcd} (Debian: apt-get install etcd-server).`,
+    );
     return values.required ? 1 : 0;
   }
-  const capnslog = ["--logger", "capnslog", "--pre-vote", "off", "--tick-advance", "on", "--runs", "1"];
+  const capnslog = [
+    "--logger",
+    "capnslog",
+    "--pre-vote",
+    "off",
+    "--tick-advance",
+    "on",
+    "--runs",
+    "1",
+  ];
   const results = [
     drilled(["--fault", values.fault, "--runs", values.runs, "--out", values.out]),
     drilled([...capnslog, "--out", join(values.out, "capnslog")]),

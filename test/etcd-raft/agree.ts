@@ -79,7 +79,9 @@ export async function shrunk(
   ask: (moves: readonly Move[]) => Promise<Held>,
 ): Promise<{ readonly moves: readonly Move[]; readonly held: Held; readonly runs: number }> {
   let runs = 0;
-  const tried = async (candidate: readonly Move[]): Promise<readonly [readonly Move[], Held] | null> => {
+  const tried = async (
+    candidate: readonly Move[],
+  ): Promise<readonly [readonly Move[], Held] | null> => {
     runs += 1;
     const found = await ask(candidate);
     if (found.disagreement === null) return null;

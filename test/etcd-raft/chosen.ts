@@ -11,8 +11,18 @@ import type { Move } from "./schedule.ts";
 
 const draws = [5, 5, 5];
 const ticks = (name: string, count: number): readonly Move[] =>
-  Array.from({ length: count }, (_, at) => ({ name: `${name}${at + 1}`, type: "tick", node: nodeId(1), draws }));
-const deliver = (name: string, message: string): Move => ({ name, type: "deliver", message, draws });
+  Array.from({ length: count }, (_, at) => ({
+    name: `${name}${at + 1}`,
+    type: "tick",
+    node: nodeId(1),
+    draws,
+  }));
+const deliver = (name: string, message: string): Move => ({
+  name,
+  type: "deliver",
+  message,
+  draws,
+});
 
 /** The first two messages of a move, which are for members 2 and 3. */
 const both = (name: string, from: string): readonly Move[] =>
@@ -21,7 +31,11 @@ const both = (name: string, from: string): readonly Move[] =>
 const slowly = (move: Move): Move => ({ ...move, hold: true });
 
 /** Member 1 stands for election, and the second one's vote makes it the leader. */
-const elected: readonly Move[] = [...ticks("wait", 3), deliver("vote", "wait3.0"), deliver("won", "vote.0")];
+const elected: readonly Move[] = [
+  ...ticks("wait", 3),
+  deliver("vote", "wait3.0"),
+  deliver("won", "vote.0"),
+];
 
 /** The last entry of its snapshot, and the terms of the entries after it. */
 interface OwnLog {
@@ -44,10 +58,18 @@ function schedule(
   { logs = [], oneEntryPerAppend = false }: Own = {},
 ): MembersWalk {
   const rules: Rules = {
-    ...etcd34, checkQuorum: true, members: [1, 2, 3, 4].slice(0, members).map(nodeId),
-    electionTick: 3, heartbeatTick: 1, maxInflight: 256, oneEntryPerAppend,
+    ...etcd34,
+    checkQuorum: true,
+    members: [1, 2, 3, 4].slice(0, members).map(nodeId),
+    electionTick: 3,
+    heartbeatTick: 1,
+    maxInflight: 256,
+    oneEntryPerAppend,
   };
-  const membership = { voters: rules.members.slice(0, voters), learners: rules.members.slice(voters) };
+  const membership = {
+    voters: rules.members.slice(0, voters),
+    learners: rules.members.slice(voters),
+  };
   const nodes = rules.members.map((id, slot) => {
     const { base = { term: 0, last: 0 }, terms = [] } = logs[slot] ?? {};
     const entries = terms.map((own, at) => ({ term: term(own), last: index(base.last + at + 1) }));
@@ -72,7 +94,13 @@ export const chosen: readonly MembersWalk[] = [
     ...elected,
     deliver("first", "won.0"),
     deliver("committed", "first.0"),
-    { name: "remove", type: "proposeChange", node: nodeId(1), change: { kind: "remove", member: nodeId(3) }, draws },
+    {
+      name: "remove",
+      type: "proposeChange",
+      node: nodeId(1),
+      change: { kind: "remove", member: nodeId(3) },
+      draws,
+    },
     { name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(3), draws },
     deliver("second", "remove.0"),
     deliver("removed", "second.0"),
@@ -80,39 +108,67 @@ export const chosen: readonly MembersWalk[] = [
   ]),
   schedule("a vote does not count once its member is removed", 4, 4, [
     ...ticks("wait", 3),
-    ...both("vote", "wait3"), deliver("seen", "vote2.0"), deliver("won", "vote3.0"),
-    ...both("take", "won"), deliver("held", "take2.0"), deliver("first", "take3.0"),
-    { name: "remove", type: "proposeChange", node: nodeId(1), change: { kind: "remove", member: nodeId(3) }, draws },
+    ...both("vote", "wait3"),
+    deliver("seen", "vote2.0"),
+    deliver("won", "vote3.0"),
+    ...both("take", "won"),
+    deliver("held", "take2.0"),
+    deliver("first", "take3.0"),
+    {
+      name: "remove",
+      type: "proposeChange",
+      node: nodeId(1),
+      change: { kind: "remove", member: nodeId(3) },
+      draws,
+    },
     // From here on the removal is committed, and not applied by the second member.
     ...both("took", "remove").map(slowly),
-    ...[deliver("second", "took2.0"), deliver("committed", "took3.0"), deliver("told", "committed.0")].map(slowly),
+    ...[
+      deliver("second", "took2.0"),
+      deliver("committed", "took3.0"),
+      deliver("told", "committed.0"),
+    ].map(slowly),
     slowly({ name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(2), draws }),
     slowly(deliver("ask", "transfer.0")),
-    deliver("granted", "ask.1"), slowly(deliver("counted", "granted.0")),
+    deliver("granted", "ask.1"),
+    slowly(deliver("counted", "granted.0")),
     { name: "apply", type: "tick", node: nodeId(2), draws },
-    deliver("agreed", "ask.0"), deliver("led", "agreed.0"),
+    deliver("agreed", "ask.0"),
+    deliver("led", "agreed.0"),
   ]),
   schedule(
-    "a snapshot replaces a longer log that differs", 3, 3,
+    "a snapshot replaces a longer log that differs",
+    3,
+    3,
     [
       ...elected,
-      deliver("refused", "won.1"), deliver("back", "refused.0"),
-      deliver("again", "back.0"), deliver("beyond", "again.0"), deliver("restored", "beyond.0"),
+      deliver("refused", "won.1"),
+      deliver("back", "refused.0"),
+      deliver("again", "back.0"),
+      deliver("beyond", "again.0"),
+      deliver("restored", "beyond.0"),
     ],
     // The third member's entries were never committed.
     { logs: [short, short, { terms: [1, 1, 1, 1, 1] }] },
   ),
   schedule(
-    "a refusal that comes after the entries that it lacked", 3, 3,
+    "a refusal that comes after the entries that it lacked",
+    3,
+    3,
     [
       ...elected,
       { name: "again", type: "duplicate", message: "won.1" },
-      deliver("refused", "won.1"), deliver("late", "again.copy"),
-      deliver("back", "refused.0"), deliver("first", "back.0"), deliver("on", "first.0"),
-      deliver("second", "on.0"), deliver("more", "second.0"),
+      deliver("refused", "won.1"),
+      deliver("late", "again.copy"),
+      deliver("back", "refused.0"),
+      deliver("first", "back.0"),
+      deliver("on", "first.0"),
+      deliver("second", "on.0"),
+      deliver("more", "second.0"),
       // One entry is lost, so the next one is refused, and the member is probed from where it is.
       { name: "propose", type: "propose", node: nodeId(1), draws },
-      deliver("gap", "propose.0"), deliver("probe", "gap.0"),
+      deliver("gap", "propose.0"),
+      deliver("probe", "gap.0"),
       deliver("far", "late.0"),
     ],
     { logs: [{ terms: [1, 1] }, { terms: [1, 1] }], oneEntryPerAppend: true },

@@ -59,7 +59,8 @@ export function startDriver(): Driver {
 
 function speaking(binary: string, folder: string): Driver {
   const child = spawn(binary, { stdio: ["pipe", "pipe", "inherit"] });
-  const waiting: { readonly take: (line: string) => void; readonly fail: (why: Error) => void }[] = [];
+  const waiting: { readonly take: (line: string) => void; readonly fail: (why: Error) => void }[] =
+    [];
   createInterface({ input: child.stdout }).on("line", (line) => waiting.shift()?.take(line));
   // A program that runs needs its file no more; so nothing is left however this one ends.
   child.on("spawn", () => rmSync(folder, { recursive: true, force: true }));

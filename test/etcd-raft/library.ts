@@ -110,10 +110,16 @@ const withHeld = (tally: Tally, { actions, disagreement }: Held): Tally => ({
 });
 
 /** An execution of the checker, after it is certain that the schedule is one of those it stands for. */
-async function execution(driver: Driver, made: Execution, rules: Rules, seed: number): Promise<Held> {
+async function execution(
+  driver: Driver,
+  made: Execution,
+  rules: Rules,
+  seed: number,
+): Promise<Held> {
   const low = lowered(made, rules, seed);
   const leaves = leavesAt(made, low, rules);
-  if (leaves !== null) throw new Error(`${made.name}: the schedule leaves the execution at ${leaves}`);
+  if (leaves !== null)
+    throw new Error(`${made.name}: the schedule leaves the execution at ${leaves}`);
   return tried(driver, low, rules);
 }
 
@@ -121,10 +127,16 @@ async function stepsOneByOne(driver: Driver): Promise<Tally> {
   let tally = noTally;
   for (const scenario of scenarioNames) {
     for (const variant of libraryVariants) {
-      for (const regime of [{ delay: "sync" }, { delay: 0 }, { delay: "async", skew: "async", loss: 1 }] as const) {
+      for (const regime of [
+        { delay: "sync" },
+        { delay: 0 },
+        { delay: "async", skew: "async", loss: 1 },
+      ] as const) {
         const labels = { termNormalization: false, maxCampaigns: 3 } as const;
         const budgets = { proposals: 1, transfers: 1 };
-        const asked = clusterOf(setupOf(variant, { scenario, budgets, regime: { ...regime, ...labels } }));
+        const asked = clusterOf(
+          setupOf(variant, { scenario, budgets, regime: { ...regime, ...labels } }),
+        );
         const short = { ...asked, initial: [shortened(asked.initial[0])] } as const;
         for (const one of singleSteps(short, number("states"))) {
           tally = withHeld(tally, await tried(driver, one, asked.rules));
@@ -161,7 +173,11 @@ async function walked(driver: Driver): Promise<Tally> {
 }
 
 /** Members come and go, logs are compacted, and what is committed may wait. */
-async function membersWalked(driver: Driver, record: string | null, hasReads: boolean): Promise<Tally> {
+async function membersWalked(
+  driver: Driver,
+  record: string | null,
+  hasReads: boolean,
+): Promise<Tally> {
   let tally = noTally;
   const lines: string[] = [];
   const [first, count] = [number("seed"), number("walks")];
@@ -194,13 +210,20 @@ async function plantedFound(
     isWell &&= isAsMeant;
     rows.push({
       name: one.name,
-      found: difference === null ? null : { walks: walks ?? 0, seed, actions: found, shrunk: shortest },
+      found:
+        difference === null ? null : { walks: walks ?? 0, seed, actions: found, shrunk: shortest },
       difference: difference === null ? null : differenceText(difference),
       alike: one.alike,
     });
-    const told = difference === null ? `not told apart${one.alike === null ? "" : ` (${one.alike})`}` : differenceText(difference);
-    say(`  ${isAsMeant ? "" : "UNEXPECTED: "}${one.name}: ${found} -> ${shortest} actions, walk ${walks ?? "-"}: ${told}`);
-    if (one.name.startsWith("higherTermLead")) for (const move of moves) say(`      ${moveText(move)}`);
+    const told =
+      difference === null
+        ? `not told apart${one.alike === null ? "" : ` (${one.alike})`}`
+        : differenceText(difference);
+    say(
+      `  ${isAsMeant ? "" : "UNEXPECTED: "}${one.name}: ${found} -> ${shortest} actions, walk ${walks ?? "-"}: ${told}`,
+    );
+    if (one.name.startsWith("higherTermLead"))
+      for (const move of moves) say(`      ${moveText(move)}`);
   }
   return { rows, isWell };
 }
@@ -227,23 +250,50 @@ function recordingsHere(): readonly string[] {
 
 async function everything(driver: Driver): Promise<boolean> {
   say(`seeds ${number("seed")} to ${number("seed") + number("walks") - 1}`);
-  const recordings = await timed("recordings made anew", () => recordedAgain(driver, recordingsHere()), (made) =>
-    `${made.traces} traces, ${made.actions} actions, ${made.differences.length} differences`);
+  const recordings = await timed(
+    "recordings made anew",
+    () => recordedAgain(driver, recordingsHere()),
+    (made) =>
+      `${made.traces} traces, ${made.actions} actions, ${made.differences.length} differences`,
+  );
   for (const difference of recordings.differences.slice(0, 3)) say(`  ${difference}`);
-  const steps = await timed("each step of bounded searches", () => stepsOneByOne(driver), tallyText);
-  const found = await timed("lassos and witnesses", () => findingsReplayed(driver, findings(number("searched"))), (tally) => `${tally.lassos} lassos among ${tallyText(tally)}`);
+  const steps = await timed(
+    "each step of bounded searches",
+    () => stepsOneByOne(driver),
+    tallyText,
+  );
+  const found = await timed(
+    "lassos and witnesses",
+    () => findingsReplayed(driver, findings(number("searched"))),
+    (tally) => `${tally.lassos} lassos among ${tallyText(tally)}`,
+  );
   const walks = await timed("random walks", () => walked(driver), tallyText);
-  const members = await timed("members that come and go", () => membersWalked(driver, null, false), tallyText);
+  const members = await timed(
+    "members that come and go",
+    () => membersWalked(driver, null, false),
+    tallyText,
+  );
   const withReads = () => membersWalked(driver, null, true);
   const reads = await timed("the same with reads", withReads, tallyText);
   const kinds = Object.keys(templates) as readonly EventKind[];
   const missed = kinds.filter((kind) => !taken.has(kind));
   say(`kinds of log lines printed: ${taken.size} of ${kinds.length}; never: ${missed.join(", ")}`);
-  const hunt = await timed("planted, one at a time", () => plantedFound(driver), ({ rows }) =>
-    `${rows.filter((row) => row.found !== null).length} of ${rows.length} told apart`);
+  const hunt = await timed(
+    "planted, one at a time",
+    () => plantedFound(driver),
+    ({ rows }) => `${rows.filter((row) => row.found !== null).length} of ${rows.length} told apart`,
+  );
   if (values.save !== undefined) {
     const seeds = [number("seed"), number("seed") + number("walks") - 1] as const;
-    const saved: LibraryRun = { library: "etcd raft 3.4.23", seeds, recordings, steps, found, walks, planted: hunt.rows };
+    const saved: LibraryRun = {
+      library: "etcd raft 3.4.23",
+      seeds,
+      recordings,
+      steps,
+      found,
+      walks,
+      planted: hunt.rows,
+    };
     writeFileSync(values.save, `${JSON.stringify(saved, null, 1)}\n`);
   }
   const all = [steps, found, walks, members, reads];

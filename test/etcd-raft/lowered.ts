@@ -42,7 +42,8 @@ export function lowered({ name, initial, steps }: Execution, rules: Rules, seed:
   };
   const moves = steps.flatMap((taken, at): readonly Move[] => {
     const own = movesOf(taken, String(at), draws[at] ?? [], sender);
-    if (taken.action.kind === "duplicate") bag.push({ name: copyName(`${at}d`), message: taken.action.message });
+    if (taken.action.kind === "duplicate")
+      bag.push({ name: copyName(`${at}d`), message: taken.action.message });
     for (const [position, message] of taken.sent.entries()) {
       bag.push({ name: sentName(String(at), position), message });
     }
@@ -146,7 +147,11 @@ interface Turn {
   readonly stops: boolean;
 }
 
-function turnsOf(initial: MachineState, steps: readonly MachineStep[], rules: Rules): readonly Turn[] {
+function turnsOf(
+  initial: MachineState,
+  steps: readonly MachineStep[],
+  rules: Rules,
+): readonly Turn[] {
   let state = initial;
   return steps.map((taken) => {
     const slot = taken.action.member - 1;
@@ -207,20 +212,26 @@ function runsOutAt({ input, before }: Turn): number | null {
  * the cluster forgets (model/cluster/effect.ts says why): pendingConfIndex, the timer of who may not
  * campaign, and whatever a member has that stops.
  */
-export function leavesAt({ steps }: Execution, { start, moves }: Lowered, rules: Rules): number | null {
+export function leavesAt(
+  { steps }: Execution,
+  { start, moves }: Lowered,
+  rules: Rules,
+): number | null {
   const made: Rendered = rendered(start, moves, rules);
   if (made.moves.length !== moves.length) return made.moves.length;
   const without = (node: NodeState): string =>
     nodeKey({
       ...closed(node, 0),
-      pendingConfIndex: noIndex, electionElapsed: mayCampaign(node, rules) ? node.electionElapsed : 0,
+      pendingConfIndex: noIndex,
+      electionElapsed: mayCampaign(node, rules) ? node.electionElapsed : 0,
     });
   for (const [at, move] of made.moves.entries()) {
     const after = made.after[at] ?? null;
     const taken = steps[Number.parseInt(move.name, 10)];
     const wanted = after === null ? undefined : taken?.after.parts[after.id - 1];
     if (wanted?.up === false) continue;
-    if (after !== null && (wanted === undefined || without(wanted.node) !== without(after))) return at;
+    if (after !== null && (wanted === undefined || without(wanted.node) !== without(after)))
+      return at;
   }
   return null;
 }

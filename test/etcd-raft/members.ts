@@ -100,7 +100,8 @@ function moveIn(
     return { ...common, type: "reportSnapshot", node: leader.id, of: waiting.id, reject };
   }
   const chance = random.below(100);
-  if (chance < 62) return sent === undefined ? null : { ...common, type: "deliver", message: sent.name };
+  if (chance < 62)
+    return sent === undefined ? null : { ...common, type: "deliver", message: sent.name };
   if (chance < 66) return sent === undefined ? null : { name, type: "drop", message: sent.name };
   if (chance < 83) return { ...common, type: "tick", node: node.id };
   if (chance < 87) return { ...common, type: "propose", node: leader.id };
@@ -116,7 +117,8 @@ function moveIn(
     const to = index(node.log.base.last + 1 + random.below(4));
     return mayForget(node, to) ? { name, type: "compact", node: node.id, to } : null;
   }
-  if (chance < 97) return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
+  if (chance < 97)
+    return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
   if (chance < 98) return { ...common, type: "transferLeader", node: leader.id, to: other };
   return { ...common, type: "restart", node: node.id, advance: random.below(rules.electionTick) };
 }

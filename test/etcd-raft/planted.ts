@@ -49,7 +49,10 @@ export const planted: readonly Planted[] = [
       variant: { name: description, description, rules, caughtBy: null },
       // Of four voters two refusals end a campaign, or three: some 400 walks of `replace-member` show it.
       scenario: rule === "tally" ? "partition" : null,
-      alike: rule === "tally" ? "of three or five voters the answer that makes a quorum of either ends a campaign" : null,
+      alike:
+        rule === "tally"
+          ? "of three or five voters the answer that makes a quorum of either ends a campaign"
+          : null,
     };
   }),
   ...mutants.map((mutant): Planted => {

@@ -142,8 +142,11 @@ function nodeIn(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
   return node;
 }
 
-const drawsOf = (given: readonly number[], count: number, { electionTick }: Rules): readonly number[] =>
-  Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
+const drawsOf = (
+  given: readonly number[],
+  count: number,
+  { electionTick }: Rules,
+): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
 
 type BagMove = Extract<Move, { readonly type: "drop" | "duplicate" }>;
 type NodeMove = Exclude<Move, BagMove | { readonly type: "compact" }>;
@@ -155,7 +158,8 @@ export const mayForget = ({ log, commit, applied = commit }: NodeState, to: Inde
 const forgetting = (node: NodeState | undefined, to: Index): NodeState | null =>
   node !== undefined && mayForget(node, to) ? { ...node, log: compacted(node.log, to) } : null;
 
-const isBagMove = (move: Move): move is BagMove => move.type === "drop" || move.type === "duplicate";
+const isBagMove = (move: Move): move is BagMove =>
+  move.type === "drop" || move.type === "duplicate";
 
 function inputOf(
   move: NodeMove,
@@ -189,12 +193,22 @@ function inputOf(
 const bagAction = (type: "drop" | "duplicate", id: number): JsonObject =>
   type === "drop" ? { type, msgIds: [id] } : { type, msgId: id };
 
-function nodeAction(move: NodeMove, msgId: number, node: number, draws: readonly number[]): JsonObject {
+function nodeAction(
+  move: NodeMove,
+  msgId: number,
+  node: number,
+  draws: readonly number[],
+): JsonObject {
   const action = heldAction(move, msgId, node, draws);
   return move.hold === true ? { ...action, hold: true } : action;
 }
 
-function heldAction(move: NodeMove, msgId: number, node: number, draws: readonly number[]): JsonObject {
+function heldAction(
+  move: NodeMove,
+  msgId: number,
+  node: number,
+  draws: readonly number[],
+): JsonObject {
   const { type } = move;
   switch (type) {
     case "proposeChange":
@@ -234,7 +248,8 @@ function headerOf({ name, nodes, inFlight }: Start, rules: Rules): Header {
       id: node.id,
     })),
     inFlight: inFlight.map(
-      (message, at) => recordedMessage(message, at + 1, rules) as NonNullable<Header["inFlight"]>[number],
+      (message, at) =>
+        recordedMessage(message, at + 1, rules) as NonNullable<Header["inFlight"]>[number],
     ),
   };
 }

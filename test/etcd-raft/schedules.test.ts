@@ -14,7 +14,11 @@ import { walkOf } from "./walks.ts";
 test("a schedule follows the walk that it was made of, whatever draws the seed leaves open", () => {
   let moves = 0;
   for (let seed = 1; seed <= 8; seed += 1) {
-    const { execution, rules } = walkOf(variantNamed(seed % 2 ? "etcd-3.4" : "etcd-3.4+prevote"), seed, 60);
+    const { execution, rules } = walkOf(
+      variantNamed(seed % 2 ? "etcd-3.4" : "etcd-3.4+prevote"),
+      seed,
+      60,
+    );
     for (const drawn of [1, 2]) {
       const low = lowered(execution, rules, drawn);
       assert.equal(leavesAt(execution, low, rules), null, `walk ${seed}, draws ${drawn}`);
@@ -29,7 +33,10 @@ test("a schedule whose first draw is another's leaves the walk, and that is seen
   const { start, moves } = lowered(execution, rules, 1);
   const late = moves.map((move) => ("draws" in move ? { ...move, draws: [] } : move));
   const early = start.nodes.map((node) => ({ ...node, timeout: 1 }));
-  assert.notEqual(leavesAt(execution, { start: { ...start, nodes: early }, moves: late }, rules), null);
+  assert.notEqual(
+    leavesAt(execution, { start: { ...start, nodes: early }, moves: late }, rules),
+    null,
+  );
 });
 
 const tickAt = (name: string): Move => ({ name, type: "tick", node: nodeId(1), draws: [] });
@@ -55,7 +62,10 @@ test("a disagreement is shrunk to the moves that it needs, wherever they stand",
   const moves = Array.from({ length: 200 }, (_, at) => tickAt(String(at)));
   for (const wanted of [["0"], ["199"], ["3", "90", "91"], ["0", "50", "100", "150", "199"]]) {
     const short = await shrunk(moves, disagreeing(wanted));
-    assert.deepEqual(short.moves.map(({ name }) => name), wanted);
+    assert.deepEqual(
+      short.moves.map(({ name }) => name),
+      wanted,
+    );
     assert.ok(short.runs < 400, `${short.runs} runs`);
   }
 });

@@ -10,10 +10,13 @@ import type { MachineState } from "../../traces/trace/record.ts";
 const gapMax = 12;
 
 export function shortened({ parts, shared }: MachineState): MachineState {
-  if (parts.some(({ inbox }) => inbox.length > 0)) throw new Error("a start with messages in flight");
+  if (parts.some(({ inbox }) => inbox.length > 0))
+    throw new Error("a start with messages in flight");
   const moved = new Map<Index, Index>();
   let [before, number] = [0, 0];
-  for (const at of [...new Set(parts.flatMap(({ node }) => positionsOf(node)))].sort((a, b) => a - b)) {
+  for (const at of [...new Set(parts.flatMap(({ node }) => positionsOf(node)))].sort(
+    (a, b) => a - b,
+  )) {
     number += Math.min(at - before, gapMax);
     before = at;
     moved.set(at, index(number));
@@ -27,7 +30,9 @@ export function shortened({ parts, shared }: MachineState): MachineState {
 }
 
 const positionsOf = ({ commit, log, progress, pendingConfIndex }: NodeState): readonly Index[] => [
-  commit, pendingConfIndex, log.base.last,
+  commit,
+  pendingConfIndex,
+  log.base.last,
   ...log.runs.map(({ last }) => last),
   ...progress.flatMap(({ match, next, inflights }) => [match, next, ...inflights]),
 ];

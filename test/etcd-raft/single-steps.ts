@@ -55,12 +55,21 @@ function alone(
       nodes: others.map((other) => (other.id === node.id ? known : other)),
       inFlight,
     },
-    moves: [moveOf(input, node, Array.from({ length: 4 }, () => 2 * rules.electionTick - 1))],
+    moves: [
+      moveOf(
+        input,
+        node,
+        Array.from({ length: 4 }, () => 2 * rules.electionTick - 1),
+      ),
+    ],
   };
 }
 
 /** Of an open timeout: one that runs out at this tick, or not, as the search has it. */
-function timeoutFor({ timeout, timeoutOpen, electionElapsed, role }: NodeState, input: OpenInput): number {
+function timeoutFor(
+  { timeout, timeoutOpen, electionElapsed, role }: NodeState,
+  input: OpenInput,
+): number {
   const isReached = role !== "leader" && electionElapsed + 1 >= timeout;
   if (input.kind !== "tick" || !timeoutOpen || !isReached) return timeout;
   return input.fires ? electionElapsed + 1 : electionElapsed + 2;

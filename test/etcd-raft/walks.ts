@@ -67,7 +67,11 @@ export function walkOf(
     budgets: pick<Partial<Budgets>>([{}, many, many]),
     regime: { ...pick(regimes), maxCampaigns: null },
   });
-  const set = { ...question.scenario, oneEntryPerAppend: pick([false, true]), targets: [1, 2, 3, 4, 5] };
+  const set = {
+    ...question.scenario,
+    oneEntryPerAppend: pick([false, true]),
+    targets: [1, 2, 3, 4, 5],
+  };
   const rules = { ...variant.rules, ...settingsOf(set), maxInflight: pick([256, 256, 1, 2]) };
   const asked = cluster(variant.name, rules, set, question.regime);
   const short = { ...asked, initial: [shortened(asked.initial[0])] } as const;

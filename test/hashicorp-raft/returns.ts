@@ -24,7 +24,9 @@ try {
   const votes = linesOf("half-a-vote", []);
   console.log(votes.join("\n"));
   const isAsExhibited = votes.join() === "whole vote: entry kept,half a vote: entry lost";
-  const returns = linesOf("main", [clusters, termsAhead, heartbeatMs]).map((line) => JSON.parse(line) as Return);
+  const returns = linesOf("main", [clusters, termsAhead, heartbeatMs]).map(
+    (line) => JSON.parse(line) as Return,
+  );
   process.exitCode = agrees(returns) && isAsExhibited ? 0 : 1;
 } finally {
   rmSync(folder, { recursive: true });
@@ -39,7 +41,13 @@ interface Return {
 function linesOf(program: string, args: readonly number[]): readonly string[] {
   const binary = join(folder, program);
   const source = fileURLToPath(new URL(`${program}.go`, import.meta.url));
-  const env = { ...process.env, GO111MODULE: "off", GOPATH: "/usr/share/gocode", GOFLAGS: "", CGO_ENABLED: "0" };
+  const env = {
+    ...process.env,
+    GO111MODULE: "off",
+    GOPATH: "/usr/share/gocode",
+    GOFLAGS: "",
+    CGO_ENABLED: "0",
+  };
   run("go", ["build", "-o", binary, source], env);
   return run(binary, args.map(String), env).trim().split("\n");
 }
@@ -58,7 +66,11 @@ function agrees(all: readonly Return[]): boolean {
     mean: times.reduce((sum, time) => sum + time, 0) / times.length,
   };
   const electionTick = 10;
-  const { meanTicks } = odds({ variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick });
+  const { meanTicks } = odds({
+    variant: "hashicorp-raft-1.3",
+    scenario: returning(termsAhead),
+    electionTick,
+  });
   const expected = { ...most, mean: (meanTicks ?? Infinity) / electionTick };
   console.table({ library: found, model: expected });
   const isNear = Math.abs(found.mean / expected.mean - 1) < 0.15;

@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
-  mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,8 +34,17 @@ interface Ended {
 
 /** A line of bash in which `$quorate` is the command. Ended after so long that it hangs for certain. */
 function bash(script: string): Ended {
-  const options = { cwd: root, encoding: "utf8", timeout: 120_000, env: { ...process.env, CI: "true" } } as const;
-  return spawnSync("bash", ["-c", `quorate="${quoted(cli)}"; ${script.replaceAll("$quorate", quoted(cli))}`], options);
+  const options = {
+    cwd: root,
+    encoding: "utf8",
+    timeout: 120_000,
+    env: { ...process.env, CI: "true" },
+  } as const;
+  return spawnSync(
+    "bash",
+    ["-c", `quorate="${quoted(cli)}"; ${script.replaceAll("$quorate", quoted(cli))}`],
+    options,
+  );
 }
 
 function folder(context: TestContext): string {
@@ -40,7 +54,14 @@ function folder(context: TestContext): string {
 }
 
 /** Writes a trace. */
-const violated = ["check", "mutant:minority-quorum", "--property", "ElectionSafety", "--quiet", "--out"] as const;
+const violated = [
+  "check",
+  "mutant:minority-quorum",
+  "--property",
+  "ElectionSafety",
+  "--quiet",
+  "--out",
+] as const;
 
 const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Give [^\n]+\.\n$/;
 
@@ -53,16 +74,22 @@ test("a full disk is one clear error, and no half of a document", (context) => {
   assert.deepEqual(readdirSync(out), []);
 });
 
-test("a disk that fills up while a report is printed is one clear error", { skip: noFullDevice() }, () => {
-  const { status, stderr } = bash("$quorate list > /dev/full");
-  assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
-  assert.equal(status, 2);
-});
+test(
+  "a disk that fills up while a report is printed is one clear error",
+  { skip: noFullDevice() },
+  () => {
+    const { status, stderr } = bash("$quorate list > /dev/full");
+    assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
+    assert.equal(status, 2);
+  },
+);
 
 test("a file that takes only the first half of a page is one clear error", (context) => {
   const page = join(folder(context), "page.html");
   const log = "test/logs/samples/incident.txt";
-  const half = bash(`trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`);
+  const half = bash(
+    `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
+  );
   assert.match(half.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
   assert.equal(half.status, 2);
 });
@@ -74,7 +101,9 @@ function noFullDevice(): string | false {
 test("a reader that leaves is no error, and does not change the verdict", () => {
   const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
   assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
-  const cut = bash("$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}");
+  const cut = bash(
+    "$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}",
+  );
   assert.deepEqual([cut.stdout, cut.stderr], ["3\n", ""]);
 });
 
@@ -88,7 +117,10 @@ test("a folder where none can be made is refused at once", { skip: noProc() }, (
   for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
     const written = writeWhole(place, "x.json", "{}");
     assert.ok(!written.ok);
-    assert.match(written.error, /x\.json: cannot be written \(.+\)\. Give a folder that you may write to\.$/);
+    assert.match(
+      written.error,
+      /x\.json: cannot be written \(.+\)\. Give a folder that you may write to\.$/,
+    );
   }
 });
 
@@ -118,8 +150,16 @@ test("where nothing may be written, a command says so once", async (context) => 
 
 /** The first is violated soon, and its trace is written; the second would take minutes. */
 const asked = [
-  "check", "mutant:two-votes-in-one-term", "etcd-3.1.4+prevote", "--property", "ElectionSafety",
-  "--delay", "0", "--max-seconds", "60", "--quiet",
+  "check",
+  "mutant:two-votes-in-one-term",
+  "etcd-3.1.4+prevote",
+  "--property",
+  "ElectionSafety",
+  "--delay",
+  "0",
+  "--max-seconds",
+  "60",
+  "--quiet",
 ];
 
 /** Sends the signal once the first document is there, in the midst of the second search. */

@@ -39,7 +39,10 @@ test("times, process ids, and timeouts that no etcd has are left out", async () 
     ].join("\n"),
   });
   const [member] = history.members;
-  assert.deepEqual(member?.raft.map(({ stamp }) => stamp), [null, null]);
+  assert.deepEqual(
+    member?.raft.map(({ stamp }) => stamp),
+    [null, null],
+  );
   assert.ok(member.processes.every(({ pid }) => pid === null));
   assert.equal(member.settings.heartbeatMs, null);
   assert.equal(member.settings.electionMs, null);
@@ -59,14 +62,26 @@ test("an error is one line, whatever it quotes", () => {
 });
 
 test("JSON that nests beyond all need is refused, and says where", () => {
-  const nested = (depth: number): unknown => JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
+  const nested = (depth: number): unknown =>
+    JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
   assert.equal(invalidPart(nested(200)), null);
-  assert.match(invalidPart(nested(10_000)) ?? "", /^\S+: nests more than 200 deep; make it flat\.$/);
+  assert.match(
+    invalidPart(nested(10_000)) ?? "",
+    /^\S+: nests more than 200 deep; make it flat\.$/,
+  );
 });
 
 test("a report's lines for GitHub hold no command of a name's", () => {
-  const result = { variant: "v\n::error::x", scenario: "s", property: "p,a:b", verdict: "violated", network: {} };
-  const report = { results: [result], explorations: [] } as unknown as Parameters<typeof formatGithub>[0];
+  const result = {
+    variant: "v\n::error::x",
+    scenario: "s",
+    property: "p,a:b",
+    verdict: "violated",
+    network: {},
+  };
+  const report = { results: [result], explorations: [] } as unknown as Parameters<
+    typeof formatGithub
+  >[0];
   const lines = formatGithub(report).split("\n");
   assert.equal(lines.length, 2);
   assert.match(lines[0] ?? "", /^::error title=quorate%3A p%2Ca%3Ab violated \(v%0A%3A%3Aerror/);

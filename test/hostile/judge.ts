@@ -40,7 +40,8 @@ export function breachOf(
   exits: readonly number[],
   shape: Shape,
 ): string | null {
-  if (prototypes.some((one, at) => Reflect.ownKeys(one).length !== own[at])) return "a prototype was changed";
+  if (prototypes.some((one, at) => Reflect.ownKeys(one).length !== own[at]))
+    return "a prototype was changed";
   if (![...exits, 2].includes(exit)) return `the exit code is ${exit}`;
   if (exit === 2) return breachOfError(error);
   if (out.trim() === "") return "it succeeded and said nothing";
@@ -48,7 +49,8 @@ export function breachOf(
 }
 
 function breachOfError(error: string): string | null {
-  if (!/^\S[^\n]+$/.test(error)) return `the error is not one sentence on one line: ${quoted(error)}`;
+  if (!/^\S[^\n]+$/.test(error))
+    return `the error is not one sentence on one line: ${quoted(error)}`;
   return error.length > 3000 ? `the error has ${error.length} characters` : null;
 }
 

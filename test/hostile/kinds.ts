@@ -27,15 +27,24 @@ import * as seeds from "./seeds.ts";
 export type Kind = (random: Random, folder: string) => Promise<string | null>;
 
 export const kinds = {
-  log: (random: Random, folder: string) => explained(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
-  "generated log": (random: Random, folder: string) => explained(put(folder, "mn-0.log", generatedLog(random)), random),
-  "compressed log": (random: Random, folder: string) => explained(put(folder, "mn-0.log.gz", zippedLog(random)), random),
-  "validated log": (random: Random, folder: string) => validated(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
-  trace: (random: Random, folder: string) => traced(put(folder, "a.trace.json", mutatedDocument(one(random, seeds.traces), random)), random),
-  recording: (random: Random, folder: string) => conformed(put(folder, "a.jsonl", mutatedRecording(random))),
-  variant: (random: Random, folder: string) => variantRead(put(folder, "a.json", mutatedDocument(seeds.variant, random))),
-  scenario: (random: Random, folder: string) => scenarioRead(put(folder, "a.json", mutatedDocument(seeds.scenario, random))),
-  plan: (random: Random, folder: string) => planRead(put(folder, "a.json", mutatedDocument(seeds.plan, random))),
+  log: (random: Random, folder: string) =>
+    explained(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
+  "generated log": (random: Random, folder: string) =>
+    explained(put(folder, "mn-0.log", generatedLog(random)), random),
+  "compressed log": (random: Random, folder: string) =>
+    explained(put(folder, "mn-0.log.gz", zippedLog(random)), random),
+  "validated log": (random: Random, folder: string) =>
+    validated(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
+  trace: (random: Random, folder: string) =>
+    traced(put(folder, "a.trace.json", mutatedDocument(one(random, seeds.traces), random)), random),
+  recording: (random: Random, folder: string) =>
+    conformed(put(folder, "a.jsonl", mutatedRecording(random))),
+  variant: (random: Random, folder: string) =>
+    variantRead(put(folder, "a.json", mutatedDocument(seeds.variant, random))),
+  scenario: (random: Random, folder: string) =>
+    scenarioRead(put(folder, "a.json", mutatedDocument(seeds.scenario, random))),
+  plan: (random: Random, folder: string) =>
+    planRead(put(folder, "a.json", mutatedDocument(seeds.plan, random))),
   report: (random: Random) => reported(random),
 } as const satisfies Readonly<Record<string, Kind>>;
 
@@ -55,25 +64,73 @@ function generatedLog(random: Random): string {
   return sample.join("\n");
 }
 
-const word = fc.oneof(fc.constantFrom(...strangeTexts), fc.string({ unit: "binary", maxLength: 30 }));
-const number = fc.oneof(fc.nat(9), fc.maxSafeNat().map(String), fc.constantFrom("9".repeat(400), "-1", "0x1", ""));
-const hex = fc.oneof(fc.constantFrom("8296553e8d2c027d", "4bc7141c11bf71da", "0", "f".repeat(16), "f".repeat(17)), word);
-const said = fc.oneof(
-  fc.tuple(hex, fc.constantFrom("follower", "candidate", "leader", "pre-candidate"), number).map(([node, role, term]) => `${node} became ${role} at term ${term}`),
-  fc.tuple(hex, hex, number).map(([node, lead, term]) => `raft.node: ${node} elected leader ${lead} at term ${term}`),
-  fc.tuple(hex, hex, number).map(([node, from, term]) => `${node} [logterm: ${term}, index: ${term}, vote: 0] cast MsgVote for ${from} [logterm: ${term}, index: 1] at term ${term}`),
-  fc.tuple(hex, number).map(([node, commit]) => `newRaft ${node} [peers: [${node},${node}], term: ${commit}, commit: ${commit}, applied: 0, lastindex: ${commit}, lastterm: 1]`),
+const word = fc.oneof(
+  fc.constantFrom(...strangeTexts),
+  fc.string({ unit: "binary", maxLength: 30 }),
+);
+const number = fc.oneof(
+  fc.nat(9),
+  fc.maxSafeNat().map(String),
+  fc.constantFrom("9".repeat(400), "-1", "0x1", ""),
+);
+const hex = fc.oneof(
+  fc.constantFrom("8296553e8d2c027d", "4bc7141c11bf71da", "0", "f".repeat(16), "f".repeat(17)),
   word,
 );
-const stamp = fc.oneof(fc.constantFrom("2024-01-01T00:00:00Z", "1.5", "9999999999999", "2024-13-45T99:99:99Z"), word);
+const said = fc.oneof(
+  fc
+    .tuple(hex, fc.constantFrom("follower", "candidate", "leader", "pre-candidate"), number)
+    .map(([node, role, term]) => `${node} became ${role} at term ${term}`),
+  fc
+    .tuple(hex, hex, number)
+    .map(([node, lead, term]) => `raft.node: ${node} elected leader ${lead} at term ${term}`),
+  fc
+    .tuple(hex, hex, number)
+    .map(
+      ([node, from, term]) =>
+        `${node} [logterm: ${term}, index: ${term}, vote: 0] cast MsgVote for ${from} [logterm: ${term}, index: 1] at term ${term}`,
+    ),
+  fc
+    .tuple(hex, number)
+    .map(
+      ([node, commit]) =>
+        `newRaft ${node} [peers: [${node},${node}], term: ${commit}, commit: ${commit}, applied: 0, lastindex: ${commit}, lastterm: 1]`,
+    ),
+  word,
+);
+const stamp = fc.oneof(
+  fc.constantFrom("2024-01-01T00:00:00Z", "1.5", "9999999999999", "2024-13-45T99:99:99Z"),
+  word,
+);
 const object = fc
-  .record({ level: word, ts: fc.oneof(stamp, fc.double()), caller: word, logger: word, msg: said, log: said, MESSAGE: said, args: fc.array(word), "election-timeout": word, name: word, "local-member-id": hex, "local-member-attributes": word }, { requiredKeys: [] })
+  .record(
+    {
+      level: word,
+      ts: fc.oneof(stamp, fc.double()),
+      caller: word,
+      logger: word,
+      msg: said,
+      log: said,
+      MESSAGE: said,
+      args: fc.array(word),
+      "election-timeout": word,
+      name: word,
+      "local-member-id": hex,
+      "local-member-attributes": word,
+    },
+    { requiredKeys: [] },
+  )
   .map((fields) => JSON.stringify(fields));
 const line = fc.oneof(
   said,
   object,
   fc.tuple(stamp, said).map(([at, text]) => `${at} I | raft: ${text}`),
-  fc.tuple(said, stamp).map(([text, at]) => `{"level":"info","ts":${JSON.stringify(at)},"logger":"raft","msg":${JSON.stringify(text)}}`),
+  fc
+    .tuple(said, stamp)
+    .map(
+      ([text, at]) =>
+        `{"level":"info","ts":${JSON.stringify(at)},"logger":"raft","msg":${JSON.stringify(text)}}`,
+    ),
   fc.tuple(word, said).map(([host, text]) => `Mar 13 05:51:08 ${host} etcd[813]: ${text}`),
   fc.json(),
 );
@@ -103,7 +160,13 @@ async function explained(path: string, random: Random): Promise<string | null> {
 
 async function validated(path: string, random: Random): Promise<string | null> {
   const format = one(random, ["text", "json"] as const);
-  const options = { variant: one(random, ["auto", "etcd-3.1.4"]), member: [], format, quiet: true, maxSeconds: 0.05 };
+  const options = {
+    variant: one(random, ["auto", "etcd-3.1.4"]),
+    member: [],
+    format,
+    quiet: true,
+    maxSeconds: 0.05,
+  };
   const ended = await endOf((out) => validateLogs([path], options, out));
   return breachOf(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
@@ -115,7 +178,11 @@ async function traced(path: string, random: Random): Promise<string | null> {
   }
   const { name: to } = exporter;
   const shape = to === "html" ? "html" : "file";
-  return breachOf(await endOf(async (out) => out(await exportTrace(traceIn(path), to, path))), [0], shape);
+  return breachOf(
+    await endOf(async (out) => out(await exportTrace(traceIn(path), to, path))),
+    [0],
+    shape,
+  );
 }
 
 async function conformed(path: string): Promise<string | null> {
@@ -135,15 +202,36 @@ const planRead = async (path: string): Promise<string | null> =>
 async function reported(random: Random): Promise<string | null> {
   const text = (): string => one(random, strangeTexts) + one(random, strangeTexts);
   const result = {
-    variant: text(), scenario: text(), property: text(), reason: text(), verdict: "violated",
-    trace: text(), depth: 3, notes: [text()], network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
+    variant: text(),
+    scenario: text(),
+    property: text(),
+    reason: text(),
+    verdict: "violated",
+    trace: text(),
+    depth: 3,
+    notes: [text()],
+    network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   };
-  const report = { format: "quorate-report", version: 2, explorations: [], results: [result] } as unknown as Report;
+  const report = {
+    format: "quorate-report",
+    version: 2,
+    explorations: [],
+    results: [result],
+  } as unknown as Report;
   const github = formatGithub(report);
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
-  if (commands.length > 0) return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
+  if (commands.length > 0)
+    return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
   const xml = breachOf({ exit: 0, out: terminalText(formatJunit(report)), error: "" }, [0], "xml");
-  const plain = { exit: 0, out: terminalText([...report.results.flatMap(formatResult), ...formatSavedFiles(report.results, text())].join("\n")), error: "" };
+  const plain = {
+    exit: 0,
+    out: terminalText(
+      [...report.results.flatMap(formatResult), ...formatSavedFiles(report.results, text())].join(
+        "\n",
+      ),
+    ),
+    error: "",
+  };
   return xml ?? breachOf(plain, [0], "terminal");
 }

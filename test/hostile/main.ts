@@ -35,8 +35,11 @@ const foundMax = 20;
 
 const { values } = parseArgs({
   options: {
-    cases: { type: "string", default: "100000" }, seed: { type: "string" },
-    case: { type: "string" }, jobs: { type: "string", default: "2" }, share: { type: "string" },
+    cases: { type: "string", default: "100000" },
+    seed: { type: "string" },
+    case: { type: "string" },
+    jobs: { type: "string", default: "2" },
+    share: { type: "string" },
   },
 });
 
@@ -49,20 +52,26 @@ async function main(): Promise<number> {
   const beganMs = Date.now();
   const line = setInterval(() => {
     const rate = Math.round((1000 * tally.begun) / (Date.now() - beganMs));
-    process.stdout.write(`${tally.begun} of ${cases} cases, ${rate}/s, ${tally.found.length} found\n`);
+    process.stdout.write(
+      `${tally.begun} of ${cases} cases, ${rate}/s, ${tally.found.length} found\n`,
+    );
   }, 10_000);
   const shares = Array.from({ length: jobs }, (_, from) => ({ seed, from, cases, jobs }));
   await Promise.all(shares.map((share) => watched(share, tally)));
   clearInterval(line);
   const minutes = ((Date.now() - beganMs) / 60_000).toFixed(1);
-  process.stdout.write(`${tally.begun} cases, seed ${seed}: ${tally.found.length} found, ${minutes} min\n`);
+  process.stdout.write(
+    `${tally.begun} cases, seed ${seed}: ${tally.found.length} found, ${minutes} min\n`,
+  );
   return tally.found.length === 0 && tally.begun === cases ? 0 : 1;
 }
 
 async function runOne(seed: number, number: number): Promise<number> {
   const top = freshFolder();
   const found = await runCase(seed, number, top);
-  process.stdout.write(`${found === null ? "all is well" : `${found.kind}: ${found.breach}\nits input: ${top}`}\n`);
+  process.stdout.write(
+    `${found === null ? "all is well" : `${found.kind}: ${found.breach}\nits input: ${top}`}\n`,
+  );
   return found === null ? 0 : 1;
 }
 
@@ -85,7 +94,8 @@ async function watched(share: Share, tally: { begun: number; found: string[] }):
     clearTimeout(alarm);
     alarm = setTimeout(isHung, hangMs);
     if (news.kind === "heap") heaps.push(news.used);
-    if (news.kind === "found") tell(`case ${news.found.number}, ${news.found.kind}: ${news.found.breach}`);
+    if (news.kind === "found")
+      tell(`case ${news.found.number}, ${news.found.kind}: ${news.found.breach}`);
     if (news.kind !== "begun") return;
     number = news.number;
     tally.begun += 1;
@@ -94,7 +104,9 @@ async function watched(share: Share, tally: { begun: number; found: string[] }):
   clearTimeout(alarm);
   if (code !== 0) tell(`case ${number}: the process ended with ${code}`);
   const grown = (heaps.at(-1) ?? 0) - (heaps[0] ?? 0);
-  process.stdout.write(`heap: ${heaps.map((used) => `${Math.round(used / 2 ** 20)}`).join(" ")} MiB\n`);
+  process.stdout.write(
+    `heap: ${heaps.map((used) => `${Math.round(used / 2 ** 20)}`).join(" ")} MiB\n`,
+  );
   if (grown > heapGrowthMax) tell(`the heap grew by ${Math.round(grown / 2 ** 20)} MiB`);
 }
 

@@ -14,19 +14,84 @@ export const escapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\
 
 /** Texts that some program, somewhere, takes for more than text. */
 export const strangeTexts: readonly string[] = [
-  "__proto__", "constructor", "prototype", "toString", "hasOwnProperty", "", " ", "\n", "\r\n",
-  "../../outside", "/etc/passwd", "a/b", "C:\\x", "..", ".", "-", "--out", "$(id)", "`id`",
-  markup, escapes, "%s%n", "{{x}}", "${x}", "]]>", "-->", "::error::x", "```", "|", "\\l", "\\",
-  "\ufeff", "\ud800", "\uffff", "\u2028", "\u202e", "\u0085", "e\u0301".repeat(50),
-  "NaN", "Infinity", "1e999", "-1", "0x10", "9".repeat(400), "a".repeat(5000), "((((", "[a-z]+",
+  "__proto__",
+  "constructor",
+  "prototype",
+  "toString",
+  "hasOwnProperty",
+  "",
+  " ",
+  "\n",
+  "\r\n",
+  "../../outside",
+  "/etc/passwd",
+  "a/b",
+  "C:\\x",
+  "..",
+  ".",
+  "-",
+  "--out",
+  "$(id)",
+  "`id`",
+  markup,
+  escapes,
+  "%s%n",
+  "{{x}}",
+  "${x}",
+  "]]>",
+  "-->",
+  "::error::x",
+  "```",
+  "|",
+  "\\l",
+  "\\",
+  "\ufeff",
+  "\ud800",
+  "\uffff",
+  "\u2028",
+  "\u202e",
+  "\u0085",
+  "e\u0301".repeat(50),
+  "NaN",
+  "Infinity",
+  "1e999",
+  "-1",
+  "0x10",
+  "9".repeat(400),
+  "a".repeat(5000),
+  "((((",
+  "[a-z]+",
 ];
 
 const strangeNumbers: readonly number[] = [
-  0, -0, -1, 1, 0.5, 2 ** 31, 2 ** 32, 2 ** 53, 2 ** 53 - 1, 1e21, 1e308, -1e308, 3, 5, 7, 255,
+  0,
+  -0,
+  -1,
+  1,
+  0.5,
+  2 ** 31,
+  2 ** 32,
+  2 ** 53,
+  2 ** 53 - 1,
+  1e21,
+  1e308,
+  -1e308,
+  3,
+  5,
+  7,
+  255,
 ];
 
 const strangeValues: readonly unknown[] = [
-  null, true, false, [], {}, [[]], [null], { length: 1e9 }, { toString: 1 },
+  null,
+  true,
+  false,
+  [],
+  {},
+  [[]],
+  [null],
+  { length: 1e9 },
+  { toString: 1 },
   ...strangeTexts,
   ...strangeNumbers,
 ];
@@ -39,7 +104,8 @@ const bytesMax = 400_000;
 /** One to five changes: flipped, cut, doubled, moved, repeated, replaced bytes. */
 export function mutatedBytes(bytes: Buffer, random: Random): Buffer {
   let changed = bytes;
-  for (let times = 1 + random.below(5); times > 0; times -= 1) changed = changedOnce(changed, random);
+  for (let times = 1 + random.below(5); times > 0; times -= 1)
+    changed = changedOnce(changed, random);
   return changed.subarray(0, bytesMax);
 }
 
@@ -104,7 +170,10 @@ const withOwnKeys = (text: string): string => text.replaceAll('"~proto~":', '"__
 
 function withDeepValue(text: string, random: Random): string {
   const depth = 20_000;
-  const [open, close] = one(random, [["[", "]"], ['{"a":', "}"]] as const);
+  const [open, close] = one(random, [
+    ["[", "]"],
+    ['{"a":', "}"],
+  ] as const);
   const places = [...text.matchAll(/:(?=["\d[{tfn])/g)].map(({ index }) => index + 1);
   const at = one(random, [0, ...places]);
   const end = /^(?:"(?:[^"\\]|\\.)*"|[\d.eE+-]+|true|false|null)/.exec(text.slice(at))?.[0].length;
@@ -130,10 +199,16 @@ function changeWithin(box: { value: unknown }, random: Random): void {
   if (Array.isArray(holder) && kind < 3) {
     const from = Number(key);
     if (kind === 0) holder.splice(from, 1);
-    else holder.splice(from, 0, ...Array.from({ length: kind === 1 ? 1 : 40 }, () => structuredClone(inner)));
+    else
+      holder.splice(
+        from,
+        0,
+        ...Array.from({ length: kind === 1 ? 1 : 40 }, () => structuredClone(inner)),
+      );
   } else if (kind === 0 && holder !== box) delete holder[key];
   else if (kind === 1) holder[one(random, strangeKeys)] = strange(random);
-  else if (kind === 2 && typeof inner === "number") holder[key] = inner + one(random, [1, -1, 0.5, 1e9]);
+  else if (kind === 2 && typeof inner === "number")
+    holder[key] = inner + one(random, [1, -1, 0.5, 1e9]);
   else if (kind === 3 && typeof inner === "string") holder[key] = inner + one(random, strangeTexts);
   else holder[key] = strange(random);
 }

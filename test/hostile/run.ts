@@ -20,8 +20,16 @@ const cpuSecondsMax = 15;
 
 /** How often of twenty: what is read most, and by the most code, most often. */
 const shares: Readonly<Record<KindName, number>> = {
-  log: 4, "generated log": 3, "compressed log": 2, "validated log": 1, trace: 3,
-  recording: 3, variant: 1, scenario: 1, plan: 1, report: 1,
+  log: 4,
+  "generated log": 3,
+  "compressed log": 2,
+  "validated log": 1,
+  trace: 3,
+  recording: 3,
+  variant: 1,
+  scenario: 1,
+  plan: 1,
+  report: 1,
 };
 
 const names = (Object.keys(shares) as KindName[]).flatMap((name) =>

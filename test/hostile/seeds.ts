@@ -30,9 +30,15 @@ const wrapped: readonly ((line: string, at: number) => string)[] = [
   (line, at) => `[pod/etcd-0/etcd] ${zap(line, at)}`,
   (line, at) => `etcd-0  | ${zap(line, at)}`,
   (line, at) => `time="2024-01-01T00:00:${two(at)}Z" level=info msg=${JSON.stringify(line)}`,
-  (line, at) => JSON.stringify({ log: `${line}\n`, stream: "stderr", time: `2024-01-01T00:00:${two(at)}Z` }),
   (line, at) =>
-    JSON.stringify({ MESSAGE: line, _PID: "7", _HOSTNAME: "mn-0", __REALTIME_TIMESTAMP: `17000000${two(at)}000000` }),
+    JSON.stringify({ log: `${line}\n`, stream: "stderr", time: `2024-01-01T00:00:${two(at)}Z` }),
+  (line, at) =>
+    JSON.stringify({
+      MESSAGE: line,
+      _PID: "7",
+      _HOSTNAME: "mn-0",
+      __REALTIME_TIMESTAMP: `17000000${two(at)}000000`,
+    }),
 ];
 
 const two = (at: number): string => String(at % 60).padStart(2, "0");
@@ -56,9 +62,18 @@ const raftLines = incident.split("\n").flatMap((line) => {
   return found === undefined ? [] : [found];
 });
 
-const budgets = { crashes: 9, restarts: 9, partitions: 9, heals: 9, soloCampaigns: 9, proposals: 99, transfers: 9 };
+const budgets = {
+  crashes: 9,
+  restarts: 9,
+  partitions: 9,
+  heals: 9,
+  soloCampaigns: 9,
+  proposals: 99,
+  transfers: 9,
+};
 const setup = setupOf("etcd-3.1.4", {
-  scenario: "bootstrap", budgets,
+  scenario: "bootstrap",
+  budgets,
   regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
 const machine = machineOf(clusterOf(setup));
@@ -70,7 +85,10 @@ const walk = recordTrace(header, machine, path);
 export const logs: readonly string[] = [
   incident,
   ...wrapped.map((wrap) => `${raftLines.slice(0, 40).map(wrap).join("\n")}\n`),
-  raftLines.slice(0, 60).map((line, at) => (wrapped[at % wrapped.length] ?? String)(line, at)).join("\n"),
+  raftLines
+    .slice(0, 60)
+    .map((line, at) => (wrapped[at % wrapped.length] ?? String)(line, at))
+    .join("\n"),
   `${ofServer}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
   `${ofServer}\n${ofServer}\n`,
   exportLog(walk),
@@ -81,7 +99,9 @@ export const logs: readonly string[] = [
 function sharedLogs(): readonly string[] {
   const folder = fromHere("../../../shared/logs/public");
   if (process.env["QUORATE_SHARED_LOGS"] === undefined || !existsSync(folder)) return [];
-  const paths = readdirSync(folder).toSorted().map((name) => join(folder, name, "log.txt"));
+  const paths = readdirSync(folder)
+    .toSorted()
+    .map((name) => join(folder, name, "log.txt"));
   return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, "utf8"));
 }
 
@@ -90,8 +110,17 @@ export const traces: readonly string[] = [lassoTrace, walk].map(documentText);
 export const recording: string = readFileSync(fromHere("../conformance/sample.jsonl"), "utf8");
 
 export const plan: string = JSON.stringify({
-  format: "quorate-sweep-plan", version: 2, name: "Mine", description: "Mine.",
-  matrix: { variant: ["etcd-3.1.4", "etcd-3.4"], electionTick: ["3..5", 9], loss: [0, 1], delay: ["sync"], ask: ["compare", "safety"] },
+  format: "quorate-sweep-plan",
+  version: 2,
+  name: "Mine",
+  description: "Mine.",
+  matrix: {
+    variant: ["etcd-3.1.4", "etcd-3.4"],
+    electionTick: ["3..5", 9],
+    loss: [0, 1],
+    delay: ["sync"],
+    ask: ["compare", "safety"],
+  },
   exclude: [{ loss: 1, ask: "compare" }],
   include: [{ variant: "raft-basic", ask: "odds" }],
   limits: { maxStates: 100 },
@@ -99,15 +128,30 @@ export const plan: string = JSON.stringify({
 });
 
 export const variant: string = JSON.stringify({
-  format: "quorate-variant", version: 2, name: "mine", description: "Mine.", extends: "etcd-3.4",
+  format: "quorate-variant",
+  version: 2,
+  name: "mine",
+  description: "Mine.",
+  extends: "etcd-3.4",
   rules: { preVote: true, checkQuorum: false },
 });
 
 export const scenario: string = JSON.stringify({
-  format: "quorate-scenario", version: 2, name: "mine", description: "Mine.", extends: "rejoin",
-  members: 3, electionTick: 4, tickMs: 100, budgets: { crashes: 1 }, targets: ["mn-0"],
+  format: "quorate-scenario",
+  version: 2,
+  name: "mine",
+  description: "Mine.",
+  extends: "rejoin",
+  members: 3,
+  electionTick: 4,
+  tickMs: 100,
+  budgets: { crashes: 1 },
+  targets: ["mn-0"],
   cluster: ["mn-0", "mn-1", "sn-2"].map((name, at) => ({
-    name, role: at === 0 ? "leader" : "follower", term: 3 - (at % 2), commit: 1,
+    name,
+    role: at === 0 ? "leader" : "follower",
+    term: 3 - (at % 2),
+    commit: 1,
     log: [{ term: 1, last: 1 }],
   })),
 });

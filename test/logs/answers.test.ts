@@ -7,7 +7,12 @@ import { answerOf } from "../../traces/explain/answer.ts";
 import type { Answer } from "../../traces/explain/explanation.ts";
 import { readHistory } from "../../traces/history/read-history.ts";
 
-const [a, b, c, d] = ["a71f09d3c5b7e246", "b87c41e8d05f9a13", "c9945be17a6d08f2", "daa5c60f8b7e1903"];
+const [a, b, c, d] = [
+  "a71f09d3c5b7e246",
+  "b87c41e8d05f9a13",
+  "c9945be17a6d08f2",
+  "daa5c60f8b7e1903",
+];
 const [e, f, g] = ["ebb6d71a9c8f2a14", "fcc7e82bad903b25", "9dd8f93cbea14c36"];
 
 type Line = readonly [seconds: number, text: string, fields?: Readonly<Record<string, unknown>>];
@@ -25,7 +30,14 @@ const zap = (...lines: readonly Line[]): string =>
       const isRaft = isOfRaft(msg);
       const caller = isRaft ? "etcdserver/zap_raft.go:77" : "embed/etcd.go:310";
       const logger = isRaft ? { logger: "raft" } : {};
-      return JSON.stringify({ level: "info", ts: `${at(seconds)}Z`, ...logger, caller, msg, ...fields });
+      return JSON.stringify({
+        level: "info",
+        ts: `${at(seconds)}Z`,
+        ...logger,
+        caller,
+        msg,
+        ...fields,
+      });
     })
     .join("\n");
 
@@ -45,8 +57,16 @@ const peerGone = (seconds: number, peer: string, error: string): Line => [
 ];
 
 const removed = (seconds: number, peer: string): readonly Line[] => [
-  [seconds, "lost TCP streaming connection with remote peer", { "remote-peer-id": peer, error: "EOF" }],
-  [seconds, "rejected stream from remote peer because it was removed", { "remote-peer-id-from": peer }],
+  [
+    seconds,
+    "lost TCP streaming connection with remote peer",
+    { "remote-peer-id": peer, error: "EOF" },
+  ],
+  [
+    seconds,
+    "rejected stream from remote peer because it was removed",
+    { "remote-peer-id-from": peer },
+  ],
 ];
 
 /** A campaign with its requests, and with the answers of those that grant it. */
@@ -57,12 +77,14 @@ function campaign(
   peers: readonly string[],
   granted: readonly string[] = [],
 ): readonly Line[] {
-  const asked = peers.map(
-    (peer): Line => [seconds, `${own} [logterm: 4, index: 700] sent MsgVote request to ${peer} at term ${term}`],
-  );
-  const answers = granted.map(
-    (peer): Line => [seconds + 0.004, `${own} received MsgVoteResp from ${peer} at term ${term}`],
-  );
+  const asked = peers.map((peer): Line => [
+    seconds,
+    `${own} [logterm: 4, index: 700] sent MsgVote request to ${peer} at term ${term}`,
+  ]);
+  const answers = granted.map((peer): Line => [
+    seconds + 0.004,
+    `${own} received MsgVoteResp from ${peer} at term ${term}`,
+  ]);
   const won: readonly Line[] = [
     [seconds + 0.005, `${own} became leader at term ${term}`],
     [seconds + 0.005, `raft.node: ${own} elected leader ${own} at term ${term}`],
@@ -108,7 +130,9 @@ const cases: readonly Case[] = [
     logs: {
       "a.log": zap(
         follows(0, a, e, 4),
-        ...[e, f, g].map((peer) => peerGone(5, peer, "dial tcp 192.0.2.9:2380: connect: no route to host")),
+        ...[e, f, g].map((peer) =>
+          peerGone(5, peer, "dial tcp 192.0.2.9:2380: connect: no route to host"),
+        ),
         ...campaign(6, a, 5, [b, c, d, e, f, g], [b, c, d]),
       ),
     },
@@ -121,7 +145,10 @@ const cases: readonly Case[] = [
     logs: {
       "a.log": capnslog(
         [3, "wal: sync duration of 4.2s, expected less than 1s"],
-        [3, `etcdserver: failed to send out heartbeat on time (exceeded the 100ms timeout for 3.9s, to ${b})`],
+        [
+          3,
+          `etcdserver: failed to send out heartbeat on time (exceeded the 100ms timeout for 3.9s, to ${b})`,
+        ],
         [3.1, `${a} stepped down to follower since quorum is not active`],
         [3.1, `${a} became follower at term 4`],
         loses(3.1, a, a, 4),
@@ -138,7 +165,10 @@ const cases: readonly Case[] = [
     title: "late heartbeats in the words of 3.0 do not tell of a disk",
     logs: {
       "a.log": capnslog(
-        [3, "etcdserver: failed to send out heartbeat on time (exceeded the 100ms timeout for 1.7s)"],
+        [
+          3,
+          "etcdserver: failed to send out heartbeat on time (exceeded the 100ms timeout for 1.7s)",
+        ],
         [3, "etcdserver: server is likely overloaded"],
         [3.1, `${a} [term: 4] received a MsgApp message with higher term from ${c} [term: 5]`],
         [3.1, `${a} became follower at term 5`],
@@ -169,8 +199,14 @@ const cases: readonly Case[] = [
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c]),
-        [1.5, `rafthttp: health check for peer ${b} could not connect: x509: certificate signed by unknown authority`],
-        [1.5, `rafthttp: health check for peer ${c} could not connect: x509: certificate signed by unknown authority`],
+        [
+          1.5,
+          `rafthttp: health check for peer ${b} could not connect: x509: certificate signed by unknown authority`,
+        ],
+        [
+          1.5,
+          `rafthttp: health check for peer ${c} could not connect: x509: certificate signed by unknown authority`,
+        ],
         ...campaign(2.6, a, 6, [b, c]),
       ),
     },
@@ -206,7 +242,11 @@ const cases: readonly Case[] = [
     logs: {
       "a.log": zap(
         [0, "starting an etcd server", { "etcd-version": "3.5.21", name: "ann" }],
-        [0.4, "discovery failed", { level: "fatal", error: `member ${a} has already been bootstrapped` }],
+        [
+          0.4,
+          "discovery failed",
+          { level: "fatal", error: `member ${a} has already been bootstrapped` },
+        ],
       ),
     },
     leader: "unknown",
@@ -216,10 +256,11 @@ const cases: readonly Case[] = [
   {
     title: "a write-ahead log with a wrong checksum is damage, not a crash to report",
     logs: {
-      "a.log": zap(
-        ...starts(0, "ann", a, "3.4.30"),
-        [0.4, "failed to read WAL, cannot be repaired", { level: "fatal", error: "walpb: crc mismatch" }],
-      ),
+      "a.log": zap(...starts(0, "ann", a, "3.4.30"), [
+        0.4,
+        "failed to read WAL, cannot be repaired",
+        { level: "fatal", error: "walpb: crc mismatch" },
+      ]),
     },
     leader: "unknown",
     cause: "dataCorrupt ann -",
@@ -230,7 +271,10 @@ const cases: readonly Case[] = [
     logs: {
       "b.log": zap(
         follows(0, b, a, 4),
-        [9, `${b} [term 4] received MsgTimeoutNow from ${a} and starts an election to get leadership.`],
+        [
+          9,
+          `${b} [term 4] received MsgTimeoutNow from ${a} and starts an election to get leadership.`,
+        ],
         ...campaign(9, b, 5, [a, c], [a]),
       ),
     },
@@ -242,9 +286,15 @@ const cases: readonly Case[] = [
     title: "two members whose link is dropped have no leader",
     logs: {
       "a.log": capnslog(
-        [0, `newRaft ${a} [peers: [${a},${b}], term: 4, commit: 700, applied: 700, lastindex: 700, lastterm: 4]`],
+        [
+          0,
+          `newRaft ${a} [peers: [${a},${b}], term: 4, commit: 700, applied: 700, lastindex: 700, lastterm: 4]`,
+        ],
         ...campaign(1, a, 5, [b]),
-        [1.5, `rafthttp: health check for peer ${b} could not connect: dial tcp 192.0.2.2:2380: i/o timeout`],
+        [
+          1.5,
+          `rafthttp: health check for peer ${b} could not connect: dial tcp 192.0.2.2:2380: i/o timeout`,
+        ],
         ...campaign(2.6, a, 6, [b]),
       ),
     },
@@ -274,7 +324,10 @@ const cases: readonly Case[] = [
     logs: {
       "a.log": capnslog(
         ...campaign(1, a, 5, [b, c, d]),
-        [1.1, `${a} [logterm: 4, index: 700, vote: ${a}] rejected MsgVote from ${b} [logterm: 4, index: 700] at term 5`],
+        [
+          1.1,
+          `${a} [logterm: 4, index: 700, vote: ${a}] rejected MsgVote from ${b} [logterm: 4, index: 700] at term 5`,
+        ],
         ...campaign(2.4, a, 6, [b, c, d], [c, d]),
       ),
     },
@@ -291,7 +344,11 @@ const cases: readonly Case[] = [
       ].join("\n"),
       "b.log": zap(
         follows(0, b, a, 4),
-        [5, "lost TCP streaming connection with remote peer", { "local-member-id": b, "remote-peer-id": a, error: "EOF" }],
+        [
+          5,
+          "lost TCP streaming connection with remote peer",
+          { "local-member-id": b, "remote-peer-id": a, error: "EOF" },
+        ],
         peerGone(5.5, a, "dial tcp 192.0.2.1:2380: connect: connection refused"),
         ...campaign(6.3, b, 5, [a, c], [c]),
       ),
@@ -323,7 +380,9 @@ const cases: readonly Case[] = [
         [0, `${a} stepped down to follower since quorum is not active`],
         [0, `${a} became follower at term 4`],
         loses(0, a, a, 4),
-        ...[b, c].map((peer) => peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: connect: connection refused")),
+        ...[b, c].map((peer) =>
+          peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: connect: connection refused"),
+        ),
         ...campaign(1.4, a, 5, [b, c]),
       ),
     },
@@ -344,11 +403,7 @@ const cases: readonly Case[] = [
         [40, `${a} became follower at term 5`],
         follows(40, a, b, 5),
       ),
-      "b.log": zap(
-        follows(0, b, a, 4),
-        loses(10.5, b, a, 4),
-        ...campaign(10.5, b, 5, [a, c], [c]),
-      ),
+      "b.log": zap(follows(0, b, a, 4), loses(10.5, b, a, 4), ...campaign(10.5, b, 5, [a, c], [c])),
     },
     leader: `leads ${b} 5`,
     cause: `peersUnreachable ${a} timeout`,
@@ -357,7 +412,10 @@ const cases: readonly Case[] = [
   {
     title: "members that follow their leader all the time have no trouble",
     logs: {
-      "a.log": zap([0, `${a} became leader at term 4`], [60, "peer became active", { "peer-id": c }]),
+      "a.log": zap(
+        [0, `${a} became leader at term 4`],
+        [60, "peer became active", { "peer-id": c }],
+      ),
       "b.log": zap(follows(0, b, a, 4)),
     },
     leader: `leads ${a} 4`,
@@ -382,17 +440,17 @@ const cases: readonly Case[] = [
     logs: Object.fromEntries(
       [a, b].map((own, which) => [
         `${which}.log`,
-        zap(
-          follows(0, own, a, 4),
-          [
-            5,
-            "request cluster ID mismatch",
-            {
-              level: "warn", "local-member-id": own, "local-member-cluster-id": "11aa",
-              "remote-peer-server-name": c, "remote-peer-cluster-id": "22bb",
-            },
-          ],
-        ),
+        zap(follows(0, own, a, 4), [
+          5,
+          "request cluster ID mismatch",
+          {
+            level: "warn",
+            "local-member-id": own,
+            "local-member-cluster-id": "11aa",
+            "remote-peer-server-name": c,
+            "remote-peer-cluster-id": "22bb",
+          },
+        ]),
       ]),
     ),
     leader: `leads ${a} 4`,
@@ -401,7 +459,14 @@ const cases: readonly Case[] = [
   },
   {
     title: "the leader is removed, and then a follower",
-    logs: { "a.log": zap(follows(0, a, d, 4), ...removed(5, d), ...campaign(6, a, 5, [b, c], [b]), ...removed(8, c)) },
+    logs: {
+      "a.log": zap(
+        follows(0, a, d, 4),
+        ...removed(5, d),
+        ...campaign(6, a, 5, [b, c], [b]),
+        ...removed(8, c),
+      ),
+    },
     leader: `leads ${a} 5`,
     cause: `memberRemoved ${d} -`,
     advises: "removeAndAddMember",
@@ -411,9 +476,15 @@ const cases: readonly Case[] = [
     logs: {
       "b.log": zap(
         ...[5, 6, 7].flatMap((term): readonly Line[] => [
-          [term, `${b} [term: ${term - 1}] received a MsgVote message with higher term from ${d} [term: ${term}]`],
+          [
+            term,
+            `${b} [term: ${term - 1}] received a MsgVote message with higher term from ${d} [term: ${term}]`,
+          ],
           [term, `${b} became follower at term ${term}`],
-          [term, `${b} [logterm: 4, index: 700, vote: 0] rejected MsgVote from ${d} [logterm: 3, index: 900] at term ${term}`],
+          [
+            term,
+            `${b} [logterm: 4, index: 700, vote: 0] rejected MsgVote from ${d} [logterm: 3, index: 900] at term ${term}`,
+          ],
         ]),
         ...campaign(8.1, b, 8, [a, c, d, e], [a, c]),
       ),
@@ -436,7 +507,7 @@ for (const { title, logs, leader, cause, advises } of cases) {
     const kinds = answer.actions.map((action) => action.kind);
     assert.ok(kinds.includes(advises), `advises ${kinds.join()}`);
     assert.ok(!kinds.includes("shorterElectionTimeout"));
-    });
+  });
 }
 
 const configured = (seconds: number, own: string, ...voters: readonly string[]): Line => [
@@ -482,6 +553,8 @@ test("logs of two clusters in one folder are told apart", async () => {
 
 test("a member that reaches none of its peers may itself be the one that is cut off", async () => {
   const lost = [b, c].map((peer) => peerGone(0.5, peer, "dial tcp 192.0.2.2:2380: i/o timeout"));
-  const { summary } = await answered({ "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])) });
+  const { summary } = await answered({
+    "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])),
+  });
   assert.match(summary.cause, new RegExp(`${a} reaches none of its peers`));
 });

@@ -18,7 +18,9 @@ const cases = ["field.txt", "forum.txt", "hashicorp.txt"]
   .slice(1)
   .map((text) => (text.split(/^----\n/m)[0] ?? "").split(/^==> (?=.* <==$)/m).slice(1))
   .map((files) => files.map((file) => file.split("\n")))
-  .map((files) => files.map(([name = "", ...lines]) => ({ name: name.replace(" <==", ""), lines })));
+  .map((files) =>
+    files.map(([name = "", ...lines]) => ({ name: name.replace(" <==", ""), lines })),
+  );
 
 /** Troubles of data, as single lines: one of them may stand anywhere in any log. */
 const ofData = [
@@ -32,16 +34,14 @@ const ofData = [
 ];
 
 /** Some lines of a log, and perhaps one of those. */
-const log = fc
-  .constantFrom(...cases.flat())
-  .chain(({ name, lines }) =>
-    fc
-      .tuple(fc.subarray(lines), fc.option(fc.constantFrom(...ofData)), fc.nat({ max: 20 }))
-      .map(([left, trouble, at]) => {
-        const text = left.toSpliced(at, 0, trouble ?? "").join("\n");
-        return { name, trouble, text };
-      }),
-  );
+const log = fc.constantFrom(...cases.flat()).chain(({ name, lines }) =>
+  fc
+    .tuple(fc.subarray(lines), fc.option(fc.constantFrom(...ofData)), fc.nat({ max: 20 }))
+    .map(([left, trouble, at]) => {
+      const text = left.toSpliced(at, 0, trouble ?? "").join("\n");
+      return { name, trouble, text };
+    }),
+);
 const logs = fc.array(log, { minLength: 1, maxLength: 4 });
 
 /** Words after which a directory, or a cluster, has other data than before. */
@@ -63,7 +63,8 @@ test("advice that empties a data directory begins with a copy and asks who has t
       const { answer, episodes } = explain(read.value, { ask: null });
       const advised = [...answer.actions, ...episodes.flatMap(({ remedies }) => remedies)];
       for (const { message } of advised) if (emptying.test(message)) assert.match(message, guarded);
-      if (answer.actions.some(({ kind }) => kind === "recoverPeers")) assert.equal(answer.leader.state, "none");
+      if (answer.actions.some(({ kind }) => kind === "recoverPeers"))
+        assert.equal(answer.leader.state, "none");
       const isComforted = /no sign of lost/i.test(answer.summary.dataSafety ?? "");
       const telling = chosen.filter(({ text }) => shownEntry.test(text));
       if (isComforted) assert.ok(telling.length > 1, "one log cannot conflict with another");

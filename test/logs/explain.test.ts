@@ -143,7 +143,9 @@ test("text tells the timeline before the argument, and cites lines", async () =>
   assert.match(text, /because sn-2 follows mn-1 at term 152, though nobody elected it/);
   assert.match(text, /though nobody elected it \(sn-2:59\)/);
   assert.equal(text.split("samples/incident.txt").length, 2, "a file is named once");
-  assert.ok(text.split("\n").every((line) => line.length <= 80 || line.includes("samples/incident.txt")));
+  assert.ok(
+    text.split("\n").every((line) => line.length <= 80 || line.includes("samples/incident.txt")),
+  );
 });
 
 test("two leaders in a term, a second vote and a term that goes back are breaches", async () => {
@@ -243,11 +245,15 @@ test("look-alikes are a wrong usage, told with a reason", async () => {
 });
 
 test("what PreVote gains is computed for the cluster's own timing, and can be left out", async () => {
-  const slower = ["heartbeat = 500ms", "election = 2500ms"].map((set) => `sn-2 etcd[812]: ${set}`).join("\n");
+  const slower = ["heartbeat = 500ms", "election = 2500ms"]
+    .map((set) => `sn-2 etcd[812]: ${set}`)
+    .join("\n");
   const folder = mkdtempSync(join(tmpdir(), "quorate-expectedEffect-"));
   writeFileSync(join(folder, "slower.log"), `${slower}\n${readFileSync(incident, "utf8")}`);
   const gainIn = async (path: string, ...options: readonly string[]): Promise<string | undefined> =>
-    /recovery takes .*?worst case/.exec((await quorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "))?.[0];
+    /recovery takes .*?worst case/.exec(
+      (await quorate("explain", path, "--quiet", ...options)).out.replaceAll(/\s+/g, " "),
+    )?.[0];
   const message = (mean: string, most: string): string =>
     `recovery takes ${mean} s (mean), ${most} s (worst case`;
   try {

@@ -11,7 +11,9 @@ import test from "node:test";
 import { answerOf } from "../../traces/explain/answer.ts";
 import { readLogs } from "../../traces/history/read-logs.ts";
 
-const files = ["field.txt", "forum.txt", "hashicorp.txt"].map((name) => new URL(name, import.meta.url));
+const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
+  (name) => new URL(name, import.meta.url),
+);
 
 const casesIn = (file: URL) =>
   readFileSync(file, "utf8")
@@ -43,7 +45,8 @@ async function answerTo(logs: readonly string[]): Promise<string> {
 for (const file of files) {
   if (process.env["UPDATE"] === "1") {
     const texts = [];
-    for (const { given, logs } of casesIn(file)) texts.push(`# ${given}----\n${await answerTo(logs)}\n`);
+    for (const { given, logs } of casesIn(file))
+      texts.push(`# ${given}----\n${await answerTo(logs)}\n`);
     writeFileSync(file, texts.join("\n"));
   } else {
     for (const { title, expected, logs } of casesIn(file))

@@ -19,24 +19,31 @@ const samples: readonly Sample[] = [
   {
     format: "journald, short",
     lines: said.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
-    basis: "localWithoutYear", resolutionMs: 1000, pid: 846,
+    basis: "localWithoutYear",
+    resolutionMs: 1000,
+    pid: 846,
   },
   {
     format: "journald in an editor",
     lines: said.map((text, at) => `\tLine ${at + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
-    basis: "localWithoutYear", resolutionMs: 1000, pid: 846,
+    basis: "localWithoutYear",
+    resolutionMs: 1000,
+    pid: 846,
   },
   {
     format: "journald, ISO stamps",
     lines: said.map((text) => `2026-03-13T05:51:09+0100 host-a etcd[846]: ${text}`),
-    basis: "instant", resolutionMs: 1000, pid: 846,
+    basis: "instant",
+    resolutionMs: 1000,
+    pid: 846,
   },
   {
     format: "journald of podman around capnslog",
     lines: said.map(
       (text) => `Jan 20 22:15:10 host-a podman[9]: 2026-01-20 22:15:10.486290 I | raft: ${text}`,
     ),
-    basis: "local", resolutionMs: 0.001,
+    basis: "local",
+    resolutionMs: 0.001,
   },
   {
     format: "journald, JSON",
@@ -44,17 +51,21 @@ const samples: readonly Sample[] = [
       (text) =>
         `{"MESSAGE":"${text}","_PID":"846","__REALTIME_TIMESTAMP":"1700000000000001","_HOSTNAME":"host-a"}`,
     ),
-    basis: "instant", resolutionMs: 0.001, pid: 846,
+    basis: "instant",
+    resolutionMs: 0.001,
+    pid: 846,
   },
   {
     format: "capnslog",
     lines: said.map((text) => `2026-03-13 05:51:09.123456 I | raft: ${text}`),
-    basis: "local", resolutionMs: 0.001,
+    basis: "local",
+    resolutionMs: 0.001,
   },
   {
     format: "capnslog, its date cut off",
     lines: said.map((text) => `05:51:09.123456 I | raft: ${text}`),
-    basis: "timeOfDay", resolutionMs: 0.001,
+    basis: "timeOfDay",
+    resolutionMs: 0.001,
   },
   {
     format: "capnslog, its stamp cut off",
@@ -64,14 +75,16 @@ const samples: readonly Sample[] = [
   {
     format: "docker-compose around capnslog",
     lines: said.map((text) => `etcd_1   | 2026-03-13 05:51:09.123456 I | raft: ${text}`),
-    basis: "local", resolutionMs: 0.001,
+    basis: "local",
+    resolutionMs: 0.001,
   },
   {
     format: "docker logs -t around raft's own logger",
     lines: said.map(
       (text) => `2026-03-13T05:51:09.123456789Z raft2026/03/13 05:51:09 INFO: ${text}`,
     ),
-    basis: "local", resolutionMs: 1000,
+    basis: "local",
+    resolutionMs: 1000,
   },
   {
     format: "kubectl --prefix around zap",
@@ -79,7 +92,9 @@ const samples: readonly Sample[] = [
       (text) =>
         `[pod/etcd-a/etcd] ${json('"2026-03-13T05:51:09.1Z"', '"caller":"raft/raft.go:7",', text)}`,
     ),
-    basis: "instant", resolutionMs: 1, version: "3.4",
+    basis: "instant",
+    resolutionMs: 1,
+    version: "3.4",
   },
   {
     format: "docker's own file around zap",
@@ -90,22 +105,27 @@ const samples: readonly Sample[] = [
         time: "2026-03-13T05:51:10.5Z",
       }),
     ),
-    basis: "instant", resolutionMs: 1,
+    basis: "instant",
+    resolutionMs: 1,
   },
   {
     format: "raft's own logger",
     lines: said.map((text) => `raft2026/03/13 05:51:09 INFO: ${text}`),
-    basis: "local", resolutionMs: 1000,
+    basis: "local",
+    resolutionMs: 1000,
   },
   {
     format: "the standard logger of 2.x",
     lines: [`2026/03/13 05:51:09 raft: ${follower}`, `2026/03/13 05:51:09 ${elected}`],
-    basis: "local", resolutionMs: 1000,
+    basis: "local",
+    resolutionMs: 1000,
   },
   {
     format: "zap, numeric stamps",
     lines: said.map((text) => json("1526587299.0717514", '"caller":"raft/raft.go:7",', text)),
-    basis: "instant", resolutionMs: 0.001, version: "3.4",
+    basis: "instant",
+    resolutionMs: 0.001,
+    version: "3.4",
   },
   {
     format: "zap of 3.5",
@@ -116,7 +136,9 @@ const samples: readonly Sample[] = [
         text,
       ),
     ),
-    basis: "instant", resolutionMs: 0.001, version: "3.5",
+    basis: "instant",
+    resolutionMs: 0.001,
+    version: "3.5",
   },
   {
     format: "zap of 3.6 after ^C",
@@ -124,7 +146,9 @@ const samples: readonly Sample[] = [
       (text) =>
         `^C${json('"2026-03-13T05:51:09.123456Z"', '"logger":"raft","caller":"v3@v3.6.0/raft.go:970",', text)}`,
     ),
-    basis: "instant", resolutionMs: 0.001, version: "3.6",
+    basis: "instant",
+    resolutionMs: 0.001,
+    version: "3.6",
   },
   {
     format: "zap under k3s",
@@ -132,12 +156,15 @@ const samples: readonly Sample[] = [
       (text) =>
         `Jan 20 22:15:10 host-a k3s[77]: ${json('"2026-01-20T22:15:10.486+0800"', '"caller":"raft/raft.go:7",', text)}`,
     ),
-    basis: "instant", resolutionMs: 1, pid: 77,
+    basis: "instant",
+    resolutionMs: 1,
+    pid: 77,
   },
   {
     format: "logrus",
     lines: said.map((text) => `time="2026-01-20T22:15:10Z" level=info msg="${text}"`),
-    basis: "instant", resolutionMs: 1000,
+    basis: "instant",
+    resolutionMs: 1000,
   },
   {
     format: "grep -n",

@@ -2,7 +2,15 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import test from "node:test";
@@ -76,15 +84,42 @@ function newOnes(lines: readonly Arrival[]): readonly boolean[] {
 
 test("only lines that have just been written count as news", () => {
   const cases: Readonly<Record<string, readonly (readonly [...Arrival, isNew: boolean])[]>> = {
-    "a pause, then changes": [[1, 0, 900, false], [1, 0, 300, false], [9, 8, 0, true], [9.1, 0.1, 0, true]],
-    "no stamps": [[1, 0, null, false], [9, 8, null, true]],
-    "a slow copy": [[1, 0, 900, false], [5, 4, 904, false], [5, 0, 700, false], [5, 0, 2, false]],
-    "read again": [[9, 8, 0, true], [20, 11, 500, false], [20, 0, 9, false], [20.5, 0.5, 0, true]],
-    "without a pause": [[1, 0, 900, false], [2, 0, 0, false], [4, 0.5, 0, false], [5.5, 0.5, 0, true]],
+    "a pause, then changes": [
+      [1, 0, 900, false],
+      [1, 0, 300, false],
+      [9, 8, 0, true],
+      [9.1, 0.1, 0, true],
+    ],
+    "no stamps": [
+      [1, 0, null, false],
+      [9, 8, null, true],
+    ],
+    "a slow copy": [
+      [1, 0, 900, false],
+      [5, 4, 904, false],
+      [5, 0, 700, false],
+      [5, 0, 2, false],
+    ],
+    "read again": [
+      [9, 8, 0, true],
+      [20, 11, 500, false],
+      [20, 0, 9, false],
+      [20.5, 0.5, 0, true],
+    ],
+    "without a pause": [
+      [1, 0, 900, false],
+      [2, 0, 0, false],
+      [4, 0.5, 0, false],
+      [5.5, 0.5, 0, true],
+    ],
   };
   for (const [name, lines] of Object.entries(cases)) {
     const found = newOnes(lines.map(([at, waited, age]) => [at, waited, age]));
-    assert.deepEqual(found, lines.map(([, , , isNew]) => isNew), name);
+    assert.deepEqual(
+      found,
+      lines.map(([, , , isNew]) => isNew),
+      name,
+    );
   }
 });
 
@@ -98,8 +133,13 @@ test("each loss and gain of a leader is a sentence, with names as soon as the lo
     `raft.node: ${id} changed leader from ${other} to ${id} at term 5`,
     `raft.node: ${id} lost leader ${id} at term 5`,
   ];
-  const text = lines.map((says, at) => `2031-03-04 05:06:0${at}.000000 I | raft: ${says}`).join("\n");
-  await historyOf({ "x.log": text }, { onLine: (next, before) => said.push(news.take(next, before) ?? "") });
+  const text = lines
+    .map((says, at) => `2031-03-04 05:06:0${at}.000000 I | raft: ${says}`)
+    .join("\n");
+  await historyOf(
+    { "x.log": text },
+    { onLine: (next, before) => said.push(news.take(next, before) ?? "") },
+  );
   assert.deepEqual(said, [
     `05:06:00  ${id} follows mn-1 (term 3).`,
     "",
@@ -111,13 +151,21 @@ test("each loss and gain of a leader is a sentence, with names as soon as the lo
 });
 
 test("of a log without end the latest lines are kept, and what a member said once", async () => {
-  const lines = Array.from({ length: 500 }, (_, at) => `raft: ${id} became follower at term ${at + 1}`);
+  const lines = Array.from(
+    { length: 500 },
+    (_, at) => `raft: ${id} became follower at term ${at + 1}`,
+  );
   const text = ["etcdmain: etcd Version: 3.4.9", ...lines].join("\n");
   const { members, sources } = await historyOf({ "x.log": text }, { keptMax: 100 });
   assert.equal(members[0]?.version, "3.4.9");
-  const terms = members[0].raft.flatMap(({ said: { fields } }) => ("term" in fields ? [fields.term] : []));
+  const terms = members[0].raft.flatMap(({ said: { fields } }) =>
+    "term" in fields ? [fields.term] : [],
+  );
   assert.ok(terms.length >= 50 && terms.length <= 100);
-  assert.deepEqual(terms, Array.from({ length: terms.length }, (_, at) => 501 - terms.length + at));
+  assert.deepEqual(
+    terms,
+    Array.from({ length: terms.length }, (_, at) => 501 - terms.length + at),
+  );
   assert.match(sources[0]?.warnings.join() ?? "", /older lines are beyond the most/);
 });
 
@@ -150,22 +198,28 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
   const top = machine(
     context,
     {
-      [`${pod}/etcd/0.log`]: "x", "var/log/pods/kube-system_coredns-1_5e6f/coredns/0.log": "x",
-      [`${docker}/ab12/ab12-json.log`]: "x", [`${docker}/ab12/config.v2.json`]: '{"Name":"/etcd"}',
-      [`${docker}/cd34/cd34-json.log`]: "x", [`${docker}/cd34/config.v2.json`]: '{"Name":"/web","Env":"ETCD=etcd"}',
+      [`${pod}/etcd/0.log`]: "x",
+      "var/log/pods/kube-system_coredns-1_5e6f/coredns/0.log": "x",
+      [`${docker}/ab12/ab12-json.log`]: "x",
+      [`${docker}/ab12/config.v2.json`]: '{"Name":"/etcd"}',
+      [`${docker}/cd34/cd34-json.log`]: "x",
+      [`${docker}/cd34/config.v2.json`]: '{"Name":"/web","Env":"ETCD=etcd"}',
     },
     ["sshd.service", "k3s.service", "etcd.service", "k3s-agent.service"],
   );
   mkdirSync(join(top, "var/log/containers"));
   symlinkSync(join(top, pod, "etcd/0.log"), join(top, "var/log/containers/etcd-cp-1.log"));
   const found = [...localLogs(top)];
-  assert.deepEqual(found.map(({ place }) => place.replaceAll(`${top}/`, "/")), [
-    `/${pod}`,
-    "/var/log/containers/etcd-cp-1.log",
-    `/${docker}/ab12/ab12-json.log`,
-    "the journal of etcd (last 24 hours)",
-    "the journal of k3s (last 24 hours)",
-  ]);
+  assert.deepEqual(
+    found.map(({ place }) => place.replaceAll(`${top}/`, "/")),
+    [
+      `/${pod}`,
+      "/var/log/containers/etcd-cp-1.log",
+      `/${docker}/ab12/ab12-json.log`,
+      "the journal of etcd (last 24 hours)",
+      "the journal of k3s (last 24 hours)",
+    ],
+  );
   const [journal] = found.at(-1)?.sources ?? [];
   assert.ok(typeof journal === "object" && "pieces" in journal);
   const text = [];

@@ -18,12 +18,22 @@ interface Told {
 }
 
 /** A follower's log: it starts, follows a leader, asks it again for a read, and then another member leads. */
-async function saidOf({ version = "3.5.9", first = old, then = next, later = 1, asks = "waiting for" }: Told) {
+async function saidOf({
+  version = "3.5.9",
+  first = old,
+  then = next,
+  later = 1,
+  asks = "waiting for",
+}: Told) {
   const lines = [
     [0, "starting etcd server", { "local-server-version": version }],
     [1, `${own} became follower at term 4`],
     [2, `raft.node: ${own} elected leader ${first} at term 4`],
-    [9, `${asks} ReadIndex response took too long, retrying`, { "sent-request-id": 7, "retry-timeout": "500ms" }],
+    [
+      9,
+      `${asks} ReadIndex response took too long, retrying`,
+      { "sent-request-id": 7, "retry-timeout": "500ms" },
+    ],
     [9 + later, `${own} became follower at term 5`],
     [9 + later, `raft.node: ${own} changed leader from ${first} to ${then} at term 5`],
   ] as const;
@@ -42,7 +52,10 @@ test("a read that was asked for again before another member led may have returne
     found?.message,
     "A linearizable read may have returned old data at 04:00:10 (etcd 3.5.9; mended in 3.5.28).",
   );
-  assert.deepEqual(found.evidence.map(({ line }) => line), [4, 6]);
+  assert.deepEqual(
+    found.evidence.map(({ line }) => line),
+    [4, 6],
+  );
 });
 
 const silent: Readonly<Record<string, Told>> = {

@@ -117,12 +117,18 @@ test("a folder is read at any depth, links to logs too, and each log once", asyn
     mkdirSync(deep, { recursive: true });
     mkdirSync(join(folder, "containers"));
     writeFileSync(join(deep, "0.log"), `2026-03-13T05:51:09Z stderr F ${follower}\n`);
-    writeFileSync(join(folder, "kubelet.log"), "E0313 05:51:09.000000 1 kubelet.go:1] no space left on device\n");
+    writeFileSync(
+      join(folder, "kubelet.log"),
+      "E0313 05:51:09.000000 1 kubelet.go:1] no space left on device\n",
+    );
     symlinkSync(join(deep, "0.log"), join(folder, "containers/etcd.log"));
     symlinkSync(folder, join(folder, "containers/circle"));
     const read = await readHistory([folder]);
     assert.ok(read.ok);
-    assert.deepEqual(read.value.members.map(({ id: own, raft }) => [own, raft.length]), [[id, 1]]);
+    assert.deepEqual(
+      read.value.members.map(({ id: own, raft }) => [own, raft.length]),
+      [[id, 1]],
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -135,9 +141,14 @@ test("in a host's journal only etcd's own failures are etcd's", async () => {
     "rsyslogd[13]: write error: no space left on device",
     "etcd[846]: panic: write wal: no space left on device",
   ];
-  const { members } = await historyOf({ "messages": lines.map((line) => `Mar 13 05:51:09 host-a ${line}`).join("\n") });
+  const { members } = await historyOf({
+    messages: lines.map((line) => `Mar 13 05:51:09 host-a ${line}`).join("\n"),
+  });
   assert.equal(members.length, 1);
-  assert.deepEqual(members[0]?.server.map(({ place }) => place.line), [4]);
+  assert.deepEqual(
+    members[0]?.server.map(({ place }) => place.line),
+    [4],
+  );
 });
 
 test("a log that names thousands of members is told by those with the most lines", async () => {

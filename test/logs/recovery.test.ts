@@ -9,7 +9,9 @@ import { readHistory } from "../../traces/history/read-history.ts";
 
 /** Explains a sample archive, optionally from the logs of some members only. */
 async function explainSample(name: string, only?: readonly string[]) {
-  const read = await readHistory([fileURLToPath(new URL(`samples/${name}.tar.gz`, import.meta.url))]);
+  const read = await readHistory([
+    fileURLToPath(new URL(`samples/${name}.tar.gz`, import.meta.url)),
+  ]);
   assert.ok(read.ok);
   const members = read.value.members.filter((member) => only?.includes(member.name) ?? true);
   return explain({ ...read.value, members }, { ask: null }).answer;
@@ -21,10 +23,16 @@ test("peers.json lists all five servers of a grown cluster, or is withheld, for 
   for (let mask = 1; mask < 32; mask += 1) {
     const subset = servers.filter((_, i) => (mask >> i) & 1);
     const { actions } = await explainSample("grown-cluster", subset);
-    const json = /\[.*\]/.exec(actions.find(({ kind }) => kind === "recoverPeers")?.message ?? "")?.[0];
+    const json = /\[.*\]/.exec(
+      actions.find(({ kind }) => kind === "recoverPeers")?.message ?? "",
+    )?.[0];
     if (json === undefined && subset.length < 5) continue;
     const peers = JSON.parse(json ?? "[]") as { id: string }[];
-    assert.deepEqual(peers.map(({ id }) => id), subset.length >= 3 ? servers : [], subset.join());
+    assert.deepEqual(
+      peers.map(({ id }) => id),
+      subset.length >= 3 ? servers : [],
+      subset.join(),
+    );
   }
 });
 

@@ -6,7 +6,14 @@ import test from "node:test";
 import { check, odds } from "../../checker/api.ts";
 
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
-const asked = ["ElectionRounds", "Elections", "StepDowns", "TimeToStableLeader", "EventuallyStableLeader", "StableLeaderReachable"];
+const asked = [
+  "ElectionRounds",
+  "Elections",
+  "StepDowns",
+  "TimeToStableLeader",
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+];
 
 for (const scenario of ["rejoin", "rejoin-far-behind"]) {
   test(`3.4 with PreVote, 3.5 and 3.6 give the same answers from ${scenario}`, async () => {

@@ -9,7 +9,9 @@ import { returning } from "../hashicorp-raft/scenario.ts";
 const worst = async (property: string, termsAhead: number): Promise<unknown> => {
   const start = { variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick: 3 };
   const asked = { ...start, regime: { delay: "sync" } as const };
-  const { results: [result] } = await check(asked, { properties: [property] });
+  const {
+    results: [result],
+  } = await check(asked, { properties: [property] });
   return result?.worst;
 };
 
@@ -20,11 +22,16 @@ test("a member that returns to hashicorp/raft deposes two leaders at most, howev
 test("with hashicorp/raft such a return takes two election timeouts on average", () => {
   const electionTick = 5;
   const { meanTicks, neverStableProbability, truncatedProbability } = odds({
-    variant: "hashicorp-raft-1.3", scenario: returning(12), electionTick,
+    variant: "hashicorp-raft-1.3",
+    scenario: returning(12),
+    electionTick,
   });
   assert.deepEqual([neverStableProbability, truncatedProbability], [0, 0]);
   // 150 clusters of the real library took 2.2 on average, and 3.6 at most.
-  assert.ok(meanTicks !== null && meanTicks > 2 * electionTick && meanTicks < 2.3 * electionTick, `${meanTicks} ticks`);
+  assert.ok(
+    meanTicks !== null && meanTicks > 2 * electionTick && meanTicks < 2.3 * electionTick,
+    `${meanTicks} ticks`,
+  );
 });
 
 const autopilot = fileURLToPath(new URL("../hashicorp-raft/autopilot.json", import.meta.url));
@@ -37,5 +44,8 @@ test("a member that autopilot adds again may depose three leaders", async () => 
 
 test("a scenario's leader does not track a member that its log has removed", () => {
   const [{ parts }] = clusterOf(setupOf("hashicorp-raft-1.3", { scenario: autopilot })).initial;
-  assert.deepEqual(parts[1]?.node.progress.map(({ id }) => id), [1, 2]);
+  assert.deepEqual(
+    parts[1]?.node.progress.map(({ id }) => id),
+    [1, 2],
+  );
 });

@@ -5,7 +5,12 @@ import { demandKey, environmentKey, initialEnvironment } from "../../model/clust
 import type { Demand, Environment } from "../../model/cluster/environment.ts";
 import { index, nodeId, term } from "../../model/raft/node.ts";
 import {
-  memberKey, memberNameOf, memberOf, messageKey, newNames, nodeKey,
+  memberKey,
+  memberNameOf,
+  memberOf,
+  messageKey,
+  newNames,
+  nodeKey,
 } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
@@ -44,25 +49,41 @@ const read = { context: "a", from: nodeId(1), index: index(1), acks: [nodeId(1)]
 
 /** The node with each of its fields changed, most of them in more than one way. */
 const others: readonly NodeState[] = [
-  { id: nodeId(2) }, { term: term(2) }, { vote: nodeId(2) }, { lead: nodeId(2) },
-  { role: "follower" as const }, { electionElapsed: 1 }, { heartbeatElapsed: 1 },
-  { timeout: 4 }, { timeoutOpen: false }, { leadTransferee: nodeId(2) },
+  { id: nodeId(2) },
+  { term: term(2) },
+  { vote: nodeId(2) },
+  { lead: nodeId(2) },
+  { role: "follower" as const },
+  { electionElapsed: 1 },
+  { heartbeatElapsed: 1 },
+  { timeout: 4 },
+  { timeoutOpen: false },
+  { leadTransferee: nodeId(2) },
   ...[true, false].map((granted) => ({ votes: [{ from: nodeId(1), granted }] })),
   { votes: [1, 2].map((from) => ({ from: nodeId(from), granted: true })) },
-  { pendingConfIndex: index(1) }, { commit: index(2) },
+  { pendingConfIndex: index(1) },
+  { commit: index(2) },
   { log: { ...node.log, base: { term: term(1), last: index(0) } } },
   { log: { ...node.log, base: { term: term(0), last: index(1) } } },
   { log: { ...node.log, runs: [{ term: term(1), last: index(3) }] } },
-  { log: { ...node.log, runs: [] } }, { progress: [] }, { progress: [peer, peer] },
-  ...[{ id: nodeId(2) }, { match: index(1) }, { next: index(4) }, { state: "replicate" as const }]
-    .map((change) => ({ progress: [{ ...peer, ...change }] })),
+  { log: { ...node.log, runs: [] } },
+  { progress: [] },
+  { progress: [peer, peer] },
+  ...[
+    { id: nodeId(2) },
+    { match: index(1) },
+    { next: index(4) },
+    { state: "replicate" as const },
+  ].map((change) => ({ progress: [{ ...peer, ...change }] })),
   { reads: { pending: [read], postponed: [], count: 0 } },
-  ...[{ context: "b" }, { from: nodeId(2) }, { index: index(2) }, { acks: [] }, { number: 1 }]
-    .map((change) => ({ reads: { pending: [{ ...read, ...change }], postponed: [], count: 0 } })),
+  ...[{ context: "b" }, { from: nodeId(2) }, { index: index(2) }, { acks: [] }, { number: 1 }].map(
+    (change) => ({ reads: { pending: [{ ...read, ...change }], postponed: [], count: 0 } }),
+  ),
   { reads: { pending: [], postponed: [read], count: 0 } },
   { reads: { pending: [], postponed: [], count: 1 } },
-  ...[{ paused: true }, { recentActive: true }, { inflights: [] }, { inflights: [index(9)] }]
-    .map((change) => ({ progress: [{ ...peer, ...change }] })),
+  ...[{ paused: true }, { recentActive: true }, { inflights: [] }, { inflights: [index(9)] }].map(
+    (change) => ({ progress: [{ ...peer, ...change }] }),
+  ),
 ].map((change) => ({ ...node, ...change }));
 
 const message: Message = {
@@ -80,9 +101,17 @@ const message: Message = {
 };
 
 const otherMessages: readonly Message[] = [
-  { type: "MsgAppResp" as const }, { from: nodeId(2) }, { to: nodeId(1) }, { term: term(2) },
-  { logTerm: term(2) }, { index: index(2) }, { commit: index(2) }, { reject: true },
-  { rejectHint: index(1) }, { entries: [] }, { context: "CampaignTransfer" as const },
+  { type: "MsgAppResp" as const },
+  { from: nodeId(2) },
+  { to: nodeId(1) },
+  { term: term(2) },
+  { logTerm: term(2) },
+  { index: index(2) },
+  { commit: index(2) },
+  { reject: true },
+  { rejectHint: index(1) },
+  { entries: [] },
+  { context: "CampaignTransfer" as const },
   { entries: [1, 2].map((at) => ({ term: term(at), last: index(at + 1) })) },
 ].map((change) => ({ ...message, ...change }));
 
@@ -101,10 +130,20 @@ test("equal nodes and messages have equal keys", () => {
 const member: Member = { ...memberOf(node), inbox: [{ message, age: 0 }] };
 
 const otherMembers: readonly Member[] = [
-  { node: { ...node, term: term(9) } }, { up: false }, { cut: true }, { owedTicks: 1 },
-  { advancing: true }, { waitedTicks: 1 }, { reading: { count: 1, waiting: [] } },
-  { reading: { count: 2, waiting: [] } }, { reading: { count: 2, waiting: ["1.2"] } }, { panic: "" }, { panic: "null" }, { inbox: [] },
-  { inbox: [{ message, age: 1 }] }, { inbox: [0, 0].map((age) => ({ message, age })) },
+  { node: { ...node, term: term(9) } },
+  { up: false },
+  { cut: true },
+  { owedTicks: 1 },
+  { advancing: true },
+  { waitedTicks: 1 },
+  { reading: { count: 1, waiting: [] } },
+  { reading: { count: 2, waiting: [] } },
+  { reading: { count: 2, waiting: ["1.2"] } },
+  { panic: "" },
+  { panic: "null" },
+  { inbox: [] },
+  { inbox: [{ message, age: 1 }] },
+  { inbox: [0, 0].map((age) => ({ message, age })) },
   ...otherMessages.map((other) => ({ inbox: [{ message: other, age: 0 }] })),
 ].map((change) => ({ ...member, ...change }));
 
@@ -115,23 +154,38 @@ const stale = { slot: 0, index: index(1), floor: index(2) };
 const noClients = { committed: index(0), floors: [0, 0, 0].map(index), stale: null };
 
 const otherEnvironments: readonly Environment[] = [
-  { clocks: [0, 1, -1] }, { clocks: [1, 0, -1] }, { clocks: [0, 0, 0] }, { campaigns: 1 },
-  { stepDowns: 1 }, { inFlight: 1 },
-  ...[{}, { committed: index(1) }, { floors: [0, 1, 0].map(index) }, { stale }]
-    .map((change) => ({ clients: { ...noClients, ...change } })),
+  { clocks: [0, 1, -1] },
+  { clocks: [1, 0, -1] },
+  { clocks: [0, 0, 0] },
+  { campaigns: 1 },
+  { stepDowns: 1 },
+  { inFlight: 1 },
+  ...[{}, { committed: index(1) }, { floors: [0, 1, 0].map(index) }, { stale }].map((change) => ({
+    clients: { ...noClients, ...change },
+  })),
   ...Object.keys(environment.left).map((name) => ({ left: { ...environment.left, [name]: 7 } })),
 ].map((change) => ({ ...environment, ...change }));
 
 const demand: Demand = {
-  slot: 0, clock: null, spends: null, campaigns: 0, stepDowns: 0, inFlight: 0,
+  slot: 0,
+  clock: null,
+  spends: null,
+  campaigns: 0,
+  stepDowns: 0,
+  inFlight: 0,
 };
 
 const nothingRead = { committed: index(0), isAsked: false, answer: null, isOver: false };
 
 const otherDemands: readonly Demand[] = [
-  { slot: 1 }, { campaigns: 1 }, { stepDowns: 1 }, { inFlight: 1 }, { inFlight: -1 },
-  ...[{}, { committed: index(1) }, { isAsked: true }, { answer: index(0) }, { isOver: true }]
-    .map((change) => ({ read: { ...nothingRead, ...change } })),
+  { slot: 1 },
+  { campaigns: 1 },
+  { stepDowns: 1 },
+  { inFlight: 1 },
+  { inFlight: -1 },
+  ...[{}, { committed: index(1) }, { isAsked: true }, { answer: index(0) }, { isOver: true }].map(
+    (change) => ({ read: { ...nothingRead, ...change } }),
+  ),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),
   ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),
 ].map((change) => ({ ...demand, ...change }));
@@ -155,6 +209,12 @@ test("names are the same exactly where keys are, of nodes, messages and members"
   assert.equal(new Set(messages).size, messages.length);
   const members = [member, ...otherMembers].map(nameOf);
   assert.equal(new Set(members).size, members.length);
-  assert.deepEqual([node, ...others].map((one) => names.node(structuredClone(one))), nodes);
-  assert.deepEqual([member, ...otherMembers].map((one) => nameOf(structuredClone(one))), members);
+  assert.deepEqual(
+    [node, ...others].map((one) => names.node(structuredClone(one))),
+    nodes,
+  );
+  assert.deepEqual(
+    [member, ...otherMembers].map((one) => nameOf(structuredClone(one))),
+    members,
+  );
 });

@@ -10,9 +10,14 @@ const dead = { scenario: "replace-dead-member" };
 const alone = { scenario: "replace-member", members: 2, budgets: { crashes: 0 } };
 
 /** Whether every execution keeps or regains a leader, and whether one stays possible. */
-async function leaderWhile(changes: readonly OperatorStep[], start = dead): Promise<readonly string[]> {
+async function leaderWhile(
+  changes: readonly OperatorStep[],
+  start = dead,
+): Promise<readonly string[]> {
   const setup = { variant: "etcd-3.5", changes, regime: { delay: "sync" }, ...start } as const;
-  const { results } = await check(setup, { properties: ["EventuallyStableLeader", "StableLeaderReachable"] });
+  const { results } = await check(setup, {
+    properties: ["EventuallyStableLeader", "StableLeaderReachable"],
+  });
   return results.map(({ verdict }) => verdict);
 }
 

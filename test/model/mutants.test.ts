@@ -68,27 +68,37 @@ function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly
 
 for (const mutant of mutants) {
   const skip = mutant.rules.bug === "commitsOlderTermByCounting" && whenDeep;
-  test(`${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`, { skip }, async (context) => {
-    const question = questionAbout(mutant.name);
-    const property = named(mutant.caughtBy);
-    const system = clusterOf(question);
-    const limits = upTo(1_000_000);
-    const explored = await exploring(system, { properties: [property], limits, exploresAll: false });
-    const violation = explored.violations[0] ?? null;
-    assert.ok(violation !== null, "not caught");
-    assert.ok(violation.depth > 0, "the initial state is broken already");
-    const path = violation.path();
-    assert.equal(path.length, violation.depth + 1);
-    assertBreaks(system, property, path);
-    context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
+  test(
+    `${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`,
+    { skip },
+    async (context) => {
+      const question = questionAbout(mutant.name);
+      const property = named(mutant.caughtBy);
+      const system = clusterOf(question);
+      const limits = upTo(1_000_000);
+      const explored = await exploring(system, {
+        properties: [property],
+        limits,
+        exploresAll: false,
+      });
+      const violation = explored.violations[0] ?? null;
+      assert.ok(violation !== null, "not caught");
+      assert.ok(violation.depth > 0, "the initial state is broken already");
+      const path = violation.path();
+      assert.equal(path.length, violation.depth + 1);
+      assertBreaks(system, property, path);
+      context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-    const sound = await exploring(clusterOf(withoutBug(question)), {
-      properties: [property],
-      limits: upTo(isDeep ? Math.max(20_000, 2 * explored.states) : 3_000 + Math.ceil(1.2 * explored.states)),
-    });
-    assert.deepEqual(sound.violations, [null]);
-    assert.ok(sound.frontier === 0 || sound.depth > violation.depth, "not searched as deep");
-  });
+      const sound = await exploring(clusterOf(withoutBug(question)), {
+        properties: [property],
+        limits: upTo(
+          isDeep ? Math.max(20_000, 2 * explored.states) : 3_000 + Math.ceil(1.2 * explored.states),
+        ),
+      });
+      assert.deepEqual(sound.violations, [null]);
+      assert.ok(sound.frontier === 0 || sound.depth > violation.depth, "not searched as deep");
+    },
+  );
 }
 
 test("every planted bug has a mutant, and every property of Raft's safety catches one", () => {
@@ -102,7 +112,9 @@ test("every planted bug has a mutant, and every property of Raft's safety catche
 });
 
 /** Single fixes and options differ little from their version. */
-const asked = isDeep ? variants : variants.filter(({ name }) => ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name));
+const asked = isDeep
+  ? variants
+  : variants.filter(({ name }) => ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name));
 
 for (const variant of asked) {
   test(`${variant.name} keeps every safety property, none idle`, async () => {

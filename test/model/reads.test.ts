@@ -11,8 +11,11 @@ import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { isDeep, whenDeep } from "../deep.ts";
 
-const asked = (variant: ModelConfig["variant"], budgets: ModelConfig["budgets"] = {}, regime: ModelConfig["regime"] = {}) =>
-  check({ variant, budgets, regime }, { properties: ["LinearizableReads"] });
+const asked = (
+  variant: ModelConfig["variant"],
+  budgets: ModelConfig["budgets"] = {},
+  regime: ModelConfig["regime"] = {},
+) => check({ variant, budgets, regime }, { properties: ["LinearizableReads"] });
 
 const withRules = (rules: Partial<VersionRules>) =>
   ({ format: "quorate-variant", version: 2, name: "other", extends: "etcd-3.4", rules }) as const;
@@ -40,41 +43,75 @@ test("a repeated request may keep its id while there is one read", { skip: whenD
   assert.equal(verdictOf(await asked("etcd-3.4.42", { reads: 1 })), "holds");
 });
 
-test("an old answer to a repeated request confirms a later read of 3.4.41 (etcd#20418)", { skip: whenDeep }, async () => {
-  assert.equal(verdictOf(await asked("etcd-3.4.41")), "violated 14");
-  assert.equal(verdictOf(await asked("etcd-3.4.42")), "holds");
-});
+test(
+  "an old answer to a repeated request confirms a later read of 3.4.41 (etcd#20418)",
+  { skip: whenDeep },
+  async () => {
+    assert.equal(verdictOf(await asked("etcd-3.4.41")), "violated 14");
+    assert.equal(verdictOf(await asked("etcd-3.4.42")), "holds");
+  },
+);
 
-test("a comparison says which way to read is safe in which network", { skip: whenDeep }, async () => {
-  const lines: string[] = [];
-  const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
-  const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
-  assert.equal(exit, 1);
-  const rows = lines.join("\n").split("\n").slice(2);
-  assert.deepEqual(rows, [
-    "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
-    "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
-  ]);
-  await assert.rejects(compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined), UsageError);
-  await assert.rejects(compareReads([], { ...options, ...{ members: 5 } }, () => undefined), UsageError);
-});
+test(
+  "a comparison says which way to read is safe in which network",
+  { skip: whenDeep },
+  async () => {
+    const lines: string[] = [];
+    const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
+    const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
+    assert.equal(exit, 1);
+    const rows = lines.join("\n").split("\n").slice(2);
+    assert.deepEqual(rows, [
+      "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
+      "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
+    ]);
+    await assert.rejects(
+      compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined),
+      UsageError,
+    );
+    await assert.rejects(
+      compareReads([], { ...options, ...{ members: 5 } }, () => undefined),
+      UsageError,
+    );
+  },
+);
 
 test("lease reads are fresh while clocks stay less than half an election timeout apart", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", budgets: { reads: 1, readRetries: 0 } };
   for (const electionTick of isDeep ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
-    for (const [skew, verdict] of [[half - 1, /^holds/], [half, /^violated/]] as const) {
+    for (const [skew, verdict] of [
+      [half - 1, /^holds/],
+      [half, /^violated/],
+    ] as const) {
       const regime = { delay: "sync", skew } as const;
-      assert.match(verdictOf(await check({ ...start, electionTick, regime }, { properties: ["LinearizableReads"] })), verdict);
+      assert.match(
+        verdictOf(
+          await check({ ...start, electionTick, regime }, { properties: ["LinearizableReads"] }),
+        ),
+        verdict,
+      );
     }
   }
 });
 
 test("reductions change no verdict about reads", async () => {
   const one = { reads: 1, readRetries: 0 };
-  const plain = { delay: "async", skew: "async", termNormalization: false, symmetry: false, abstraction: "none" } as const;
-  for (const [rules, verdict] of [[{}, "holds"], [{ earlyRead: "answered" }, "violated 8"]] as const) {
-    const [reduced, whole] = [await asked(withRules(rules), one), await asked(withRules(rules), one, plain)];
+  const plain = {
+    delay: "async",
+    skew: "async",
+    termNormalization: false,
+    symmetry: false,
+    abstraction: "none",
+  } as const;
+  for (const [rules, verdict] of [
+    [{}, "holds"],
+    [{ earlyRead: "answered" }, "violated 8"],
+  ] as const) {
+    const [reduced, whole] = [
+      await asked(withRules(rules), one),
+      await asked(withRules(rules), one, plain),
+    ];
     assert.deepEqual([reduced, whole].map(verdictOf), [verdict, verdict]);
     const [fewer, more] = [reduced, whole].map(({ explorations: [found] }) => found?.states ?? 0);
     assert.ok((fewer ?? 0) < (more ?? 0));

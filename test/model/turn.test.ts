@@ -18,7 +18,10 @@ const rules = { ...question.variant.rules, ...settingsOf(question.scenario) };
 
 test("a member that panics stays as it was, and sends nothing", () => {
   const commit = nextIndex(lastIndex(node.log));
-  const message = messageTo(node.id, "MsgHeartbeat", node, { from: rules.members[1] as NodeId, commit });
+  const message = messageTo(node.id, "MsgHeartbeat", node, {
+    from: rules.members[1] as NodeId,
+    commit,
+  });
   const taken = step(node, { kind: "deliver", message, draws: "open" }, rules);
   assert.match(taken.panic ?? "", /out of range/);
   assert.equal(taken.node, node);

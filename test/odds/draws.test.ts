@@ -110,7 +110,9 @@ function areSame(found: Probabilities, expected: Probabilities, where: string): 
 
 const longHazards = [
   ["etcd-3.4", 2, 9, [2, 5]],
-  ["raft-basic", 2, 9, [2, 5]], ["etcd-3.1.4", 3, 6, [4]], ["etcd-3.4+prevote", 3, 5, [1]],
+  ["raft-basic", 2, 9, [2, 5]],
+  ["etcd-3.1.4", 3, 6, [4]],
+  ["etcd-3.4+prevote", 3, 5, [1]],
 ] as const;
 
 /** Of the orders, some: one with the rejoined member first, last and between, by turns. */
@@ -204,22 +206,26 @@ for (const [variant, count] of [
   ["etcd-3.1.4", 700],
   ["etcd-3.4", 400],
 ] as const) {
-  test(`${variant}: the odds are those of a simulation that draws at every reset`, { skip: whenDeep }, (context) => {
-    const seed = 20170416;
-    context.diagnostic(`seed ${seed}, ${count} executions`);
-    const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
-    const question = setupOf(variant, start);
-    const odds = oddsOf(question);
-    const [random, cluster] = [seeded(seed), clusterOf(question)];
-    const samples = Array.from({ length: count }, () => simulated(cluster, random));
-    const values = (of: keyof Sample): readonly number[] => samples.map((sample) => sample[of]);
-    const times = values("ticks");
-    agrees("mean ticks", times, odds.meanTicks ?? NaN);
-    for (const least of [7, 10, 15, 20, 25]) {
-      const reached = times.map((ticks) => (ticks >= least ? 1 : 0));
-      agrees(`at least ${least} ticks`, reached, tail(odds, least));
-    }
-    agrees("campaigns", values("campaigns"), odds.expectedCampaigns ?? NaN);
-    agrees("stepDowns", values("stepDowns"), odds.expectedStepDowns ?? NaN);
-  });
+  test(
+    `${variant}: the odds are those of a simulation that draws at every reset`,
+    { skip: whenDeep },
+    (context) => {
+      const seed = 20170416;
+      context.diagnostic(`seed ${seed}, ${count} executions`);
+      const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
+      const question = setupOf(variant, start);
+      const odds = oddsOf(question);
+      const [random, cluster] = [seeded(seed), clusterOf(question)];
+      const samples = Array.from({ length: count }, () => simulated(cluster, random));
+      const values = (of: keyof Sample): readonly number[] => samples.map((sample) => sample[of]);
+      const times = values("ticks");
+      agrees("mean ticks", times, odds.meanTicks ?? NaN);
+      for (const least of [7, 10, 15, 20, 25]) {
+        const reached = times.map((ticks) => (ticks >= least ? 1 : 0));
+        agrees(`at least ${least} ticks`, reached, tail(odds, least));
+      }
+      agrees("campaigns", values("campaigns"), odds.expectedCampaigns ?? NaN);
+      agrees("stepDowns", values("stepDowns"), odds.expectedStepDowns ?? NaN);
+    },
+  );
 }

@@ -33,10 +33,10 @@ export function eagerStart({ initial: [{ parts }], rules }: Cluster, draw: Draw)
   const owing = parts.flatMap(({ owedTicks }, slot) =>
     Array.from({ length: owedTicks }, () => slot),
   );
-  return owing.reduce<EagerCluster>(
-    (cluster, slot) => eagerTurn(cluster, slot, rules, draw),
-    { nodes: drawn, happened: nothing },
-  );
+  return owing.reduce<EagerCluster>((cluster, slot) => eagerTurn(cluster, slot, rules, draw), {
+    nodes: drawn,
+    happened: nothing,
+  });
 }
 
 /** Every member ticks, in this order, and everything is delivered after each. */

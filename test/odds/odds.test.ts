@@ -7,10 +7,18 @@ import type { OddsOptions } from "../../checker/check/odds.ts";
 import { oddsCommand } from "../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../checker/commands/odds.ts";
 import {
-  atLeast, canReach, lastElectionOf, meanOf, quantileOf, ticksFrom,
+  atLeast,
+  canReach,
+  lastElectionOf,
+  meanOf,
+  quantileOf,
+  ticksFrom,
 } from "../../checker/analysis/odds/distribution.ts";
 import type {
-  Chain, Distribution, LastElection, Transition,
+  Chain,
+  Distribution,
+  LastElection,
+  Transition,
 } from "../../checker/analysis/odds/distribution.ts";
 import { roundsOf } from "../../checker/analysis/odds/rounds.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
@@ -31,7 +39,9 @@ function asked(
 }
 
 const total = ({ distribution, truncatedProbability, neverStableProbability = 0 }: Odds): number =>
-  distribution.reduce((sum, [, probability]) => sum + probability, 0) + truncatedProbability + neverStableProbability;
+  distribution.reduce((sum, [, probability]) => sum + probability, 0) +
+  truncatedProbability +
+  neverStableProbability;
 
 const near = (found: number, expected: number, about: string): void => {
   assert.ok(Math.abs(found - expected) < 1e-9, `${about}: ${found} is not ${expected}`);
@@ -52,7 +62,10 @@ test("the first of a new cluster to time out leads it: the least of three draws"
   const odds = asked("etcd-3.4", "bootstrap", electionTick);
   const { distribution, expectedCampaigns, expectedStepDowns } = odds;
   const noneBefore = (ticks: number): number => ((2 * electionTick - ticks) / electionTick) ** 3;
-  assert.deepEqual(distribution.map(([ticks]) => ticks), [4, 5, 6, 7]);
+  assert.deepEqual(
+    distribution.map(([ticks]) => ticks),
+    [4, 5, 6, 7],
+  );
   for (const [ticks, probability] of distribution) {
     near(probability, noneBefore(ticks) - noneBefore(ticks + 1), `${ticks} ticks`);
   }
@@ -74,7 +87,9 @@ test("a cluster that has lost its quorum never becomes stable, which is not a cu
   const [{ parts, shared }] = cluster.initial;
   const lost = parts.map((member, slot) => (slot === 0 ? member : crashed(member)));
   const rounds = roundsOf({ ...cluster, initial: [{ parts: lost, shared }] }, 1000);
-  const { neverStableProbability, truncatedProbability, distribution } = lastElectionOf(rounds.chain([0, 1, 2]));
+  const { neverStableProbability, truncatedProbability, distribution } = lastElectionOf(
+    rounds.chain([0, 1, 2]),
+  );
   assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
 });
 
@@ -86,7 +101,10 @@ test("states beyond the limit are cut off, and then nothing is said of the mean"
   near(total(odds), 1, "with what is cut off");
 });
 
-function printed(options: Partial<OddsCommandOptions>): { readonly text: string; readonly exit: number } {
+function printed(options: Partial<OddsCommandOptions>): {
+  readonly text: string;
+  readonly exit: number;
+} {
   const lines: string[] = [];
   const exit = oddsCommand(
     "etcd-3.1.4",
@@ -100,7 +118,10 @@ test("the text answers first and fits on a screen", () => {
   const { text, exit } = printed({ atLeast: [3, 13] });
   const lines = text.split("\n");
   assert.equal(exit, 0);
-  assert.equal(lines[0], "etcd-3.1.4, rejoin, synchronous network, heartbeat 300 ms, timeout 900 ms");
+  assert.equal(
+    lines[0],
+    "etcd-3.1.4, rejoin, synchronous network, heartbeat 300 ms, timeout 900 ms",
+  );
   assert.match(lines[1] ?? "", /^ {2}3 s or more has probability \d+\.\d+ % \(1 in \d+/);
   assert.match(lines[2] ?? "", /^ {2}13 s or more has probability /);
   assert.ok(lines.length <= 36, `${lines.length} lines`);
@@ -119,50 +140,90 @@ test("the document fits its schema, and the same question gives the same bytes",
   assert.equal(one.text, other.text);
   const read = readDocument("quorate-odds", one.text);
   assert.ok(read.ok);
-  assert.deepEqual(read.value.atLeast?.map(({ seconds, ticks }) => [seconds, ticks]), [[13, 44]]);
+  assert.deepEqual(
+    read.value.atLeast?.map(({ seconds, ticks }) => [seconds, ticks]),
+    [[13, 44]],
+  );
 });
 
 test("quantiles and tails are those of the distribution, or null where they are not known", () => {
-  const pairs: Distribution["pairs"] = [[1, 0.25], [2, 0.25], [5, 0.4]];
-  const whole = { pairs: [...pairs, [9, 0.1] as const], neverStableProbability: 0, truncatedProbability: 0 };
-  assert.deepEqual([0.25, 0.5, 0.9, 0.99].map((share) => quantileOf(whole, share)), [1, 2, 5, 9]);
+  const pairs: Distribution["pairs"] = [
+    [1, 0.25],
+    [2, 0.25],
+    [5, 0.4],
+  ];
+  const whole = {
+    pairs: [...pairs, [9, 0.1] as const],
+    neverStableProbability: 0,
+    truncatedProbability: 0,
+  };
+  assert.deepEqual(
+    [0.25, 0.5, 0.9, 0.99].map((share) => quantileOf(whole, share)),
+    [1, 2, 5, 9],
+  );
   near(meanOf(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
   near(atLeast(whole, 5), 0.5, "5 or more");
   near(atLeast(whole, 10), 0, "10 or more");
   const never = { pairs, neverStableProbability: 0.1, truncatedProbability: 0 };
-  assert.deepEqual([0.9, 0.99].map((share) => quantileOf(never, share)), [5, null]);
+  assert.deepEqual(
+    [0.9, 0.99].map((share) => quantileOf(never, share)),
+    [5, null],
+  );
   assert.equal(meanOf(never), null);
   near(atLeast(never, 6), 0.1, "what never ends takes any time");
   const cut = { pairs, neverStableProbability: 0, truncatedProbability: 0.1 };
-  assert.deepEqual([0.2, 0.45, 0.95].map((share) => quantileOf(cut, share)), [1, 2, null]);
+  assert.deepEqual(
+    [0.2, 0.45, 0.95].map((share) => quantileOf(cut, share)),
+    [1, 2, null],
+  );
   assert.equal(ticksFrom(13, 300), 44);
   assert.equal(ticksFrom(1.5, 300), 5);
 });
 
 const long = { skip: isDeep ? false : "long: it runs in npm run test:deep" };
 
-test("a long election timeout is scaled up from a shorter one, within the error that is told", long, () => {
-  const told = asked("etcd-3.4+prevote", "rejoin", 30);
-  const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
-  assert.match(told.assumptions?.[0] ?? "", /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./);
-  assert.doesNotMatch(exact.assumptions?.join(" ") ?? "", /Scaled/);
-  for (const name of ["meanTicks", "p99Ticks"] as const) {
-    const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
-    assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
-  }
-  assert.ok(Math.abs(total(told) - 1) < 1e-9);
-});
+test(
+  "a long election timeout is scaled up from a shorter one, within the error that is told",
+  long,
+  () => {
+    const told = asked("etcd-3.4+prevote", "rejoin", 30);
+    const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
+    assert.match(
+      told.assumptions?.[0] ?? "",
+      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
+    );
+    assert.doesNotMatch(exact.assumptions?.join(" ") ?? "", /Scaled/);
+    for (const name of ["meanTicks", "p99Ticks"] as const) {
+      const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
+      assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
+    }
+    assert.ok(Math.abs(total(told) - 1) < 1e-9);
+  },
+);
 
 const to = (state: number, probability: number, hasEvent: boolean, gain = 0): Transition => ({
-  to: state, probability, elections: hasEvent ? 1 : 0, campaigns: gain, stepDowns: 0,
+  to: state,
+  probability,
+  elections: hasEvent ? 1 : 0,
+  campaigns: gain,
+  stepDowns: 0,
 });
 
 const isNear = (found: number | undefined, expected: number): void => {
   assert.ok(Math.abs((found ?? NaN) - expected) < 1e-9, `${found} is not ${expected}`);
 };
 
-function addsUp({ distribution, neverStableProbability, truncatedProbability }: LastElection): void {
-  isNear(distribution.reduce((sum, part) => sum + part, 0) + neverStableProbability + truncatedProbability, 1);
+function addsUp({
+  distribution,
+  neverStableProbability,
+  truncatedProbability,
+}: LastElection): void {
+  isNear(
+    distribution.reduce((sum, part) => sum + part, 0) +
+      neverStableProbability +
+      truncatedProbability,
+    1,
+  );
 }
 
 const meanRound = ({ distribution }: LastElection): number =>
@@ -201,7 +262,11 @@ function gamble(start: number, most: number, isRuinGoal: boolean): Chain {
 }
 
 test("the gambler is ruined as often, and plays as long, as theory says", () => {
-  for (const [start, most] of [[1, 2], [3, 7], [5, 8]] as const) {
+  for (const [start, most] of [
+    [1, 2],
+    [3, 7],
+    [5, 8],
+  ] as const) {
     const found = lastElectionOf(gamble(start, most, true));
     isNear(found.campaigns, 1 - start / most);
     isNear(meanRound(found), start * (most - start));
@@ -212,7 +277,10 @@ test("the gambler is ruined as often, and plays as long, as theory says", () => 
 test("a gambler who waits at ruin for ever never ends, with the probability of ruin", () => {
   const found = lastElectionOf(gamble(3, 7, false));
   isNear(found.neverStableProbability, 1 - 3 / 7);
-  isNear(found.distribution.reduce((sum, part) => sum + part, 0), 3 / 7);
+  isNear(
+    found.distribution.reduce((sum, part) => sum + part, 0),
+    3 / 7,
+  );
   assert.ok(found.truncatedProbability < 1e-12);
   addsUp(found);
 });
@@ -239,7 +307,13 @@ test("an event some rounds before the end counts in its own round, if it was the
 
 test("a start from which nothing is left to happen takes no round", () => {
   const chain: Chain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
-  const expected = { distribution: [1], maxCampaigns: 0, depositions: 0, neverStableProbability: 0, truncatedProbability: 0 };
+  const expected = {
+    distribution: [1],
+    maxCampaigns: 0,
+    depositions: 0,
+    neverStableProbability: 0,
+    truncatedProbability: 0,
+  };
   assert.deepEqual(lastElectionOf(chain), expected);
 });
 

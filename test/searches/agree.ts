@@ -23,14 +23,19 @@ const upTo = (statesMax: number) => ({ limits: { ...noLimits, statesMax } });
 
 const withGraph = (question: Setup, statesMax: number): Promise<Found> =>
   exploring(clusterOf(question), {
-    properties: safetyProperties, keepsGraph: true, ...upTo(statesMax),
+    properties: safetyProperties,
+    keepsGraph: true,
+    ...upTo(statesMax),
   });
 
 const nonZero = (counts: Readonly<Record<string, number>>) =>
   Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 
 /** "whole": compared to the end; "beginning": the graph is larger, and its beginning was compared. */
-export async function assertPlain(question: Setup, statesMax: number): Promise<"whole" | "beginning"> {
+export async function assertPlain(
+  question: Setup,
+  statesMax: number,
+): Promise<"whole" | "beginning"> {
   const system = clusterOf(question);
   const first = await withGraph(question, statesMax);
   const isWhole = first.stopReason === null;
@@ -41,7 +46,10 @@ export async function assertPlain(question: Setup, statesMax: number): Promise<"
     assert.deepEqual(nonZero({ ...first.boundHits, farGap: 0 }), plain.refused);
   }
   assertEdges(system, first, isWhole ? first.states : statesMax / 4);
-  const found = await exploring(clusterOf(question), { properties: safetyProperties, ...upTo(statesMax) });
+  const found = await exploring(clusterOf(question), {
+    properties: safetyProperties,
+    ...upTo(statesMax),
+  });
   assert.deepEqual(toldOf(system, found), toldOf(system, first), "without the graph");
   return isWhole ? "whole" : "beginning";
 }
@@ -50,7 +58,9 @@ export async function assertPlain(question: Setup, statesMax: number): Promise<"
 function toldOf(system: Cluster, found: Found): unknown {
   const { stopReason, frontier, boundHits, actions, relevant } = found;
   const violations = found.violations.map((violation) =>
-    violation === null ? null : [violation.depth, violation.path().map((state) => stateKey(system, state))],
+    violation === null
+      ? null
+      : [violation.depth, violation.path().map((state) => stateKey(system, state))],
   );
   return { ...countsOf(found), stopReason, frontier, boundHits, actions, relevant, violations };
 }
@@ -60,7 +70,10 @@ function assertEdges(system: Cluster, { graph, states, stateAt }: Found, statesM
   assert.ok(graph !== null);
   const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
   for (let number = 0; number < Math.min(graph.states, statesMax); number += 1) {
-    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, marks]) => [keys[to], marks]);
+    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, marks]) => [
+      keys[to],
+      marks,
+    ]);
     const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
       stateKey(system, canonicalOf(system, after)),
       marks,

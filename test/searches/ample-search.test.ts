@@ -63,7 +63,9 @@ const takesAway = ({ kind }: Action): boolean =>
 /** Why the step may not come first: another that it does not commute with; null: there is none. */
 function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): string | null {
   const text = JSON.stringify(ample.action);
-  const afterFirst = new Set(stepsFrom(cluster, ample.after).map(({ after }) => stateKey(cluster, after)));
+  const afterFirst = new Set(
+    stepsFrom(cluster, ample.after).map(({ after }) => stateKey(cluster, after)),
+  );
   for (const other of steps) {
     if (other === ample || (other.slot === ample.slot && takesAway(other.action))) continue;
     const later = stepsFrom(cluster, other.after).filter(
@@ -98,15 +100,20 @@ test("what comes first in a search commutes with every other step", async (conte
   assert.ok(compared > 0, "nothing came first");
 });
 
-const [follower, , leader] = clusterOf(setupOf("etcd-3.4", { budgets: {}, regime: {} })).initial[0].parts.map(
-  ({ node }) => node,
-) as [NodeState, NodeState, NodeState];
+const [follower, , leader] = clusterOf(
+  setupOf("etcd-3.4", { budgets: {}, regime: {} }),
+).initial[0].parts.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
 const answer = (type: MessageType, ahead: number, rest: Partial<Message> = {}): Message =>
   messageTo(leader.id, type, follower, { term: term(leader.term + ahead), ...rest });
 
 const without = (node: NodeState): NodeStep => ({
-  node, sent: [], events: [], drawn: 0, error: null, panic: null,
+  node,
+  sent: [],
+  events: [],
+  drawn: 0,
+  error: null,
+  panic: null,
 });
 
 /** The leader with what it knows of who is active. */
@@ -178,7 +185,13 @@ const cases: readonly Case[] = [
     step: without(knowing(leader.id, true)),
     is: false,
   },
-  { says: "a vote, heard", node: silent, message: answer("MsgVoteResp", 0), step: heard, is: false },
+  {
+    says: "a vote, heard",
+    node: silent,
+    message: answer("MsgVoteResp", 0),
+    step: heard,
+    is: false,
+  },
   { says: "a vote that changes nothing", message: answer("MsgVoteResp", 0), is: true },
   { says: "a pre-vote that changes nothing", message: answer("MsgPreVoteResp", 0), is: true },
   {
@@ -187,8 +200,18 @@ const cases: readonly Case[] = [
     where: { ...nowhere, ticksWait: true },
     is: false,
   },
-  { says: "a granted pre-vote", message: granted, where: { ...nowhere, ticksWait: true }, is: true },
-  { says: "a granted pre-vote, with a tick first", message: granted, where: { ticksWait: false }, is: false },
+  {
+    says: "a granted pre-vote",
+    message: granted,
+    where: { ...nowhere, ticksWait: true },
+    is: true,
+  },
+  {
+    says: "a granted pre-vote, with a tick first",
+    message: granted,
+    where: { ticksWait: false },
+    is: false,
+  },
   { says: "a granted pre-vote that is counted", node: preCandidate, message: granted, is: false },
   { says: "a granted pre-vote that changes more", message: granted, step: elsewhere, is: false },
   { says: "a refused pre-vote", message: answer("MsgPreVoteResp", 1, { reject: true }), is: false },

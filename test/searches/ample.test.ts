@@ -56,7 +56,10 @@ function assertCommute(system: Cluster, ample: Step, other: Step): void {
   const key = (state: State): string => stateKey(system, state);
   const again = (state: State, action: string): readonly Step[] =>
     stepsFrom(system, state).filter((step) => step.action === action);
-  const [otherFirst, urgentFirst] = [again(other.after, ample.action), again(ample.after, other.action)];
+  const [otherFirst, urgentFirst] = [
+    again(other.after, ample.action),
+    again(ample.after, other.action),
+  ];
   const what = `${ample.action} and ${other.action}`;
   const { action } = JSON.parse(`{"action":${other.action}}`) as { action: { message?: unknown } };
   const own = JSON.parse(ample.action) as { member: number; message?: unknown };
@@ -75,7 +78,10 @@ function assertCommute(system: Cluster, ample: Step, other: Step): void {
     return;
   }
   const ends = (otherFirst.length === 0 ? [other] : otherFirst).map(({ after }) => key(after));
-  assert.ok(urgentFirst.some(({ after }) => ends.includes(key(after))), what);
+  assert.ok(
+    urgentFirst.some(({ after }) => ends.includes(key(after))),
+    what,
+  );
 }
 
 /** A restarted member's ticks pass before it receives: the delivery comes after them, to the same end. */
@@ -123,7 +129,12 @@ function walk(question: Setup, choices: readonly number[]): number {
 
 test("an ample delivery commutes with every other step", (context) => {
   const budget = fc.nat(2);
-  const budgets = fc.record({ crashes: budget, restarts: budget, partitions: budget, heals: budget });
+  const budgets = fc.record({
+    crashes: budget,
+    restarts: budget,
+    partitions: budget,
+    heals: budget,
+  });
   const faults = fc.record({ loss: budget, dup: budget });
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;
@@ -134,7 +145,11 @@ test("an ample delivery commutes with every other step", (context) => {
         targets: [1, 2, 3],
         budgets: { ...asked.scenario.budgets, ...own },
       };
-      const regime = overrideConfig(asked.regime, { ...network, maxCampaigns: null, ...(asked.regime.network.delay === "async" && { delay: 0 }) });
+      const regime = overrideConfig(asked.regime, {
+        ...network,
+        maxCampaigns: null,
+        ...(asked.regime.network.delay === "async" && { delay: 0 }),
+      });
       compared += walk({ ...asked, scenario, regime }, some);
     }),
     seeded(context, isDeep ? 1000 : 12),

@@ -21,7 +21,8 @@ import { isDeep } from "../deep.ts";
 
 type State = Cluster["initial"][number];
 
-const keyOf = (system: Cluster, state: State): string => stateKey(system, canonicalOf(system, state));
+const keyOf = (system: Cluster, state: State): string =>
+  stateKey(system, canonicalOf(system, state));
 
 /** Does the form of this state rest on the length of a gap that was forgotten? A search tells that. */
 function hasHit(system: Cluster, state: State): boolean {

@@ -44,7 +44,7 @@ export function classesOf(found: Found): number {
     found.flagStates((_slot, { up, node }) => up && node.role === "leader"),
   );
   const order = silentTargetsFirst(edges, classes);
-  for (let count = new Set(classes).size; ; ) {
+  for (let count = new Set(classes).size; ;) {
     const [before, signatures] = [classes, new Map<string, number>()];
     const sets: (readonly string[])[] = [];
     const next: number[] = [];

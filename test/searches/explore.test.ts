@@ -6,7 +6,13 @@ import { plainSearch } from "./plain-search.ts";
 import type { Property } from "../../checker/explore/system.ts";
 import { countsOf, exploring } from "./exploring.ts";
 import {
-  counters, dials, ledger, philosophers, relay, rounds, tokenRing,
+  counters,
+  dials,
+  ledger,
+  philosophers,
+  relay,
+  rounds,
+  tokenRing,
 } from "./toys/formulas.ts";
 import { boundsOf, knownCounts } from "./toys/rejoin-t-counts.ts";
 import type { Parameters } from "./toys/rejoin-t-counts.ts";
@@ -169,11 +175,17 @@ test("a violation names the step on which it happens, and the path to it is shor
 });
 
 test("the search stops once every property is broken, unless it is to go on", async () => {
-  const stopped = await exploring(counters(2, 400), { properties: [sumBelow(1)], exploresAll: false });
+  const stopped = await exploring(counters(2, 400), {
+    properties: [sumBelow(1)],
+    exploresAll: false,
+  });
   assert.equal(stopped.isDecided, true);
   assert.equal(stopped.stopReason, null);
   assert.ok(stopped.frontier > 0 && stopped.states < 401 ** 2);
-  const wentOn = await exploring(counters(2, 400), { properties: [sumBelow(1)], exploresAll: true });
+  const wentOn = await exploring(counters(2, 400), {
+    properties: [sumBelow(1)],
+    exploresAll: true,
+  });
   assert.equal(wentOn.isDecided, false);
   assert.equal(wentOn.states, 401 ** 2);
 });
@@ -230,7 +242,8 @@ test("a table that grows loses none of its states: all of them are found again l
 test("a violation is heard of once, while the search for others goes on", async () => {
   const above = (most: number): Property<number, number> => ({
     name: `AtMost:${most}`,
-    description: "", source: "",
+    description: "",
+    source: "",
     checkState: ({ parts }) => (Math.max(...parts) > most ? "more" : null),
     checkTransition: null,
     relevant: () => true,
@@ -240,6 +253,9 @@ test("a violation is heard of once, while the search for others goes on", async 
     properties: [above(1), above(9), above(3)],
     onViolation: (...found) => heard.push(found),
   });
-  assert.deepEqual(heard, [[0, 2], [2, 4]]);
+  assert.deepEqual(heard, [
+    [0, 2],
+    [2, 4],
+  ]);
   assert.equal(explored.states, 36);
 });

@@ -7,9 +7,15 @@ import fc from "fast-check";
 
 import * as invariants from "../../checker/properties/invariants.ts";
 import type { ClusterProperty } from "../../checker/properties/invariants.ts";
-import { firstDisagreement, lastIndexOf, overlapsUpTo } from "../../checker/properties/invariants.ts";
 import {
-  allProperties, propertyNamed, safetyProperties,
+  firstDisagreement,
+  lastIndexOf,
+  overlapsUpTo,
+} from "../../checker/properties/invariants.ts";
+import {
+  allProperties,
+  propertyNamed,
+  safetyProperties,
 } from "../../checker/properties/properties.ts";
 import { index, nodeId, term } from "../../model/raft/node.ts";
 import type { Log } from "../../model/raft/node.ts";
@@ -53,8 +59,11 @@ const onState = ({ checkState }: ClusterProperty, ...members: readonly Written[]
     shared: { campaigns: 0, stepDowns: 0 },
   }) ?? null;
 
-const onStep = ({ checkTransition }: ClusterProperty, before: Written, after: Written): string | null =>
-  checkTransition?.(member(1, before), member(1, after)) ?? null;
+const onStep = (
+  { checkTransition }: ClusterProperty,
+  before: Written,
+  after: Written,
+): string | null => checkTransition?.(member(1, before), member(1, after)) ?? null;
 
 const leads = { role: "leader" } as const;
 
@@ -198,7 +207,10 @@ test("a property has something to say of a state only where it could be broken t
     });
   const [entry, other] = [{ log: logOf([1]) }, { log: logOf([2]) }];
   const committed = { ...entry, commit: 1 };
-  const [leader, based] = [{ ...leads, term: 3 }, { commit: 2, log: logOf([1], 2) }];
+  const [leader, based] = [
+    { ...leads, term: 3 },
+    { commit: 2, log: logOf([1], 2) },
+  ];
   const { electionSafety, leaderAppendOnly, logMatching, leaderCompleteness } = invariants;
   const { stateMachineSafety, voteOncePerTerm, termMonotonic, commitMonotonic } = invariants;
   const { committedEntriesSurvive, noPanic } = invariants;
@@ -227,7 +239,11 @@ test("a property has something to say of a state only where it could be broken t
     [noPanic, false, { up: false }],
   ];
   for (const [property, isRelevant, ...members] of rows) {
-    assert.equal(has(property, ...members), isRelevant, `${property.name}: ${JSON.stringify(members)}`);
+    assert.equal(
+      has(property, ...members),
+      isRelevant,
+      `${property.name}: ${JSON.stringify(members)}`,
+    );
   }
 });
 

@@ -7,7 +7,10 @@ import test from "node:test";
 import { firstLine, generated } from "../../checker/explore/kernel/build.ts";
 import { whenDeep } from "../deep.ts";
 
-const stored = readFileSync(new URL("../../checker/explore/kernel/binaries.ts", import.meta.url), "utf8");
+const stored = readFileSync(
+  new URL("../../checker/explore/kernel/binaries.ts", import.meta.url),
+  "utf8",
+);
 
 test("the kernel was compiled from the sources that are here", () => {
   assert.equal(stored.split("\n")[0], firstLine(), "run: npm run kernel");

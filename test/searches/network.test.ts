@@ -10,7 +10,13 @@ import { quorate } from "../commands/in-process.ts";
 test("check, compare and odds name the same network and timing first, and agree", async () => {
   const variant = "etcd-3.4+prevote";
   const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
-  const checked = await quorate("check", variant, "--property", "EventuallyStableLeader,TimeToStableLeader", "--quiet");
+  const checked = await quorate(
+    "check",
+    variant,
+    "--property",
+    "EventuallyStableLeader,TimeToStableLeader",
+    "--quiet",
+  );
   const compared = await quorate("compare", variant, "--quiet");
   const odds = await quorate("odds", variant);
   const firstOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
@@ -31,4 +37,3 @@ test("no two networks have the same words", () => {
   );
   assert.equal(new Set(texts).size, texts.length);
 });
-

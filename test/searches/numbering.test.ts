@@ -17,7 +17,13 @@ type State = Cluster["initial"][number];
 const nothingForgotten = { commits: [], appends: [], appending: [] };
 
 const signature = (liveTerm: number, positions: readonly number[]): string =>
-  signatureText({ liveTerms: [liveTerm], extents: [], boundaries: [], positions, ...nothingForgotten });
+  signatureText({
+    liveTerms: [liveTerm],
+    extents: [],
+    boundaries: [],
+    positions,
+    ...nothingForgotten,
+  });
 
 /** The gaps between positions, as they are numbered. */
 function gaps(positions: readonly number[]): readonly number[] {
@@ -49,7 +55,13 @@ test("a far gap that one more entry made shorter may be near or far; by more, it
     const numbering = numberingOf([signature(5, positions)], true, false, isNear);
     return [numbering?.mayBeNear, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
   };
-  assert.deepEqual([read([1, far], false), read([1, far], true)], [[true, far], [true, 1]]);
+  assert.deepEqual(
+    [read([1, far], false), read([1, far], true)],
+    [
+      [true, far],
+      [true, 1],
+    ],
+  );
   assert.equal(read([1, far - 1, far], false)[0], false);
   assert.equal(read([1, far, 2 * far - 1], false)[0], false);
 });
@@ -100,7 +112,9 @@ test("what a leader sends next keeps its place, wherever no log ends", () => {
       ...node,
       progress: node.progress.map((peer) => ({ ...peer, match: index(0), next: index(next) })),
     }));
-  const keys = [1000, 1001, 500_000].map((next) => stateKey(system, canonicalOf(system, probing(next))));
+  const keys = [1000, 1001, 500_000].map((next) =>
+    stateKey(system, canonicalOf(system, probing(next))),
+  );
   assert.equal(new Set(keys).size, 1, "places far from all others are one");
   const [next, end] = [1000, 2_603_551].map((at) => {
     const { node } = canonicalOf(system, probing(at)).parts[leader] ?? {};

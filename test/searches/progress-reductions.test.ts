@@ -5,7 +5,11 @@ import test from "node:test";
 
 import { overrideConfig } from "../../model/cluster/regime.ts";
 import { progressOf } from "../../checker/analysis/progress.ts";
-import { flagWhatReaches, flagWhereEdge, sharedComponents } from "../../checker/analysis/components.ts";
+import {
+  flagWhatReaches,
+  flagWhereEdge,
+  sharedComponents,
+} from "../../checker/analysis/components.ts";
 import { stableStates } from "../../checker/analysis/liveness.ts";
 import { evaluateAll } from "../../checker/check/evaluate.ts";
 import { machineOf } from "../../checker/check/machine.ts";
@@ -96,7 +100,10 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
     assert.ok(graph !== null);
     const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
     // What is settled bears the losses that may still come.
-    const stable = stableStates(graph, hasLeader, { restless: marks.campaign | marks.deposition, faults: 0 });
+    const stable = stableStates(graph, hasLeader, {
+      restless: marks.campaign | marks.deposition,
+      faults: 0,
+    });
     let told = 0;
     for (let state = 0; state < states; state += 1) {
       if (!isSettled(stateAt(state))) continue;
@@ -109,29 +116,43 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
   }
 });
 
-test("after a cluster is told to be settled nobody campaigns, on slow networks either", { skip }, async () => {
-  for (const [variant, electionTick, regime] of [
-    ["etcd-3.4", 5, { delay: 1 }],
-    ["etcd-3.5", 5, { delay: 0, loss: 1 }],
-    ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
-  ] as const) {
-    const question = asked(variant, electionTick, regime);
-    const limits = { ...noLimits, statesMax: 600_000 };
-    const { graph, states, stateAt } = await exploring(clusterOf(question), { keepsGraph: true, limits });
-    assert.ok(graph !== null);
-    const restless = marks.campaign | marks.deposition;
-    const flags = flagWhereEdge(graph, 0, (bits) => (bits & restless) !== 0);
-    flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
-    const isSettled = tellingSettled(question);
-    const settled = Array.from({ length: states }, (_, at) => at).filter((at) => isSettled(stateAt(at)));
-    assert.deepEqual(settled.filter((at) => flags[at] === 1), [], variant);
-    assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
-  }
-});
+test(
+  "after a cluster is told to be settled nobody campaigns, on slow networks either",
+  { skip },
+  async () => {
+    for (const [variant, electionTick, regime] of [
+      ["etcd-3.4", 5, { delay: 1 }],
+      ["etcd-3.5", 5, { delay: 0, loss: 1 }],
+      ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
+    ] as const) {
+      const question = asked(variant, electionTick, regime);
+      const limits = { ...noLimits, statesMax: 600_000 };
+      const { graph, states, stateAt } = await exploring(clusterOf(question), {
+        keepsGraph: true,
+        limits,
+      });
+      assert.ok(graph !== null);
+      const restless = marks.campaign | marks.deposition;
+      const flags = flagWhereEdge(graph, 0, (bits) => (bits & restless) !== 0);
+      flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
+      const isSettled = tellingSettled(question);
+      const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
+        isSettled(stateAt(at)),
+      );
+      assert.deepEqual(
+        settled.filter((at) => flags[at] === 1),
+        [],
+        variant,
+      );
+      assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
+    }
+  },
+);
 
 /** What safety reads of members, but for names and numbers: how they compare with each other. */
 function viewOf(members: readonly Member[]): string {
-  const rankIn = (values: readonly number[]) => (value: number) => values.filter((one) => one < value).length;
+  const rankIn = (values: readonly number[]) => (value: number) =>
+    values.filter((one) => one < value).length;
   const isOlder = (one: Member, other: Member): boolean =>
     !isUpToDate(other.node.log, lastTerm(one.node.log), lastIndex(one.node.log));
   const terms = rankIn([...new Set(members.map(({ node }) => node.term))]);
@@ -155,52 +176,87 @@ function isLeaderless(members: readonly Member[]): boolean {
   return Math.max(0, ...leaders.map(termOf)) < Math.max(...members.map(termOf));
 }
 
-test("until the latest term has a leader, a search that keeps what safety reads shows all there is", { skip }, async () => {
-  for (const [variant, bounds] of [
-    ["etcd-3.4", { maxCampaigns: 1 }],
-    ["etcd-3.4+prevote", { delay: "sync" }],
-    ["etcd-3.4", { delay: "sync", loss: 1 }],
-    ["etcd-3.1.4", { delay: "sync" }],
-  ] as const) {
-    const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
-      const { states, stateAt } = await exploring(clusterOf(asked(variant, 3, { ...bounds, ...regime })));
-      const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
-      return new Set(all.filter(isLeaderless).map(viewOf));
-    };
-    const reduced = await views({ abstraction: "safety", symmetry: true });
-    const missed = [...(await views({}))].filter((view) => !reduced.has(view));
-    assert.deepEqual(missed, [], variant);
-  }
-});
+test(
+  "until the latest term has a leader, a search that keeps what safety reads shows all there is",
+  { skip },
+  async () => {
+    for (const [variant, bounds] of [
+      ["etcd-3.4", { maxCampaigns: 1 }],
+      ["etcd-3.4+prevote", { delay: "sync" }],
+      ["etcd-3.4", { delay: "sync", loss: 1 }],
+      ["etcd-3.1.4", { delay: "sync" }],
+    ] as const) {
+      const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
+        const { states, stateAt } = await exploring(
+          clusterOf(asked(variant, 3, { ...bounds, ...regime })),
+        );
+        const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
+        return new Set(all.filter(isLeaderless).map(viewOf));
+      };
+      const reduced = await views({ abstraction: "safety", symmetry: true });
+      const missed = [...(await views({}))].filter((view) => !reduced.has(view));
+      assert.deepEqual(missed, [], variant);
+    }
+  },
+);
 
 /** Planted behind the back of the reductions, which otherwise are off with a bug. */
-async function violatedWith(bug: Bug, variant: string, regime: ConfigOverrides): Promise<readonly string[]> {
+async function violatedWith(
+  bug: Bug,
+  variant: string,
+  regime: ConfigOverrides,
+): Promise<readonly string[]> {
   const system = clusterOf(asked(variant, 4, { delay: "sync", ...regime }));
   (system.rules as { bug: Bug | null }).bug = bug;
   const { violations } = await exploring(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
 }
 
-test("what a planted bug violates is violated as well where only what safety reads is kept", { skip }, async () => {
-  for (const [loss, least] of [[0, 5], [1, 6]] as const) {
-    let violated = 0;
-    for (const bug of bugs) {
-      const whole = await violatedWith(bug, "etcd-3.4", { loss });
-      const reduced = await violatedWith(bug, "etcd-3.4", { loss, abstraction: "safety", symmetry: true });
-      assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
-      violated += Math.min(1, whole.length);
+test(
+  "what a planted bug violates is violated as well where only what safety reads is kept",
+  { skip },
+  async () => {
+    for (const [loss, least] of [
+      [0, 5],
+      [1, 6],
+    ] as const) {
+      let violated = 0;
+      for (const bug of bugs) {
+        const whole = await violatedWith(bug, "etcd-3.4", { loss });
+        const reduced = await violatedWith(bug, "etcd-3.4", {
+          loss,
+          abstraction: "safety",
+          symmetry: true,
+        });
+        assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
+        violated += Math.min(1, whole.length);
+      }
+      assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
     }
-    assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
-  }
-});
+  },
+);
 
 test("a member that is dead from the start to the end is not numbered, and no answer is lost", async () => {
-  const dead = { name: "sn-2", condition: "down", term: 5, log: [{ term: 5, last: 10 }], commit: 10 } as const;
+  const dead = {
+    name: "sn-2",
+    condition: "down",
+    term: 5,
+    log: [{ term: 5, last: 10 }],
+    commit: 10,
+  } as const;
   const alive = { ...dead, condition: "up", lead: "sn-2" } as const;
   const cluster = [{ ...alive, name: "mn-0" }, { ...alive, name: "mn-1" }, dead];
-  const header = { format: "quorate-scenario", version: 2, name: "dead", extends: "rejoin" } as const;
+  const header = {
+    format: "quorate-scenario",
+    version: 2,
+    name: "dead",
+    extends: "rejoin",
+  } as const;
   const explored = (abstraction: "none" | "progress") => {
-    const asked = { scenario: { ...header, electionTick: 3, cluster }, regime: { delay: "sync", abstraction } } as const;
+    const asked = {
+      scenario: { ...header, electionTick: 3, cluster },
+      regime: { delay: "sync", abstraction },
+    } as const;
     return exploring(clusterOf(setupOf("etcd-3.4", asked)), { keepsGraph: true });
   };
   const [whole, reduced] = [await explored("none"), await explored("progress")];
@@ -213,24 +269,39 @@ test("a member that is dead from the start to the end is not numbered, and no an
   assert.deepEqual(answers[1], answers[0]);
 });
 
-test("what never ends on the strictest network is found, replays, and never ends on a looser one", { skip }, async () => {
-  const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap((name) => progressPropertyNamed(name) ?? []);
-  const regime = { delay: 1, order: "any", loss: 1 } as const;
-  const traces: Trace[] = [];
-  const run = silentRun({ ...noLimits, statesMax: 36_000 });
-  const setup = setupOf("etcd-3.4", { regime });
-  const keep = (trace: Trace): string => String(traces.push(trace));
-  const { results } = await evaluateAll(setup, { properties: [], progress }, run, keep);
-  assert.deepEqual(results.map(({ verdict }) => verdict), progress.map(() => "violated"));
-  const loose = machineOf(clusterOf(setup));
-  for (const trace of traces) {
-    assert.ok(replayed(trace, null).ok);
-    const states = [loose.initial];
-    for (const { action } of trace.steps) {
-      const next = loose.successors(states.at(-1) ?? loose.initial).find((one) => same(one.action, action));
-      states.push((next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after);
+test(
+  "what never ends on the strictest network is found, replays, and never ends on a looser one",
+  { skip },
+  async () => {
+    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
+      (name) => progressPropertyNamed(name) ?? [],
+    );
+    const regime = { delay: 1, order: "any", loss: 1 } as const;
+    const traces: Trace[] = [];
+    const run = silentRun({ ...noLimits, statesMax: 36_000 });
+    const setup = setupOf("etcd-3.4", { regime });
+    const keep = (trace: Trace): string => String(traces.push(trace));
+    const { results } = await evaluateAll(setup, { properties: [], progress }, run, keep);
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      progress.map(() => "violated"),
+    );
+    const loose = machineOf(clusterOf(setup));
+    for (const trace of traces) {
+      assert.ok(replayed(trace, null).ok);
+      const states = [loose.initial];
+      for (const { action } of trace.steps) {
+        const next = loose
+          .successors(states.at(-1) ?? loose.initial)
+          .find((one) => same(one.action, action));
+        states.push(
+          (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
+        );
+      }
+      const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
+        (state) => state && loose.canonicalKey(state),
+      );
+      assert.equal(cycle[0], cycle[1]);
     }
-    const cycle = [states[trace.loop ?? 0], states.at(-1)].map((state) => state && loose.canonicalKey(state));
-    assert.equal(cycle[0], cycle[1]);
-  }
-});
+  },
+);

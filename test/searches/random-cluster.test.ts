@@ -46,17 +46,27 @@ async function forRandomQuestions(
     toldMs = performance.now();
     process.stderr.write(`seeds ${first} to ${seed - 1}: ${JSON.stringify(counts)}\n`);
   } while (performance.now() < endMs);
-  context.diagnostic(`seeds ${first} to ${seed - 1}, ${runs} questions each: ${JSON.stringify(counts)}`);
+  context.diagnostic(
+    `seeds ${first} to ${seed - 1}, ${runs} questions each: ${JSON.stringify(counts)}`,
+  );
 }
 
 test("every search finds of a random cluster what the plain one finds", async (context) => {
-  await forRandomQuestions(context, { runs: isDeep ? 6 : 3, deepShare: 0.4 }, async (question, tally) => {
-    tally(await assertPlain(question, isDeep ? 3000 : 1000));
-  });
+  await forRandomQuestions(
+    context,
+    { runs: isDeep ? 6 : 3, deepShare: 0.4 },
+    async (question, tally) => {
+      tally(await assertPlain(question, isDeep ? 3000 : 1000));
+    },
+  );
 });
 
 test("no reduction changes what is found of a random cluster", async (context) => {
-  await forRandomQuestions(context, { runs: isDeep ? 6 : 3, deepShare: 0.6 }, async (question, tally) => {
-    tally(`${await assertReductions(question, isDeep ? 20_000 : 5000)} reductions`);
-  });
+  await forRandomQuestions(
+    context,
+    { runs: isDeep ? 6 : 3, deepShare: 0.6 },
+    async (question, tally) => {
+      tally(`${await assertReductions(question, isDeep ? 20_000 : 5000)} reductions`);
+    },
+  );
 });

@@ -18,7 +18,10 @@ const rules: fc.Arbitrary<VersionRules> = fc
     fc.constantFrom("electionTickLess1AtOnce", "electionTickLess2OncePeersConnect", "none"),
     fc.boolean(),
     fc.boolean(),
-    fc.oneof({ arbitrary: fc.constant(null), weight: 2 }, { arbitrary: fc.constantFrom(...bugs), weight: 1 }),
+    fc.oneof(
+      { arbitrary: fc.constant(null), weight: 2 },
+      { arbitrary: fc.constantFrom(...bugs), weight: 1 },
+    ),
   )
   .map(([takes, restartTicks, checkQuorum, preVote, bug]) => {
     const names = Object.keys(etcd314) as (keyof VersionRules)[];
@@ -26,7 +29,10 @@ const rules: fc.Arbitrary<VersionRules> = fc
     const given: { readonly bug: Bug | null } = { bug };
     return {
       ...(Object.fromEntries(fields) as VersionRules),
-      restartTicks, checkQuorum, preVote, ...given,
+      restartTicks,
+      checkQuorum,
+      preVote,
+      ...given,
     } as VersionRules;
   });
 
@@ -37,17 +43,26 @@ const rarely = fc.oneof(
 );
 const budgets = budgetsOf(rarely);
 
-const regime: fc.Arbitrary<ConfigOverrides> = fc
-  .record({
-    delay: fc.constantFrom<NonNullable<ConfigOverrides["delay"]>[]>("sync", "sync", "sync", "sync", "sync", "sync", 0, 1, "async"),
-    order: fc.constantFrom("fifo", "any"),
-    loss: rarely,
-    dup: rarely,
-    skew: fc.constantFrom(1, 1, 1, 2),
-    capacity: fc.constantFrom(8, 8, 8, 2, 1),
-    maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2),
-    countedStepDowns: fc.constantFrom(null, 2),
-  });
+const regime: fc.Arbitrary<ConfigOverrides> = fc.record({
+  delay: fc.constantFrom<NonNullable<ConfigOverrides["delay"]>[]>(
+    "sync",
+    "sync",
+    "sync",
+    "sync",
+    "sync",
+    "sync",
+    0,
+    1,
+    "async",
+  ),
+  order: fc.constantFrom("fifo", "any"),
+  loss: rarely,
+  dup: rarely,
+  skew: fc.constantFrom(1, 1, 1, 2),
+  capacity: fc.constantFrom(8, 8, 8, 2, 1),
+  maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2),
+  countedStepDowns: fc.constantFrom(null, 2),
+});
 
 export const randomQuestion: fc.Arbitrary<Setup> = fc
   .record({

@@ -12,7 +12,10 @@ import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import { eachOf } from "../../traces/formats/shared-types.ts";
 
 /** Mostly 0, as each 1 multiplies the states. */
-const rarely = fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, { weight: 1, arbitrary: fc.constant(1) });
+const rarely = fc.oneof(
+  { weight: 3, arbitrary: fc.constant(0) },
+  { weight: 1, arbitrary: fc.constant(1) },
+);
 
 const network = fc.constantFrom<ConfigOverrides[]>(
   { delay: "sync" },

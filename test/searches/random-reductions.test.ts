@@ -32,7 +32,10 @@ function named(name: string): ClusterProperty {
 }
 
 /** Broken in most searches, so that there are depths to compare. */
-const never = (name: string, shows: (members: readonly SeenMember[]) => boolean): ClusterProperty => ({
+const never = (
+  name: string,
+  shows: (members: readonly SeenMember[]) => boolean,
+): ClusterProperty => ({
   name,
   description: "",
   source: "",
@@ -44,7 +47,10 @@ const never = (name: string, shows: (members: readonly SeenMember[]) => boolean)
 const properties: readonly ClusterProperty[] = [
   ...safetyProperties,
   ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(named),
-  never("two members lead", (members) => members.filter(({ role }) => role === "leader").length > 1),
+  never(
+    "two members lead",
+    (members) => members.filter(({ role }) => role === "leader").length > 1,
+  ),
   never("nobody leads", (members) => members.every(({ role }) => role !== "leader")),
   never("a candidate", (members) => members.some(({ role }) => role === "candidate")),
   never("one term", (members) => new Set(members.map(({ term }) => term)).size === 1),
@@ -61,7 +67,10 @@ interface Seen {
 
 async function seen(question: Setup, statesMax: number): Promise<Seen> {
   const limits = { ...noLimits, statesMax };
-  const { states, stopReason, depth, violations } = await exploring(clusterOf(question), { properties, limits });
+  const { states, stopReason, depth, violations } = await exploring(clusterOf(question), {
+    properties,
+    limits,
+  });
   return {
     states,
     wholeTo: stopReason === null ? Infinity : depth - 1,
@@ -70,13 +79,20 @@ async function seen(question: Setup, statesMax: number): Promise<Seen> {
 }
 
 const upTo = ({ depths }: Seen, to: number): readonly (readonly [string, number | null])[] =>
-  depths.map((depth, at) => [properties[at]?.name ?? "", depth !== null && depth <= to ? depth : null]);
+  depths.map((depth, at) => [
+    properties[at]?.name ?? "",
+    depth !== null && depth <= to ? depth : null,
+  ]);
 
 /** Those that leave every step of an execution one step. Symmetry alone: symmetry.test.ts. */
 const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[] = [
   ["labels", {}, { termNormalization: false }],
   ["timeouts", {}, { timeouts: "eager" }],
-  ["all of them", { symmetry: true }, { termNormalization: false, timeouts: "eager", symmetry: false }],
+  [
+    "all of them",
+    { symmetry: true },
+    { termNormalization: false, timeouts: "eager", symmetry: false },
+  ],
 ];
 
 for (const [name, on, off] of stepwise) {
@@ -115,7 +131,9 @@ type Depths = Awaited<ReturnType<typeof canonicalDepths>>;
 function differences(one: Depths, other: Depths): readonly string[] {
   const to = Math.min(one.wholeTo, other.wholeTo);
   const missing = ({ depths }: Depths, from: Depths): readonly string[] =>
-    [...depths].flatMap(([key, depth]) => (depth <= to && from.depths.get(key) !== depth ? [key] : []));
+    [...depths].flatMap(([key, depth]) =>
+      depth <= to && from.depths.get(key) !== depth ? [key] : [],
+    );
   return [...missing(one, other), ...missing(other, one)];
 }
 
@@ -125,7 +143,10 @@ const comparable = { por: false, capacity: 8 } as const;
 test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
   await forQuestions(context, times(4), async (given) => {
     const [reduced, full] = [clusterOf(withRegime(given, comparable)), absoluteOf(given)];
-    const found = [await canonicalDepths(reduced, reduced), await canonicalDepths(full, reduced)] as const;
+    const found = [
+      await canonicalDepths(reduced, reduced),
+      await canonicalDepths(full, reduced),
+    ] as const;
     assert.deepEqual(differences(...found), []);
   });
 });
@@ -163,12 +184,19 @@ test("a canonical form that drops a field which a step reads is caught", async (
 
 test("a planted bug that gives old entries other indexes is found as soon with canonical labels", async () => {
   const question = setupOf("mutant:truncates-committed-entries", {
-    scenario: "figure-8", budgets: { ...noFaults, transfers: 1 },
+    scenario: "figure-8",
+    budgets: { ...noFaults, transfers: 1 },
     regime: { delay: "sync", maxCampaigns: 1, por: false },
   });
   const found = await seen(question, 4000);
-  assert.equal(found.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")], 2);
-  assert.deepEqual(found.depths, (await seen(withRegime(question, { termNormalization: false }), 4000)).depths);
+  assert.equal(
+    found.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")],
+    2,
+  );
+  assert.deepEqual(
+    found.depths,
+    (await seen(withRegime(question, { termNormalization: false }), 4000)).depths,
+  );
 });
 
 async function progressIn(question: Setup, statesMax: number): Promise<unknown> {

@@ -27,7 +27,10 @@ async function forRandomTables(
   runs: number,
   holds: (given: Tables, isReduced: boolean) => Promise<void>,
 ): Promise<void> {
-  await fc.assert(fc.asyncProperty(tables, fc.boolean(), holds), seeded(context, isDeep ? 4 * runs : runs));
+  await fc.assert(
+    fc.asyncProperty(tables, fc.boolean(), holds),
+    seeded(context, isDeep ? 4 * runs : runs),
+  );
 }
 
 const statesOf = (explored: Explored<State["parts"][number], number>): readonly State[] =>
@@ -96,7 +99,10 @@ test("every state is found once, those of less depth first", async (context) => 
     assert.equal(keys.length, depths.size);
     assert.deepEqual(new Set(keys), new Set(depths.keys()));
     const found = keys.map((key) => depths.get(key) ?? NaN);
-    assert.deepEqual(found, found.toSorted((one, other) => one - other));
+    assert.deepEqual(
+      found,
+      found.toSorted((one, other) => one - other),
+    );
   });
 });
 
@@ -193,7 +199,10 @@ test("a broken property is found at its least depth, and only a broken one", asy
         const before = byKey.get(keys[step - 1] ?? "");
         assert.ok(before !== undefined);
         const successors = successorsOf(system, before);
-        assert.ok(successors.some(([successor]) => successor === key), property.name);
+        assert.ok(
+          successors.some(([successor]) => successor === key),
+          property.name,
+        );
       });
     });
   });

@@ -61,7 +61,12 @@ export const reductionsQuestions: readonly ReductionsQuestion[] = [
   asked("etcd-3.4", "partition", { maxCampaigns: 2, delay: "sync" }),
   asked("etcd-3.4", "leader-crash", { maxCampaigns: 2, delay: "sync" }),
   asked("etcd-3.4", "bootstrap", { maxCampaigns: 1 }),
-  asked("etcd-3.4", "bootstrap", { maxCampaigns: 1, delay: "sync" }, { members: 5, budgets: withoutCrashes }),
+  asked(
+    "etcd-3.4",
+    "bootstrap",
+    { maxCampaigns: 1, delay: "sync" },
+    { members: 5, budgets: withoutCrashes },
+  ),
   asked("raft-basic", "figure-8", { maxCampaigns: 1, delay: "sync" }),
 ];
 

@@ -46,7 +46,9 @@ function entry({ base, runs }: Log, at: number): number | undefined {
 
 /** Between these indexes nothing changes in either log: where a run of one ends, and the next one. */
 const edges = (...logs: readonly Log[]): readonly number[] => [
-  ...new Set(logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1])),
+  ...new Set(
+    logs.flatMap(({ base, runs }) => [base, ...runs]).flatMap(({ last }) => [last, last + 1]),
+  ),
 ];
 
 /** Is there an index, up to `to`, at which both logs know an entry, and not the same? */
@@ -64,10 +66,8 @@ const lost = (before: Log, after: Log, to: number): boolean =>
 
 const leads = ({ up, node }: Member): boolean => up && node.role === "leader";
 
-const somePair = (
-  { parts }: State,
-  shows: (one: Member, other: Member) => boolean,
-): boolean => parts.some((one) => parts.some((other) => other !== one && shows(one, other)));
+const somePair = ({ parts }: State, shows: (one: Member, other: Member) => boolean): boolean =>
+  parts.some((one) => parts.some((other) => other !== one && shows(one, other)));
 
 const someStep =
   (shows: (was: Member, is: Member) => boolean): Broken =>
@@ -84,7 +84,9 @@ const safety: Readonly<Record<string, Broken>> = {
   },
   LeaderAppendOnly: someStep(
     (was, is) =>
-      leads(was) && leads(is) && was.node.term === is.node.term &&
+      leads(was) &&
+      leads(is) &&
+      was.node.term === is.node.term &&
       lost(was.node.log, is.node.log, lengthOf(was.node.log)),
   ),
   LogMatching: (_, state) =>
@@ -100,7 +102,9 @@ const safety: Readonly<Record<string, Broken>> = {
       return leads(leader) && node.term <= term && lacks(log, node.log, node.commit);
     }),
   StateMachineSafety: (_, state) =>
-    somePair(state, ({ node: a }, { node: b }) => differ(a.log, b.log, Math.min(a.commit, b.commit))),
+    somePair(state, ({ node: a }, { node: b }) =>
+      differ(a.log, b.log, Math.min(a.commit, b.commit)),
+    ),
   VoteOncePerTerm: someStep(
     ({ node: was }, { node: is }) => was.term === is.term && was.vote !== 0 && was.vote !== is.vote,
   ),
@@ -179,7 +183,10 @@ function after(system: Cluster, ...kinds: readonly string[]): State {
   }, system.initial[0] as State);
 }
 
-const faults = { budgets: { crashes: 1, restarts: 1, proposals: 3 }, scenario: "leader-crash" } as const;
+const faults = {
+  budgets: { crashes: 1, restarts: 1, proposals: 3 },
+  scenario: "leader-crash",
+} as const;
 
 test("what was under way to a member that crashes is lost", () => {
   const system = clusterOf(setupOf("etcd-3.4", { ...faults, regime: {} }));

@@ -12,7 +12,10 @@ import { plainSearch } from "./plain-search.ts";
 import { countsOf, exploring } from "./exploring.ts";
 import { seeded } from "../seeded.ts";
 import {
-  permutations, renaming, symmetricSystem, symmetricTables,
+  permutations,
+  renaming,
+  symmetricSystem,
+  symmetricTables,
 } from "./toys/symmetric-system.ts";
 import type { SymmetricSystem, SymmetricTables } from "./toys/symmetric-system.ts";
 import { isDeep } from "../deep.ts";
@@ -33,7 +36,9 @@ async function forTables(
 
 /** The same text for a state and every renaming of it. */
 function orbitOf(system: SymmetricSystem, state: State): string {
-  const keys = permutations(system.slots).map((to) => stateKey(system, relabelled(state, renaming(to))));
+  const keys = permutations(system.slots).map((to) =>
+    stateKey(system, relabelled(state, renaming(to))),
+  );
   return keys.sort()[0] ?? "";
 }
 
@@ -55,7 +60,9 @@ test("the fast and the plain search exchange slots alike", async (context) => {
     const [explored, plain] = [await exploring(system), plainSearch(system)];
     assert.deepEqual(countsOf(explored), countsOf(plain));
     assert.equal(explored.boundHits["purse"], plain.refused["purse"] ?? 0);
-    const keys = Array.from({ length: explored.states }, (_, at) => stateKey(system, explored.stateAt(at)));
+    const keys = Array.from({ length: explored.states }, (_, at) =>
+      stateKey(system, explored.stateAt(at)),
+    );
     assert.deepEqual(new Set(keys), new Set(plain.depths.keys()));
   });
 });
@@ -64,7 +71,10 @@ test("a search with exchanged slots finds each orbit, at its least depth, and no
   let [states, reducedStates] = [0, 0];
   await forTables(context, runs, async (given) => {
     const [full, reduced] = [symmetricSystem(given, false), symmetricSystem(given, true)];
-    assert.deepEqual(new Map([...(await orbits(reduced))].sort()), new Map([...(await orbits(full))].sort()));
+    assert.deepEqual(
+      new Map([...(await orbits(reduced))].sort()),
+      new Map([...(await orbits(full))].sort()),
+    );
     states += (await exploring(full)).states;
     reducedStates += (await exploring(reduced)).states;
   });
@@ -115,14 +125,21 @@ const forgetful = (system: SymmetricSystem): SymmetricSystem => ({
   ...system,
   canonical: {
     signature: () => "",
-    relabelling: () => ({ key: "forget", apply: (_slot, part) => ({ ...part, peer: -1 }), hit: null }),
+    relabelling: () => ({
+      key: "forget",
+      apply: (_slot, part) => ({ ...part, peer: -1 }),
+      hit: null,
+    }),
   },
 });
 
 test("a canonical form that drops what a step may ask is caught", async (context) => {
   let caught = 0;
   await forTables(context, plantedRuns, async (given) => {
-    const [full, reduced] = [symmetricSystem(given, false), forgetful(symmetricSystem(given, false))];
+    const [full, reduced] = [
+      symmetricSystem(given, false),
+      forgetful(symmetricSystem(given, false)),
+    ];
     const places = async (system: SymmetricSystem): Promise<string> => {
       const explored = await exploring(system, { keepsGraph: true });
       const seen = Array.from({ length: explored.states }, (_, at) => {

@@ -10,7 +10,11 @@ import { noLimits } from "../../checker/explore/explore.ts";
 import { machineOf, walk } from "../../checker/check/machine.ts";
 import { adapted } from "../../checker/properties/user-property.ts";
 import { canonicalOf, plainSuccessors, relabelled, stateKey } from "../../checker/explore/plain.ts";
-import { progressPropertyNamed, propertyNamed, safetyProperties } from "../../checker/properties/properties.ts";
+import {
+  progressPropertyNamed,
+  propertyNamed,
+  safetyProperties,
+} from "../../checker/properties/properties.ts";
 import type { Property } from "../../checker/explore/system.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
 import type { Setup } from "../../checker/check/setup.ts";
@@ -62,7 +66,10 @@ test("renaming members commutes with every step of every variant, mutant, scenar
       const renaming = symmetries[number % symmetries.length];
       if (renaming === undefined) return;
       const renamed = (after: State): State => relabelled(after, renaming);
-      const [found, expected] = [offered(cluster, renamed(state)), offered(cluster, state, renamed)];
+      const [found, expected] = [
+        offered(cluster, renamed(state)),
+        offered(cluster, state, renamed),
+      ];
       assert.deepEqual(found, expected, renaming.key);
       compared += 1;
       const { steps } = plainSuccessors(cluster, state);
@@ -93,7 +100,9 @@ function orbitsIn(cluster: Cluster, { regime, scenario }: Setup): OrbitOf {
   };
   return ({ parts, shared }) => {
     const texts = renamings.map((to, at) => {
-      const placed = parts.map((_, slot) => keyOf(parts[to.indexOf(slot)] as State["parts"][number], at));
+      const placed = parts.map((_, slot) =>
+        keyOf(parts[to.indexOf(slot)] as State["parts"][number], at),
+      );
       return [...placed, cluster.sharedKey(renamedEnvironment(shared, to))].join("|");
     });
     return texts.sort()[0] ?? "";
@@ -117,7 +126,11 @@ async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
 }
 
 /** Steps that can be taken from the real first state, to one that a state of a search stands for. */
-function walked(cluster: Cluster, explored: Awaited<ReturnType<typeof orbitsOf>>["explored"], to: number) {
+function walked(
+  cluster: Cluster,
+  explored: Awaited<ReturnType<typeof orbitsOf>>["explored"],
+  to: number,
+) {
   const path = explored.pathTo(to);
   const taken = walk(cluster, path.slice(1));
   return taken?.at(-1)?.after ?? cluster.initial[0];
@@ -141,7 +154,9 @@ test("with symmetry a search finds each class of states, at its least depth, and
     classes += upTo(full).length;
     if (reduced.states < full.states || reduced.wholeTo > full.wholeTo) fewer += 1;
   });
-  context.diagnostic(`${classes} classes; fewer states for each depth in ${fewer} of ${times(8)} questions`);
+  context.diagnostic(
+    `${classes} classes; fewer states for each depth in ${fewer} of ${times(8)} questions`,
+  );
   // Of a few random questions it may be that none has less to search.
   assert.ok(classes > 200 && (fewer > 0 || !isDeep), "too little was reduced");
 });
@@ -158,7 +173,10 @@ const seenMember = fc.record({
       [],
       [{ term: 1, last: 2 }],
       [{ term: 2, last: 2 }],
-      [{ term: 1, last: 1 }, { term: 3, last: 3 }],
+      [
+        { term: 1, last: 1 },
+        { term: 3, last: 3 },
+      ],
     ),
   }),
   panic: fc.constantFrom(null, null, "a panic"),
@@ -185,7 +203,9 @@ function saysTheSame(
   ];
   const placed = (members: readonly SeenMember[]): readonly SeenMember[] =>
     members.map((member) => renamedSeen(member, to)).sort((a, b) => a.id - b.id);
-  return JSON.stringify(says(before, after)) === JSON.stringify(says(placed(before), placed(after)));
+  return (
+    JSON.stringify(says(before, after)) === JSON.stringify(says(placed(before), placed(after)))
+  );
 }
 
 const seenSteps = fc
@@ -201,7 +221,8 @@ const firstLeads: ClusterProperty = {
   name: "The first member leads only in term 2",
   description: "",
   source: "",
-  checkState: ({ parts }) => (parts[0]?.role === "leader" && parts[0].term !== 2 ? "it leads" : null),
+  checkState: ({ parts }) =>
+    parts[0]?.role === "leader" && parts[0].term !== 2 ? "it leads" : null,
   checkTransition: null,
   relevant: () => true,
 };
@@ -213,17 +234,28 @@ const symmetryFor = (properties: readonly ClusterProperty[], regime: Regime = la
     .join();
 
 test("every property for which symmetry is used says the same of renamed members", (context) => {
-  const listed = [...safetyProperties, propertyNamed("ElectionRounds:0"), propertyNamed("StepDowns:0")];
+  const listed = [
+    ...safetyProperties,
+    propertyNamed("ElectionRounds:0"),
+    propertyNamed("StepDowns:0"),
+  ];
   const seed = Math.floor(Math.random() * 2 ** 31);
   context.diagnostic(`seed ${seed}`);
   const renamings = fc.constantFrom([2, 1, 3], [1, 3, 2], [2, 3, 1], [3, 1, 2]);
   for (const property of listed) {
     assert.ok(property !== null && symmetryFor([property]) === "true", "not listed");
-    const holds = fc.property(seenSteps, renamings, (steps, to) => saysTheSame(property, steps, to));
+    const holds = fc.property(seenSteps, renamings, (steps, to) =>
+      saysTheSame(property, steps, to),
+    );
     fc.assert(holds, { seed, numRuns: 150 });
   }
-  const planted = fc.property(seenSteps, renamings, (steps, to) => saysTheSame(firstLeads, steps, to));
-  assert.ok(fc.check(planted, { seed, numRuns: 150 }).failed, "a property that names a member is not caught");
+  const planted = fc.property(seenSteps, renamings, (steps, to) =>
+    saysTheSame(firstLeads, steps, to),
+  );
+  assert.ok(
+    fc.check(planted, { seed, numRuns: 150 }).failed,
+    "a property that names a member is not caught",
+  );
 });
 
 const bootstrap = (variant: string): Setup =>
@@ -246,17 +278,31 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   const broken = async (cluster: Cluster): Promise<readonly boolean[]> =>
     (await exploring(cluster, { properties })).violations.map((violation) => violation !== null);
   assert.deepEqual(await broken(named), [true, true, true]);
-  assert.ok((await broken(symmetric)).includes(false), "nothing is hidden, so this test shows nothing");
+  assert.ok(
+    (await broken(symmetric)).includes(false),
+    "nothing is hidden, so this test shows nothing",
+  );
   const own = adapted({ name: "Mine", description: "Mine.", checkState: () => null }, "mine.ts");
   const rounds = progressPropertyNamed("ElectionRounds");
   assert.ok(rounds !== null);
-  for (const asked of [{ properties: [own], progress: [] }, { properties: [], progress: [rounds] }]) {
+  for (const asked of [
+    { properties: [own], progress: [] },
+    { properties: [], progress: [rounds] },
+  ]) {
     const given = { symmetry: true } as const;
-    assert.throws(() => refuseReductions(asked, lanRegime, given), /--symmetry: .* could hide what/);
-    assert.ok(searchesFor(asked, lanRegime).every(({ regime }) => regime.reductions.symmetry === false));
+    assert.throws(
+      () => refuseReductions(asked, lanRegime, given),
+      /--symmetry: .* could hide what/,
+    );
+    assert.ok(
+      searchesFor(asked, lanRegime).every(({ regime }) => regime.reductions.symmetry === false),
+    );
   }
   assert.equal(symmetryFor([...safetyProperties, own]), "true,false");
-  assert.equal(symmetryFor(safetyProperties, overrideConfig(lanRegime, { symmetry: false })), "false");
+  assert.equal(
+    symmetryFor(safetyProperties, overrideConfig(lanRegime, { symmetry: false })),
+    "false",
+  );
 });
 
 const run = silentRun(noLimits);
@@ -266,7 +312,12 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
     const property = propertyNamed(caughtBy);
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
-      evaluate(withRegime(setupOf(name, { budgets: {}, regime: { por: false } }), { symmetry }), [property], false, run);
+      evaluate(
+        withRegime(setupOf(name, { budgets: {}, regime: { por: false } }), { symmetry }),
+        [property],
+        false,
+        run,
+      );
     const [full, reduced] = [await asked(false), await asked(true)];
     const trace = reduced.evaluated[0]?.trace;
     assert.ok(trace !== undefined && trace !== null, "not caught");

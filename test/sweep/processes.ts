@@ -23,7 +23,9 @@ export const cli = [process.execPath, join(folder, "cli.js")] as const;
 
 /** Why a test that needs a Redis cannot run here, or null. */
 export const noRedis = (): string | null =>
-  spawnSync("redis-server", ["--version"]).status === 0 ? null : "no redis-server is installed here";
+  spawnSync("redis-server", ["--version"]).status === 0
+    ? null
+    : "no redis-server is installed here";
 
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
@@ -43,7 +45,10 @@ export interface RedisServer {
 }
 
 /** Keeps an append-only file in `folder`; what else it is told is `more`. */
-export async function redisServer(folder: string, more: readonly string[] = []): Promise<RedisServer> {
+export async function redisServer(
+  folder: string,
+  more: readonly string[] = [],
+): Promise<RedisServer> {
   const port = await freePort();
   let server: ChildProcess | null = null;
   const start = async (): Promise<void> => {
@@ -56,7 +61,10 @@ export async function redisServer(folder: string, more: readonly string[] = []):
     url: `redis://127.0.0.1:${port}`,
     start,
     kill: async () => {
-      const ended = server === null || server.exitCode !== null || server.signalCode !== null ? null : once(server, "exit");
+      const ended =
+        server === null || server.exitCode !== null || server.signalCode !== null
+          ? null
+          : once(server, "exit");
       server?.kill("SIGKILL");
       await ended;
     },
@@ -80,7 +88,10 @@ export interface Quorate {
   readonly err: () => string;
 }
 
-export function quorate(args: readonly string[], env: Readonly<Record<string, string>> = {}): Quorate {
+export function quorate(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Quorate {
   const [node, program] = cli;
   const child = spawn(node, [program, ...args], {
     cwd: root,
@@ -100,7 +111,14 @@ export function quorate(args: readonly string[], env: Readonly<Record<string, st
 export async function running(contents: string): Promise<ChildProcessWithoutNullStreams> {
   const outfile = join(folder, "script.mjs");
   const stdin = { contents, resolveDir: root, loader: "ts" } as const;
-  await build({ stdin, outfile, bundle: true, format: "esm", platform: "node", logLevel: "warning" });
+  await build({
+    stdin,
+    outfile,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    logLevel: "warning",
+  });
   return spawn(process.execPath, [outfile]);
 }
 

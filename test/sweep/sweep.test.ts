@@ -28,9 +28,26 @@ test("a sweep gives what its commands print, and asks again only what is new", a
   const folder = folderFor(context);
   const swept = async (matrix: object): Promise<Sweep> => {
     const path = join(folder, "plan.json");
-    const head = { format: "quorate-sweep-plan", version: 2, name: "tiny", limits: { maxStates: 500 } };
-    writeFileSync(path, JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }));
-    const { code, out, err } = await quorate("sweep", path, "--store", join(folder, "store"), "--format", "json", "--jobs", "1");
+    const head = {
+      format: "quorate-sweep-plan",
+      version: 2,
+      name: "tiny",
+      limits: { maxStates: 500 },
+    };
+    writeFileSync(
+      path,
+      JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
+    );
+    const { code, out, err } = await quorate(
+      "sweep",
+      path,
+      "--store",
+      join(folder, "store"),
+      "--format",
+      "json",
+      "--jobs",
+      "1",
+    );
     assert.equal(code, 3, `${err} its searches are cut`);
     const read = readDocument("quorate-sweep", out);
     assert.ok(read.ok, read.ok ? "" : read.error);
@@ -62,10 +79,23 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
   const [file = ""] = readdirSync(join(folder, "rules"));
   writeFileSync(join(folder, "rules", file), JSON.stringify(answer).slice(0, 300));
   assert.equal(store.get(cell.id), null);
-  const explorations = [{ variant: "", states: 1, transitions: 1, depth: 1, boundHits: {}, actions: {}, stopReason: "time" }];
+  const explorations = [
+    {
+      variant: "",
+      states: 1,
+      transitions: 1,
+      depth: 1,
+      boundHits: {},
+      actions: {},
+      stopReason: "time",
+    },
+  ];
   store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
   assert.equal(store.get(other.id), null);
-  assert.throws(() => storeIn("/dev/null/x", "rules").put(cell.id, answer), /cannot be written .* Give a folder/);
+  assert.throws(
+    () => storeIn("/dev/null/x", "rules").put(cell.id, answer),
+    /cannot be written .* Give a folder/,
+  );
 });
 
 test("what Redis returns counts only if it is an answer to the question", async () => {
@@ -74,17 +104,32 @@ test("what Redis returns counts only if it is an answer to the question", async 
   const answer = await answerTo({ ...cell, ask: "odds" }, silentRun(noLimits));
   assert.deepEqual(outcomeOf(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
   const foreign = { ...answer, variant: "raft-basic" };
-  for (const returned of [null, 7, "x", {}, { answer: "x" }, { answer: { ...answer, mean: "x" } }, { answer: foreign }]) {
+  for (const returned of [
+    null,
+    7,
+    "x",
+    {},
+    { answer: "x" },
+    { answer: { ...answer, mean: "x" } },
+    { answer: foreign },
+  ]) {
     const { answer: read, failed } = outcomeOf(cell, returned);
     assert.deepEqual([read, typeof failed], [null, "string"], JSON.stringify(returned));
   }
 });
 
 /** `quorate sweep test/sweep/election-ticks.plan.json --format csv`: half an hour of a core. */
-const [head = [], ...rows] = readFileSync(join(root, "test", "golden", "election-ticks.csv"), "utf8")
+const [head = [], ...rows] = readFileSync(
+  join(root, "test", "golden", "election-ticks.csv"),
+  "utf8",
+)
   .trimEnd()
   .split("\n")
-  .map((line) => [...line.matchAll(/(?:^|,)(?:"([^"]*)"|([^",]*))/g)].map(([, quoted, plain]) => quoted ?? plain ?? ""));
+  .map((line) =>
+    [...line.matchAll(/(?:^|,)(?:"([^"]*)"|([^",]*))/g)].map(
+      ([, quoted, plain]) => quoted ?? plain ?? "",
+    ),
+  );
 
 const stored = rows.map((row) => new Map(head.map((title, at) => [title, row[at] ?? ""])));
 
@@ -100,9 +145,14 @@ test("the stored answers are what the checker finds now", async () => {
     const answer = await answerTo(cell, silentRun(noLimits));
     const cells = [{ id, fields, command, answer }];
     const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
-    const { head: titles, rows: [row = []] } = sweepTable(found);
+    const {
+      head: titles,
+      rows: [row = []],
+    } = sweepTable(found);
     const isSame = (one: ReadonlyMap<string, string>): boolean =>
-      one.get("variant") === fields.variant && one.get("electionTick") === "3" && one.get("loss") === "0";
+      one.get("variant") === fields.variant &&
+      one.get("electionTick") === "3" &&
+      one.get("loss") === "0";
     const known = stored.find(isSame);
     for (const [at, title] of titles.entries()) {
       if (title !== "states") assert.equal(row[at], known?.get(title), `${command}: ${title}`);
@@ -113,11 +163,14 @@ test("the stored answers are what the checker finds now", async () => {
 test("with pre-vote the wait is at most two election timeouts, and four less two ticks if a message is lost", () => {
   for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
-    if (row.get("loss") === "0") assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
-    else if (row.get("TimeToStableLeader") !== "unknown") assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
+    if (row.get("loss") === "0")
+      assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
+    else if (row.get("TimeToStableLeader") !== "unknown")
+      assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
   }
   const without = stored.filter((row) => /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""));
-  for (const row of without.filter((one) => one.get("loss") === "0")) assert.equal(row.get("recovery, worst (s)"), "unbounded");
+  for (const row of without.filter((one) => one.get("loss") === "0"))
+    assert.equal(row.get("recovery, worst (s)"), "unbounded");
 });
 
 /* Plans: a matrix becomes cells, each named by what it asks. */
@@ -129,11 +182,16 @@ const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan
   ...more,
 });
 
-const commandsOf = (plan: SweepPlan): readonly string[] => cellsOf(plan, root).map(({ command }) => command);
+const commandsOf = (plan: SweepPlan): readonly string[] =>
+  cellsOf(plan, root).map(({ command }) => command);
 
 test("a matrix is every combination, the first axis slowest, and a range has both its ends", () => {
   assert.deepEqual(
-    commandsOf(planOf({ matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] } })),
+    commandsOf(
+      planOf({
+        matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] },
+      }),
+    ),
     [
       "compare etcd-3.4 --election-tick 3 --network sync",
       "compare etcd-3.4 --election-tick 4 --network sync",
@@ -172,19 +230,35 @@ test("each cell has its own limits: those of the last override that fits, else t
 
 test("a cell's id is of its question: what asks the same is one cell, and what differs is another", () => {
   const ids = (more: object): readonly string[] =>
-    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }), root).map(({ id }) => id);
-  const changes = [{}, { electionTick: [6] }, { loss: [1] }, { ask: ["odds"] }, { term: [9] }, { crashes: [1] }];
+    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }), root).map(
+      ({ id }) => id,
+    );
+  const changes = [
+    {},
+    { electionTick: [6] },
+    { loss: [1] },
+    { ask: ["odds"] },
+    { term: [9] },
+    { crashes: [1] },
+  ];
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
-  assert.equal(ids({ ask: ["odds"], delay: ["sync", 0, 1] }).length, 1, "odds do not depend on the delay");
+  assert.equal(
+    ids({ ask: ["odds"], delay: ["sync", 0, 1] }).length,
+    1,
+    "odds do not depend on the delay",
+  );
 });
 
 test("a variant's file beside the plan is part of the question", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "plan.json");
-  writeFileSync(path, JSON.stringify(planOf({ matrix: { variant: ["mine.json"], electionTick: [3] } })));
+  writeFileSync(
+    path,
+    JSON.stringify(planOf({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
+  );
   const idWith = (preVote: boolean): string | undefined => {
     const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
     writeFileSync(join(folder, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
@@ -203,9 +277,18 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
       { ...plan, matrix: { variant: ["etcd-3.4"], electiontick: [3] } },
       /"electiontick" is known; did you mean "electionTick"/,
     ],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } }, /"20\.\.3": a range ends where it began/],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["3.."] } }, /or a range such as "3\.\.20"/],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } }, /--members 4: rejoin has 3 or 5 members/],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } },
+      /"20\.\.3": a range ends where it began/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["3.."] } },
+      /or a range such as "3\.\.20"/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
+      /--members 4: rejoin has 3 or 5 members/,
+    ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /no property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cell: exclude less/],
     [

@@ -41,7 +41,9 @@ function walked(asked: Asked, choices: readonly number[], prompt: boolean): Trac
       variant: { name: asked.variant, rules: asked.rules },
       scenario: asked.scenarioSettings,
       regime: asked,
-      kind: "walk", property: "none", reason: "A walk shows what can be.",
+      kind: "walk",
+      property: "none",
+      reason: "A walk shows what can be.",
     },
     machine,
     path,
@@ -55,7 +57,13 @@ function asked(variantName: string, scenarioName: string, regime: Regime): Asked
   return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, ...regime };
 }
 
-const faulty: Regime = overrideConfig(lanRegime, { delay: 1, loss: 2, dup: 1, order: "any", por: false });
+const faulty: Regime = overrideConfig(lanRegime, {
+  delay: 1,
+  loss: 2,
+  dup: 1,
+  order: "any",
+  por: false,
+});
 
 test("every walk of the real cluster is read, replays, and can be told", () => {
   const someVariant = fc.constantFrom(...variants.map(({ name }) => name));

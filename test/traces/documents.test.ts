@@ -5,7 +5,11 @@ import fc from "fast-check";
 
 import { variants } from "../../model/cluster/variants.ts";
 import type {
-  Comparison, ComparisonRow, Odds, Report, VariantFile,
+  Comparison,
+  ComparisonRow,
+  Odds,
+  Report,
+  VariantFile,
 } from "../../traces/formats/document.ts";
 import { readDocument } from "../../traces/formats/validate-document.ts";
 import type { QuorateDocument } from "../../traces/formats/validate-document.ts";
@@ -22,35 +26,77 @@ const probability = fc.double({ min: 0, max: 1, noNaN: true });
 const counts = fc.dictionary(name, count, { maxKeys: 4 });
 const config = {
   network: fc.record({
-    delay: fc.oneof(count, fc.constantFrom("sync", "lockstep", "async")), order: fc.constantFrom("fifo", "any"),
-    loss: count, dup: count, skew: fc.oneof(count, fc.constant("async")),
+    delay: fc.oneof(count, fc.constantFrom("sync", "lockstep", "async")),
+    order: fc.constantFrom("fifo", "any"),
+    loss: count,
+    dup: count,
+    skew: fc.oneof(count, fc.constant("async")),
   }),
-  bounds: fc.record({ capacity: count, maxCampaigns: orNull(count), countedStepDowns: orNull(count) }),
-  reductions: fc.record({ timeouts: fc.constantFrom("lazy", "eager"), termNormalization: fc.boolean(), por: fc.boolean() }),
+  bounds: fc.record({
+    capacity: count,
+    maxCampaigns: orNull(count),
+    countedStepDowns: orNull(count),
+  }),
+  reductions: fc.record({
+    timeouts: fc.constantFrom("lazy", "eager"),
+    termNormalization: fc.boolean(),
+    por: fc.boolean(),
+  }),
 };
 
 const report = fc.record({
-  format: fc.constant("quorate-report"), version: fc.constant(2),
+  format: fc.constant("quorate-report"),
+  version: fc.constant(2),
   results: fc.array(
     fc.record(
       {
-        variant: name, scenario: name, ...config, property: name, verdict,
-        worst, depth: count, trace: name, reason: name, expected: verdict,
+        variant: name,
+        scenario: name,
+        ...config,
+        property: name,
+        verdict,
+        worst,
+        depth: count,
+        trace: name,
+        reason: name,
+        expected: verdict,
         notes: fc.array(name, { maxLength: 2 }),
       },
-      { requiredKeys: ["variant", "scenario", "network", "bounds", "reductions", "property", "verdict"] },
+      {
+        requiredKeys: [
+          "variant",
+          "scenario",
+          "network",
+          "bounds",
+          "reductions",
+          "property",
+          "verdict",
+        ],
+      },
     ),
     { maxLength: 3 },
   ),
   explorations: fc.array(
     fc.record(
       {
-        variant: name, scenario: name, states: count, transitions: count, depth: count,
-        boundHits: counts, actions: counts, frontier: count, stopReason: orNull(name),
+        variant: name,
+        scenario: name,
+        states: count,
+        transitions: count,
+        depth: count,
+        boundHits: counts,
+        actions: counts,
+        frontier: count,
+        stopReason: orNull(name),
       },
       {
         requiredKeys: [
-          "variant", "states", "transitions", "depth", "boundHits", "actions",
+          "variant",
+          "states",
+          "transitions",
+          "depth",
+          "boundHits",
+          "actions",
           "stopReason",
         ],
       },
@@ -60,36 +106,69 @@ const report = fc.record({
 }) as fc.Arbitrary<Report>;
 
 const row = fc.record({
-  variant: name, safety: verdict, rounds: orNull(worst), elections: orNull(worst),
-  stepDowns: orNull(worst), ticks: orNull(worst), eventuallyStableLeader: verdict, stableLeaderReachable: verdict,
-  meanSeconds: orNull(amount), p99Seconds: orNull(amount), atLeast13s: orNull(probability),
-  states: count, scenario: name, ...config, electionTick: count, tickMs: count,
-  disruptions: orNull(worst), lowerBounds: counts, limitingBounds: counts, stableStates: count,
-  transitions: count, depth: count, stopReason: orNull(name), traces: fc.dictionary(name, name),
+  variant: name,
+  safety: verdict,
+  rounds: orNull(worst),
+  elections: orNull(worst),
+  stepDowns: orNull(worst),
+  ticks: orNull(worst),
+  eventuallyStableLeader: verdict,
+  stableLeaderReachable: verdict,
+  meanSeconds: orNull(amount),
+  p99Seconds: orNull(amount),
+  atLeast13s: orNull(probability),
+  states: count,
+  scenario: name,
+  ...config,
+  electionTick: count,
+  tickMs: count,
+  disruptions: orNull(worst),
+  lowerBounds: counts,
+  limitingBounds: counts,
+  stableStates: count,
+  transitions: count,
+  depth: count,
+  stopReason: orNull(name),
+  traces: fc.dictionary(name, name),
 }) as fc.Arbitrary<ComparisonRow>;
 
 const comparison: fc.Arbitrary<Comparison> = fc.record({
-  format: fc.constant("quorate-comparison" as const), version: fc.constant(2 as const),
+  format: fc.constant("quorate-comparison" as const),
+  version: fc.constant(2 as const),
   rows: fc.array(row, { maxLength: 3 }),
 });
 
 const odds: fc.Arbitrary<Odds> = fc.record({
-  format: fc.constant("quorate-odds" as const), version: fc.constant(2 as const),
-  variant: name, electionTick: count, tickMs: count, meanTicks: orNull(amount),
+  format: fc.constant("quorate-odds" as const),
+  version: fc.constant(2 as const),
+  variant: name,
+  electionTick: count,
+  tickMs: count,
+  meanTicks: orNull(amount),
   distribution: fc.array(fc.tuple(count, probability), { maxLength: 5 }),
-  medianTicks: orNull(amount), p90Ticks: orNull(amount), p99Ticks: orNull(amount), truncatedProbability: probability,
-  expectedCampaigns: orNull(amount), expectedStepDowns: orNull(amount),
+  medianTicks: orNull(amount),
+  p90Ticks: orNull(amount),
+  p99Ticks: orNull(amount),
+  truncatedProbability: probability,
+  expectedCampaigns: orNull(amount),
+  expectedStepDowns: orNull(amount),
 });
 
-const someRules = fc.constantFrom(...variants).chain(({ rules }) =>
-  fc
-    .subarray(Object.entries(rules).filter(([field]) => field !== "bug"))
-    .map((some) => Object.fromEntries(some)),
-);
+const someRules = fc
+  .constantFrom(...variants)
+  .chain(({ rules }) =>
+    fc
+      .subarray(Object.entries(rules).filter(([field]) => field !== "bug"))
+      .map((some) => Object.fromEntries(some)),
+  );
 
 const variantFile: fc.Arbitrary<VariantFile> = fc.record({
-  format: fc.constant("quorate-variant" as const), version: fc.constant(2 as const),
-  name, description: name, extends: name, rules: someRules,
+  format: fc.constant("quorate-variant" as const),
+  version: fc.constant(2 as const),
+  name,
+  description: name,
+  extends: name,
+  rules: someRules,
 });
 
 function readsBack(some: fc.Arbitrary<QuorateDocument>): void {

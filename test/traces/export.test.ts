@@ -35,7 +35,9 @@ test("every step of the trace is in one passage, and every line in an event", ()
   const told = passages.flatMap(({ at, to }) => moments.slice(at, to + 1));
   assert.deepEqual(told, moments);
   const quiet = passages.filter(({ kind }) => kind === "quiet");
-  const lines = quiet.flatMap(({ at, to }) => moments.slice(at, to + 1).flatMap((moment) => moment.lines));
+  const lines = quiet.flatMap(({ at, to }) =>
+    moments.slice(at, to + 1).flatMap((moment) => moment.lines),
+  );
   assert.deepEqual(lines, []);
 });
 
@@ -44,7 +46,10 @@ const hostile = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 /** The toy's trace with mn-0 named otherwise, and that name in a log line too. */
 function renamed(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
-  const read = readDocument("quorate-trace", text.replaceAll("became leader", "became ```` leader"));
+  const read = readDocument(
+    "quorate-trace",
+    text.replaceAll("became leader", "became ```` leader"),
+  );
   assert.ok(read.ok, JSON.stringify(read));
   return read.value;
 }

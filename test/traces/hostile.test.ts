@@ -8,11 +8,19 @@ import { readDocument } from "../../traces/formats/validate-document.ts";
 import { documentText } from "../../traces/formats/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
-const formats = ["quorate-trace", "quorate-report", "quorate-variant", "quorate-comparison"] as const;
+const formats = [
+  "quorate-trace",
+  "quorate-report",
+  "quorate-variant",
+  "quorate-comparison",
+] as const;
 
 const variant = {
-  format: "quorate-variant", version: 2, name: "mine",
-  extends: "etcd-3.4", rules: {},
+  format: "quorate-variant",
+  version: 2,
+  name: "mine",
+  extends: "etcd-3.4",
+  rules: {},
 };
 
 function errorOf(read: Read<unknown>): string {
@@ -25,7 +33,10 @@ const errorOfVariant = (changes: object): string =>
 
 test("a variant file as in the manual is read", () => {
   const rules = { preVote: true };
-  const read = readDocument("quorate-variant", JSON.stringify({ ...variant, description: "…", rules }));
+  const read = readDocument(
+    "quorate-variant",
+    JSON.stringify({ ...variant, description: "…", rules }),
+  );
   assert.deepEqual(read, { ok: true, value: { ...variant, description: "…", rules } });
 });
 
@@ -60,9 +71,15 @@ test("an error in a step names the step", () => {
 test("a text that is not whole JSON says where it ends or breaks", () => {
   const text = documentText(lassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
-    assert.match(errorOf(readDocument("quorate-trace", text.slice(0, length))), /^the text: is not JSON \(/);
+    assert.match(
+      errorOf(readDocument("quorate-trace", text.slice(0, length))),
+      /^the text: is not JSON \(/,
+    );
   }
-  assert.equal(errorOf(readDocument("quorate-trace", " \n")), "the document: is empty; give a JSON document.");
+  assert.equal(
+    errorOf(readDocument("quorate-trace", " \n")),
+    "the document: is empty; give a JSON document.",
+  );
 });
 
 test("a byte order mark is skipped", () => {
@@ -72,9 +89,15 @@ test("a byte order mark is skipped", () => {
 test("a key named __proto__ is refused, wherever it stands", () => {
   const text = documentText(lassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
-  assert.match(errorOf(readDocument("quorate-trace", first)), /^the document: a key must not be named "__proto__"/);
+  assert.match(
+    errorOf(readDocument("quorate-trace", first)),
+    /^the document: a key must not be named "__proto__"/,
+  );
   const within = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
-  assert.match(errorOf(readDocument("quorate-trace", within)), /^steps\[0\]\.changes: a key must not be named/);
+  assert.match(
+    errorOf(readDocument("quorate-trace", within)),
+    /^steps\[0\]\.changes: a key must not be named/,
+  );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
   assert.match(name, /^rules: no field "constructor" is known/);
   assert.equal(Object.hasOwn(Object.prototype, "x"), false);
@@ -83,7 +106,9 @@ test("a key named __proto__ is refused, wherever it stands", () => {
 test("numbers beyond all bounds, deep nesting and wrong types are refused, never thrown", () => {
   const text = documentText(lassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
-    const error = errorOf(readDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)));
+    const error = errorOf(
+      readDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
+    );
     assert.match(error, /^scenarioSettings\.tickMs: is .+; give a whole number from/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);

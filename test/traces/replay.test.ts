@@ -121,7 +121,7 @@ test("an action that is not enabled is told from the nearest that is", () => {
       "the nearest differs in message.term: recorded 150, enabled 152; " +
       "bounds that refuse steps here: delay.",
   );
-  const early = edited(whole, ["steps", 1], () => ((whole as { steps: Json[] }).steps[0] ?? null));
+  const early = edited(whole, ["steps", 1], () => (whole as { steps: Json[] }).steps[0] ?? null);
   assert.equal(
     refusal(JSON.stringify(early)),
     "steps[1].action: mn-0 cannot tick here; nothing can happen to mn-0; " +

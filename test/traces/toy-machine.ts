@@ -27,8 +27,15 @@ export const toyMachine: Machine = {
     shared: {
       clocks: [0, 0, 0],
       left: {
-        losses: 1, dups: 0, crashes: 0, restarts: 0, partitions: 0, heals: 0,
-        soloCampaigns: 0, proposals: 0, transfers: 0,
+        losses: 1,
+        dups: 0,
+        crashes: 0,
+        restarts: 0,
+        partitions: 0,
+        heals: 0,
+        soloCampaigns: 0,
+        proposals: 0,
+        transfers: 0,
       },
       campaigns: 0,
       stepDowns: 0,
@@ -52,12 +59,30 @@ export const toyMachine: Machine = {
 
 function member(id: NodeId): Member {
   const node: NodeState = {
-    id, term: term(151), vote: noNode, lead: noNode, role: "follower",
-    electionElapsed: 0, heartbeatElapsed: 0, timeout: 3, timeoutOpen: false, votes: [],
-    leadTransferee: noNode, pendingConfIndex: noIndex, commit: index(7), progress: [],
+    id,
+    term: term(151),
+    vote: noNode,
+    lead: noNode,
+    role: "follower",
+    electionElapsed: 0,
+    heartbeatElapsed: 0,
+    timeout: 3,
+    timeoutOpen: false,
+    votes: [],
+    leadTransferee: noNode,
+    pendingConfIndex: noIndex,
+    commit: index(7),
+    progress: [],
     log: { base: { term: term(0), last: noIndex }, runs: [{ term: term(150), last: index(7) }] },
   };
-  const server = { up: true, cut: false, owedTicks: 0, advancing: false, waitedTicks: 0, panic: null };
+  const server = {
+    up: true,
+    cut: false,
+    owedTicks: 0,
+    advancing: false,
+    waitedTicks: 0,
+    panic: null,
+  };
   return { node, ...server, inbox: [] };
 }
 
@@ -98,7 +123,11 @@ function tick(node: NodeState): Turn {
   }
   const at = nextTerm(node.term);
   const next: NodeState = {
-    ...node, term: at, vote: node.id, role: "candidate", electionElapsed: 0,
+    ...node,
+    term: at,
+    vote: node.id,
+    role: "candidate",
+    electionElapsed: 0,
     votes: [{ from: node.id, granted: true }],
   };
   const sent = [nodeId(2), nodeId(3)].map((to) => message("MsgVote", next, to));
@@ -143,8 +172,17 @@ function receive(node: NodeState, { type, from, term: at }: Message): Turn {
 }
 
 const message = (type: MessageType, { id, term: at }: NodeState, to: NodeId): Message => ({
-  type, from: id, to, term: at, logTerm: noTerm, index: noIndex, commit: noIndex,
-  reject: false, rejectHint: noIndex, entries: [], context: "",
+  type,
+  from: id,
+  to,
+  term: at,
+  logTerm: noTerm,
+  index: noIndex,
+  commit: noIndex,
+  reject: false,
+  rejectHint: noIndex,
+  entries: [],
+  context: "",
 });
 
 function taken(

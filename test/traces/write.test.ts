@@ -6,7 +6,12 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { documentText, safeName, traceFileName, writeDocument } from "../../traces/formats/write.ts";
+import {
+  documentText,
+  safeName,
+  traceFileName,
+  writeDocument,
+} from "../../traces/formats/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
 function inFolder(run: (folder: string) => void): void {

@@ -14,7 +14,9 @@ import { randomHistory, randomOf } from "./random-history.ts";
 import { isDeep } from "../deep.ts";
 
 const shared = join(dirname(fileURLToPath(import.meta.url)), "../../../shared/logs/clusters");
-const skip = existsSync(shared) ? false : "the logs of real clusters are not beside this repository";
+const skip = existsSync(shared)
+  ? false
+  : "the logs of real clusters are not beside this repository";
 
 const folders = existsSync(shared)
   ? readdirSync(shared, { withFileTypes: true }).filter((entry) => entry.isDirectory())
@@ -40,23 +42,38 @@ const changes: Readonly<Record<string, Change>> = {
 
 const changedBy = (history: History, change: Change, seed: number): History => {
   const random = randomOf(seed);
-  const members = history.members.map((member): Member => ({ ...member, raft: change(member.raft, random) }));
+  const members = history.members.map((member): Member => ({
+    ...member,
+    raft: change(member.raft, random),
+  }));
   return { ...history, members };
 };
 
-test("the logs of every real cluster are explained, whole, torn and with lines missing", { skip }, async () => {
-  for (const [seed, { name }] of folders.entries()) {
-    // In a quick run every other cluster's logs are changed, each in one of the ways, by turns.
-    if (!isDeep && seed % 2 === 1) continue;
-    const history = await historyIn(...logsOf(name));
-    const each = Object.entries(changes);
-    for (const [how, change] of isDeep ? each : each.slice(seed % each.length).slice(0, 1)) {
-      const found = validationOf(changedBy(history, change, seed + 1), { variant: "auto" }, () => false);
-      assert.equal(found.verdict, "explained", `${name}, ${how}: ${found.firstUnexplained?.text ?? ""}`);
-      if (how === "whole") assert.equal(found.lines.missing, 0, name);
+test(
+  "the logs of every real cluster are explained, whole, torn and with lines missing",
+  { skip },
+  async () => {
+    for (const [seed, { name }] of folders.entries()) {
+      // In a quick run every other cluster's logs are changed, each in one of the ways, by turns.
+      if (!isDeep && seed % 2 === 1) continue;
+      const history = await historyIn(...logsOf(name));
+      const each = Object.entries(changes);
+      for (const [how, change] of isDeep ? each : each.slice(seed % each.length).slice(0, 1)) {
+        const found = validationOf(
+          changedBy(history, change, seed + 1),
+          { variant: "auto" },
+          () => false,
+        );
+        assert.equal(
+          found.verdict,
+          "explained",
+          `${name}, ${how}: ${found.firstUnexplained?.text ?? ""}`,
+        );
+        if (how === "whole") assert.equal(found.lines.missing, 0, name);
+      }
     }
-  }
-});
+  },
+);
 
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
 
@@ -79,8 +96,12 @@ test("what a mutant prints is refused where it breaks a rule", (context) => {
     const broken = seeds
       .map((seed) => randomHistory(`mutant:${name}`, seed, 500))
       .filter((history) => breachesOf(history).length > 0);
-    const missed = broken.filter((history) => asked(history, "etcd-3.4", 5).verdict === "explained");
-    context.diagnostic(`${name}: ${broken.length} histories break a rule, ${missed.length} are missed`);
+    const missed = broken.filter(
+      (history) => asked(history, "etcd-3.4", 5).verdict === "explained",
+    );
+    context.diagnostic(
+      `${name}: ${broken.length} histories break a rule, ${missed.length} are missed`,
+    );
     assert.ok(broken.length > 0 && missed.length === 0, name);
   }
 });

@@ -24,7 +24,10 @@ test("every line is explained by 3.1.4, and by no variant with later rules", () 
   assert.equal(found.verdict, "explained");
   assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
   // Ticks at a restart pass unseen: of them the lines alone do not tell.
-  assert.deepEqual(found.explainedBy, ["etcd-3.1.4+no-tick-advance", "etcd-3.1.4+late-tick-advance"]);
+  assert.deepEqual(found.explainedBy, [
+    "etcd-3.1.4+no-tick-advance",
+    "etcd-3.1.4+late-tick-advance",
+  ]);
 });
 
 test("later versions are refused at the phantom leader's line, by the rule of leads", () => {
@@ -46,7 +49,9 @@ test("later versions are refused at the phantom leader's line, by the rule of le
 test("without check-quorum there is no lease to ignore a vote by", () => {
   const found = asked(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(found.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
-  assert.ok(found.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")));
+  assert.ok(
+    found.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
+  );
 });
 
 test("one member's lines alone are explained, the others being free", () => {
@@ -54,7 +59,11 @@ test("one member's lines alone are explained, the others being free", () => {
     const members = incident.members.filter((member) => member.name === name);
     const others = incident.members.filter((member) => member.name !== name);
     const absent = others.map((other) => ({ name: other.name, id: other.id }));
-    assert.equal(asked({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict, "explained", name);
+    assert.equal(
+      asked({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
+      "explained",
+      name,
+    );
   }
 });
 
@@ -69,8 +78,16 @@ test("logs that begin and end at any line are explained", () => {
 test("any one line may be missing", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let left = 0; left < length; left += 1) {
-    const found = asked(changed(({ raft }) => raft.toSpliced(left, 1)), "etcd-3.1.4", 5);
-    assert.equal(found.verdict, "explained", `without line ${left}: ${found.firstUnexplained?.text ?? ""}`);
+    const found = asked(
+      changed(({ raft }) => raft.toSpliced(left, 1)),
+      "etcd-3.1.4",
+      5,
+    );
+    assert.equal(
+      found.verdict,
+      "explained",
+      `without line ${left}: ${found.firstUnexplained?.text ?? ""}`,
+    );
   }
 });
 
@@ -87,7 +104,10 @@ const reworded = (from: RegExp, to: string): History =>
 test("a line that is changed is the first that cannot be", () => {
   const miscounted = asked(reworded(/1 vote rejections/, "0 vote rejections"), "etcd-3.1.4", 5);
   assert.equal(miscounted.verdict, "unexplained");
-  assert.match(miscounted.firstUnexplained?.text ?? "", /1 MsgVoteResp votes and 0 vote rejections/);
+  assert.match(
+    miscounted.firstUnexplained?.text ?? "",
+    /1 MsgVoteResp votes and 0 vote rejections/,
+  );
   assert.match(miscounted.nearMisses[0]?.guard ?? "", /rejected is 1, not 0/);
 });
 
@@ -112,7 +132,9 @@ test("a leader that crashes may lack entries that it had not saved, but none tha
   ];
   const verdictOf = async (last: number): Promise<string> => {
     const lines = [...restart(8, 8, 2), ...leads, ...restart(last, Math.min(last, 8), 3)];
-    const text = lines.map((line, at) => `Mar 13 05:51:0${at % 10} host etcd[${at < 12 ? 10 : 11}]: ${line}`);
+    const text = lines.map(
+      (line, at) => `Mar 13 05:51:0${at % 10} host etcd[${at < 12 ? 10 : 11}]: ${line}`,
+    );
     return asked(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
   };
   assert.equal(await verdictOf(11), "explained");

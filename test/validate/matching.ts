@@ -14,21 +14,33 @@ export function assertMatchesLogs(trace: Trace, history: History): void {
   assert.ok(replay(trace).ok);
   assert.ok(trace.history !== undefined);
   const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;
-  assert.deepEqual(stepTimesMs, stepTimesMs.toSorted((a, b) => a - b));
+  assert.deepEqual(
+    stepTimesMs,
+    stepTimesMs.toSorted((a, b) => a - b),
+  );
 
   for (const { step, file, line } of lines) {
     const { member, log } = trace.steps[step]!;
     const logged = history.members
       .find(({ name }) => name === member)
       ?.raft.find(({ place }) => basename(place.file) === basename(file) && place.line === line);
-    assert.ok(logged?.stamp != null && log.includes(logged.text.trim()), `${file}:${line} is not printed`);
+    assert.ok(
+      logged?.stamp != null && log.includes(logged.text.trim()),
+      `${file}:${line} is not printed`,
+    );
     const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.stamp.ms);
-    assert.ok(lateMs >= -toleranceMs && lateMs < logged.stamp.resolutionMs, `${file}:${line} is ${lateMs} ms late`);
+    assert.ok(
+      lateMs >= -toleranceMs && lateMs < logged.stamp.resolutionMs,
+      `${file}:${line} is ${lateMs} ms late`,
+    );
   }
   for (const { name } of trace.members) {
     const phases = stepTimesMs
       .filter((_, i) => trace.steps[i]?.member === name && trace.steps[i].action.kind === "tick")
       .map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
-    assert.ok(Math.max(...phases) - Math.min(...phases) <= toleranceMs, `${name} ticks irregularly`);
+    assert.ok(
+      Math.max(...phases) - Math.min(...phases) <= toleranceMs,
+      `${name} ticks irregularly`,
+    );
   }
 }

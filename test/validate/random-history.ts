@@ -115,7 +115,8 @@ function newCluster(variant: string, size: 3 | 5): Cluster {
     oneEntryPerAppend: false,
   };
   const start = { term: term(0), last: index(0) };
-  const base = size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
+  const base =
+    size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
   const log = { base, runs: [{ term: term(1), last: index(3) }] };
   const old = { term: term(1), vote: noNode, commit: index(3), log };
   const fresh = { term: term(0), vote: noNode, commit: index(0), log: { base, runs: [] } };

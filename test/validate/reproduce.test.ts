@@ -15,20 +15,35 @@ import { quorate } from "../commands/in-process.ts";
 import { historyIn, variantOf } from "./asking.ts";
 import { assertMatchesLogs } from "./matching.ts";
 
-const recording = (name: string): string => fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
+const recording = (name: string): string =>
+  fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
 
-function reproduce(history: History, { episode = 0, variant = "etcd-3.1.4", tickMs = 300, maxStates = 20_000 } = {}): Reproduction {
+function reproduce(
+  history: History,
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, maxStates = 20_000 } = {},
+): Reproduction {
   const limits = { maxStates, isTimeUp: () => false };
-  const found = reproduceEpisode(splitIntoEpisodes(history)[episode]!, variantOf(variant), { tickMs, electionTick: 5 }, limits);
+  const found = reproduceEpisode(
+    splitIntoEpisodes(history)[episode]!,
+    variantOf(variant),
+    { tickMs, electionTick: 5 },
+    limits,
+  );
   assertMatchesLogs(found.trace, history);
   return found;
 }
 
-const shiftTimestamps = (history: History, shiftMs: (member: string, line: RaftLine) => number): History => ({
+const shiftTimestamps = (
+  history: History,
+  shiftMs: (member: string, line: RaftLine) => number,
+): History => ({
   ...history,
   members: history.members.map((member) => ({
     ...member,
-    raft: member.raft.map((line) => ({ ...line, stamp: { ...line.stamp!, ms: line.stamp!.ms + shiftMs(member.name, line) } })),
+    raft: member.raft.map((line) => ({
+      ...line,
+      stamp: { ...line.stamp!, ms: line.stamp!.ms + shiftMs(member.name, line) },
+    })),
   })),
 });
 
@@ -50,13 +65,18 @@ for (const [name, variant, expected] of [
     const { match, trace } = reproduce(await historyIn(recording(name)), { variant });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace.network;
-    assert.deepEqual({ delay, order, partitions: trace.scenarioSettings.budgets.partitions }, expected);
+    assert.deepEqual(
+      { delay, order, partitions: trace.scenarioSettings.budgets.partitions },
+      expected,
+    );
   });
 }
 
 test("recovers a constant clock offset", async () => {
   const history = await historyIn(recording("livelock-13.1s"));
-  const { match, trace } = reproduce(shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)));
+  const { match, trace } = reproduce(
+    shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
+  );
   assert.equal(match.stopReason, null);
   const clocks = trace.history!.clockStartMs;
   assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
@@ -72,7 +92,9 @@ test("does not match the right lines at impossible times", async () => {
 
 test("reproduces an episode when one member's log is missing", async () => {
   const history = await historyIn(recording("livelock-13.1s"));
-  const absent = history.members.filter(({ name }) => name === "mn-1").map(({ name, id }) => ({ name, id }));
+  const absent = history.members
+    .filter(({ name }) => name === "mn-1")
+    .map(({ name, id }) => ({ name, id }));
   const members = history.members.filter(({ name }) => name !== "mn-1");
   assert.equal(reproduce({ ...history, members, absent }).match.stopReason, null);
 });
@@ -81,10 +103,23 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(directory, { recursive: true }));
   // The kernel delivered a vote request of the killed process after its successor had started.
-  const { code, out } = await quorate("validate", recording("killed-without-reboot"), "--out", directory, "--max-states", "500");
+  const { code, out } = await quorate(
+    "validate",
+    recording("killed-without-reboot"),
+    "--out",
+    directory,
+    "--max-states",
+    "500",
+  );
   assert.equal(code, 3);
-  assert.match(out, /prints 10 of 31 election lines\n +Blocked +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/);
-  assert.deepEqual(readdirSync(directory).sort(), ["episode-1.prefix.html", "episode-1.prefix.trace.json"]);
+  assert.match(
+    out,
+    /prints 10 of 31 election lines\n +Blocked +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
+  );
+  assert.deepEqual(readdirSync(directory).sort(), [
+    "episode-1.prefix.html",
+    "episode-1.prefix.trace.json",
+  ]);
 });
 
 test("rejects options of the search without --out", async () => {

@@ -58,7 +58,10 @@ const bases = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"] a
 const ownVariant = fc
   .tuple(fc.constantFrom(...bases), fc.array(changedRule, { minLength: 1, maxLength: 3 }))
   .map(([base, rules]): VariantFile => ({
-    format: "quorate-variant", ...header, extends: base, rules: Object.assign({}, ...rules) as object,
+    format: "quorate-variant",
+    ...header,
+    extends: base,
+    rules: Object.assign({}, ...rules) as object,
   }));
 
 const variant = fc.oneof(
@@ -83,17 +86,34 @@ type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
 /** One member leads; the others may lag behind in log and term, be down, cut off or just restarted. */
 const cluster = fc
-  .tuple(fc.boolean(), ...[0, 1].map(() =>
-    fc.record({
-      condition: rarely(fc.constantFrom("restarted", "down", "isolated"), 2),
-      last: fc.constantFrom(20, 20, 18),
-      ahead: fc.constantFrom(0, 0, 0, 1, 2),
-    })))
+  .tuple(
+    fc.boolean(),
+    ...[0, 1].map(() =>
+      fc.record({
+        condition: rarely(fc.constantFrom("restarted", "down", "isolated"), 2),
+        last: fc.constantFrom(20, 20, 18),
+        ahead: fc.constantFrom(0, 0, 0, 1, 2),
+      }),
+    ),
+  )
   .map(([isCommitted, ...others]): Cluster => [
-    ...others.map(({ condition, last, ahead }, at) => ({
-      name: names[at] ?? "", term: 7 + ahead, log: [{ term: 7, last }], commit: 18, ...given({ condition }),
-    } as Cluster[number])),
-    { name: names[2], role: "leader", term: 7, log: [{ term: 7, last: 20 }], commit: isCommitted ? 20 : 18 },
+    ...others.map(
+      ({ condition, last, ahead }, at) =>
+        ({
+          name: names[at] ?? "",
+          term: 7 + ahead,
+          log: [{ term: 7, last }],
+          commit: 18,
+          ...given({ condition }),
+        }) as Cluster[number],
+    ),
+    {
+      name: names[2],
+      role: "leader",
+      term: 7,
+      log: [{ term: 7, last: 20 }],
+      commit: isCommitted ? 20 : 18,
+    },
   ]);
 
 const memberOverrides = fc
@@ -107,23 +127,38 @@ const scenario = fc
     budgets,
     targets: rarely(fc.subarray([...names]), 1),
     cluster: rarely(cluster, 1),
-    broken: rarely(link), flappingLinks: rarely(link), pauseTicks: rarely(fc.constantFrom(1, 2, 4)),
+    broken: rarely(link),
+    flappingLinks: rarely(link),
+    pauseTicks: rarely(fc.constantFrom(1, 2, 4)),
     unlimitedFaults: rarely(fc.constant(true), 8),
-    memberOverrides: rarely(memberOverrides), voters: rarely(fc.constant(["mn-0", "sn-2"])),
+    memberOverrides: rarely(memberOverrides),
+    voters: rarely(fc.constant(["mn-0", "sn-2"])),
     oneEntryPerAppend: rarely(fc.constant(true)),
   })
-  .map((own): ScenarioFile => ({ format: "quorate-scenario", ...header, ...given(own) }) as ScenarioFile);
+  .map(
+    (own): ScenarioFile =>
+      ({ format: "quorate-scenario", ...header, ...given(own) }) as ScenarioFile,
+  );
 
 /* Networks. */
 
 const regime = fc
   .record({
     network: fc.constantFrom<ConfigOverrides[]>(
-      { delay: "sync" }, { delay: "sync" }, { delay: 0 }, { delay: 1 },
+      { delay: "sync" },
+      { delay: "sync" },
+      { delay: 0 },
+      { delay: 1 },
     ),
-    loss: one, dup: one, order: rarely(fc.constant("any" as const)), skew: rarely(fc.constant(2), 8),
+    loss: one,
+    dup: one,
+    order: rarely(fc.constant("any" as const)),
+    skew: rarely(fc.constant(2), 8),
   })
-  .map(({ network, ...faults }): ConfigOverrides => ({ ...network, ...(given(faults) as ConfigOverrides) }));
+  .map(({ network, ...faults }): ConfigOverrides => ({
+    ...network,
+    ...(given(faults) as ConfigOverrides),
+  }));
 
 export const anyQuestion: fc.Arbitrary<Question> = fc.record({ variant, scenario, regime });
 
@@ -135,14 +170,23 @@ export interface LinksQuestion {
   readonly broken: readonly string[];
 }
 
-const oneWays = names.flatMap((from) => names.flatMap((to) => (from === to ? [] : [`${from}->${to}`])));
+const oneWays = names.flatMap((from) =>
+  names.flatMap((to) => (from === to ? [] : [`${from}->${to}`])),
+);
 
 /** Mostly links of the leader, whose loss matters most. */
 const broken = fc
-  .tuple(...oneWays.map((link) => fc.integer({ min: 0, max: 9 }).map((drawn) =>
-    drawn >= (link.includes("sn-2") ? 4 : 8) ? [link] : [])))
+  .tuple(
+    ...oneWays.map((link) =>
+      fc
+        .integer({ min: 0, max: 9 })
+        .map((drawn) => (drawn >= (link.includes("sn-2") ? 4 : 8) ? [link] : [])),
+    ),
+  )
   .map((links) => links.flat());
 
 export const anyLinks: fc.Arbitrary<LinksQuestion> = fc.record({
-  variant: ownVariant, electionTick: fc.constant(3), broken,
+  variant: ownVariant,
+  electionTick: fc.constant(3),
+  broken,
 });

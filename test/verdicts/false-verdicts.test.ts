@@ -24,7 +24,9 @@ async function forAny<Question>(
   questions: fc.Arbitrary<Question>,
   judge: (question: Question) => Promise<number>,
 ): Promise<void> {
-  const first = Number(process.env["QUORATE_SEED"] ?? (isDeep ? Math.floor(Math.random() * 2 ** 30) : 1));
+  const first = Number(
+    process.env["QUORATE_SEED"] ?? (isDeep ? Math.floor(Math.random() * 2 ** 30) : 1),
+  );
   const endMs = performance.now() + (isDeep ? (1000 * deepSeconds) / tests : 0);
   let [seed, answered, answers] = [first, 0, 0];
   for (; answered < (isDeep ? 3 : 2) || performance.now() < endMs; seed += 1) {
@@ -36,11 +38,16 @@ async function forAny<Question>(
     // A difference is shrunk for so long at most.
     const interruptAfterTimeLimit = isDeep ? 600_000 : 60_000;
     await fc.assert(agrees, {
-      seed, numRuns: isDeep ? 6 : 3, includeErrorInReport: true, interruptAfterTimeLimit,
+      seed,
+      numRuns: isDeep ? 6 : 3,
+      includeErrorInReport: true,
+      interruptAfterTimeLimit,
     });
     assert.ok(seed < first + 50 || answered > 0, "no question was answered both ways");
   }
-  context.diagnostic(`seeds ${first} to ${seed - 1}: ${answers} answers to ${answered} questions agree`);
+  context.diagnostic(
+    `seeds ${first} to ${seed - 1}: ${answers} answers to ${answered} questions agree`,
+  );
 }
 
 for (const [name, kind] of Object.entries(kinds)) {

@@ -41,15 +41,24 @@ const off = { por: false, symmetry: false, abstraction: "none", timeouts: "eager
 export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
   safety: {
     properties: ["safety", "StepDowns:0", "ElectionRounds:1"],
-    bounds: { maxCampaigns: 2 }, off: { ...off, termNormalization: false },
+    bounds: { maxCampaigns: 2 },
+    off: { ...off, termNormalization: false },
   },
   // Without canonical numbers an endless election has no end.
   progress: {
     properties: [
-      "ElectionRounds", "Elections", "StepDowns", "TimeToStableLeader", "NoDisruption",
-      "EventuallyStableLeader", "StableLeaderReachable", "EventuallyFollowed", "EventuallyCaughtUp",
+      "ElectionRounds",
+      "Elections",
+      "StepDowns",
+      "TimeToStableLeader",
+      "NoDisruption",
+      "EventuallyStableLeader",
+      "StableLeaderReachable",
+      "EventuallyFollowed",
+      "EventuallyCaughtUp",
     ],
-    bounds: {}, off,
+    bounds: {},
+    off,
   },
 };
 
@@ -71,54 +80,77 @@ async function answersTo(
   const run = silentRun({ ...noLimits, statesMax });
   const { results } = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
     const found = replayed(trace, propertyNamed(trace.property));
-    assert.ok(found.ok, found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`);
+    assert.ok(
+      found.ok,
+      found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`,
+    );
     return "";
   });
   const closed = results.filter(({ verdict }) => verdict !== "unknown");
-  return new Map(closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]));
+  return new Map(
+    closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
+  );
 }
 
 /** Answers with every reduction, and with none. */
-export const reductionsJudge = (kind: Kind, statesMax: number): Judge => async (question) => {
-  const reduced = await answersTo(question, kind, {}, statesMax);
-  if (reduced === null || reduced.size === 0) return 0;
-  const whole = await answersTo(question, kind, kind.off, 8 * statesMax);
-  const both = [...reduced].flatMap(([property, one]) => {
-    const other = whole?.get(property);
-    return other === undefined ? [] : [{ property, one, other }];
-  });
-  for (const { property, one, other } of both) {
-    // A violation may be seen before the worst case is.
-    const worst = one.worst === null || other.worst === null ? other.worst : one.worst;
-    assert.deepEqual({ ...one, worst }, other, `${property}, with every reduction and with none`);
-  }
-  return both.length;
-};
+export const reductionsJudge =
+  (kind: Kind, statesMax: number): Judge =>
+  async (question) => {
+    const reduced = await answersTo(question, kind, {}, statesMax);
+    if (reduced === null || reduced.size === 0) return 0;
+    const whole = await answersTo(question, kind, kind.off, 8 * statesMax);
+    const both = [...reduced].flatMap(([property, one]) => {
+      const other = whole?.get(property);
+      return other === undefined ? [] : [{ property, one, other }];
+    });
+    for (const { property, one, other } of both) {
+      // A violation may be seen before the worst case is.
+      const worst = one.worst === null || other.worst === null ? other.worst : one.worst;
+      assert.deepEqual({ ...one, worst }, other, `${property}, with every reduction and with none`);
+    }
+    return both.length;
+  };
 
 /** What `odds` solves, and a simulation; its samples grow until one agrees, or differs beyond chance. */
-export const oddsJudge = (runs: number): Judge => async (question) => {
-  const asked = setupIn(question);
-  if (asked === null) return 0;
-  // The odds say that they assume this.
-  const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
-  const { distribution, truncatedProbability } = oddsOf(setup, { maxStates: 2000 });
-  if (truncatedProbability > exactness) return 0;
-  for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
-    // A run that ends too early may make a first sample differ, but no later one.
-    const patience = sample === 1 ? 1 : 5;
-    const difference = differenceOf(simulated(setup, { runs: size, seed: sample, patience }), distribution);
-    if (difference <= chanceError(size, 200)) return 1;
-    if (patience > 1 && difference > chanceError(size, 1e9)) break;
-  }
-  assert.fail("the odds are not those of a simulation");
-};
+export const oddsJudge =
+  (runs: number): Judge =>
+  async (question) => {
+    const asked = setupIn(question);
+    if (asked === null) return 0;
+    // The odds say that they assume this.
+    const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
+    const { distribution, truncatedProbability } = oddsOf(setup, { maxStates: 2000 });
+    if (truncatedProbability > exactness) return 0;
+    for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
+      // A run that ends too early may make a first sample differ, but no later one.
+      const patience = sample === 1 ? 1 : 5;
+      const difference = differenceOf(
+        simulated(setup, { runs: size, seed: sample, patience }),
+        distribution,
+      );
+      if (difference <= chanceError(size, 200)) return 1;
+      if (patience > 1 && difference > chanceError(size, 1e9)) break;
+    }
+    assert.fail("the odds are not those of a simulation");
+  };
 
 /** `links` starts at the end of any round of a healthy cluster, so `check` answers for each. */
-export async function linksJudge({ variant, electionTick, broken }: LinksQuestion): Promise<number> {
+export async function linksJudge({
+  variant,
+  electionTick,
+  broken,
+}: LinksQuestion): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
   const file = join(folder, "own.json");
   writeFileSync(file, JSON.stringify(variant));
-  const options = ["--election-tick", String(electionTick), "--broken", broken.join(), "--format", "json"];
+  const options = [
+    "--election-tick",
+    String(electionTick),
+    "--broken",
+    broken.join(),
+    "--format",
+    "json",
+  ];
   const { code, out } = await quorate("links", file, ...options);
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
@@ -135,19 +167,30 @@ export async function linksJudge({ variant, electionTick, broken }: LinksQuestio
     if (explored.stopReason !== null) return 0;
     found.push(progressOf(explored));
   }
-  const verdicts = found.map(({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict);
+  const verdicts = found.map(
+    ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,
+  );
   const isLasting = !verdicts.includes("violated");
   if (isLasting && verdicts.includes("unknown")) return 0;
-  assert.equal(row.outcome !== "never", isLasting, `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`);
+  assert.equal(
+    row.outcome !== "never",
+    isLasting,
+    `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`,
+  );
   if (!isLasting) return 1;
-  const ticks = found.map(({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst);
+  const ticks = found.map(
+    ({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst,
+  );
   const most = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
   assert.equal(row.worst, most, "ticks until the last election, by links and by check");
   return 2;
 }
 
 /** The leader has ticked several times since it counted its quorum, and some followers after it. */
-function endsOfRounds(members: readonly Member[], electionTick: number): readonly (readonly Member[])[] {
+function endsOfRounds(
+  members: readonly Member[],
+  electionTick: number,
+): readonly (readonly Member[])[] {
   const elapsedIn = (at: number): readonly Member[] =>
     members.map((member, slot) => {
       const isLeader = member.node.role === "leader";

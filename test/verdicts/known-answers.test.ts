@@ -16,11 +16,22 @@ import { chanceError, differenceOf, simulated } from "./simulation.ts";
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
 const scenario = (own: Partial<ScenarioFile>): ScenarioFile =>
-  ({ format: "quorate-scenario", version: 2, name: "own", extends: "rejoin", ...own }) as ScenarioFile;
+  ({
+    format: "quorate-scenario",
+    version: 2,
+    name: "own",
+    extends: "rejoin",
+    ...own,
+  }) as ScenarioFile;
 
 const log = [{ term: 4, last: 9 }];
-const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] =>
-  ({ name, term: 4, log, commit: 9, ...own });
+const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] => ({
+  name,
+  term: 4,
+  log,
+  commit: 9,
+  ...own,
+});
 const leader = member("sn-2", { role: "leader" });
 
 async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
@@ -34,14 +45,24 @@ async function answers(asked: ModelConfig, ...properties: readonly string[]): Pr
 }
 
 test("a follower that restarts in a healthy cluster may depose the leader once", async () => {
-  const cluster = [member("mn-0", { vote: "sn-2" }), member("mn-1", { condition: "restarted" }), leader];
+  const cluster = [
+    member("mn-0", { vote: "sn-2" }),
+    member("mn-1", { condition: "restarted" }),
+    leader,
+  ];
   const asked = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
-  assert.deepEqual(await answers(asked, "StepDowns", "TimeToStableLeader"), { StepDowns: 1, TimeToStableLeader: 10 });
+  assert.deepEqual(await answers(asked, "StepDowns", "TimeToStableLeader"), {
+    StepDowns: 1,
+    TimeToStableLeader: 10,
+  });
 });
 
 test("a rule that a reduction does not know switches it off", async () => {
   const variant = {
-    format: "quorate-variant", version: 2, name: "own", extends: "etcd-3.5",
+    format: "quorate-variant",
+    version: 2,
+    name: "own",
+    extends: "etcd-3.5",
     rules: { refusedAppend: "changesNothing" },
   } as const;
   const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
@@ -67,7 +88,13 @@ test("a voter and a learner are not exchanged", async () => {
 test("members are not exchanged if a loose link ends at only one of them", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
   const budgets = { partitions: 1, heals: 1 };
-  const own = scenario({ cluster, electionTick: 3, targets: [], flappingLinks: ["mn-1--sn-2"], budgets });
+  const own = scenario({
+    cluster,
+    electionTick: 3,
+    targets: [],
+    flappingLinks: ["mn-1--sn-2"],
+    budgets,
+  });
   const asked = { variant: "etcd-3.4", scenario: own };
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
@@ -75,7 +102,11 @@ test("members are not exchanged if a loose link ends at only one of them", async
 test("where terms so far apart count as one that no steps lead to a violation, it is found with real ones", async () => {
   const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
   const own = scenario({
-    extends: "leader-crash", electionTick: 2, cluster, broken: ["mn-1--mn-0"], budgets: { restarts: 1 },
+    extends: "leader-crash",
+    electionTick: 2,
+    cluster,
+    broken: ["mn-1--mn-0"],
+    budgets: { restarts: 1 },
   });
   const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
   assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
@@ -97,8 +128,15 @@ test("ticks under a leader that would stay do not count, in a trace as in its se
 
 test("where only a network that has no losses left is reduced, a trace shows members as they are", async () => {
   const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
-  const own = scenario({ cluster: [behind, member("mn-1", { condition: "restarted" }), leader], electionTick: 2 });
-  const asked = { variant: "etcd-3.1.4+lead-fix", scenario: own, regime: { loss: 1, order: "any" } } as const;
+  const own = scenario({
+    cluster: [behind, member("mn-1", { condition: "restarted" }), leader],
+    electionTick: 2,
+  });
+  const asked = {
+    variant: "etcd-3.1.4+lead-fix",
+    scenario: own,
+    regime: { loss: 1, order: "any" },
+  } as const;
   assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
@@ -114,7 +152,11 @@ test("odds draw each member's timeout from its own range", () => {
   const slow = { electionTick: 6 };
   const own = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
   const { distribution } = odds({ variant: "etcd-3.5", scenario: own });
-  const ticks = simulated(setupOf("etcd-3.5", { scenario: own }), { runs: 60, seed: 1, patience: 2 });
+  const ticks = simulated(setupOf("etcd-3.5", { scenario: own }), {
+    runs: 60,
+    seed: 1,
+    patience: 2,
+  });
   assert.ok(differenceOf(ticks, distribution) < chanceError(60, 1e6));
 });
 
@@ -135,15 +177,22 @@ test("odds say that they are not exact where an append holds one entry", () => {
 test("a timeout of thousands of ticks is searched as any other", async () => {
   const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { delay: "sync" } } as const;
   const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
-  assert.deepEqual(results.map(({ verdict }) => verdict), ["unknown"]);
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["unknown"],
+  );
 });
 
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
 function forged(property: string, reason: string): Trace {
   const healthy = { scenario: "leader-crash", electionTick: 3, regime: { delay: "sync" } } as const;
-  const setup = setupOf("etcd-3.5", { ...healthy, budgets: { crashes: 0, restarts: 0, proposals: 0 } });
+  const setup = setupOf("etcd-3.5", {
+    ...healthy,
+    budgets: { crashes: 0, restarts: 0, proposals: 0 },
+  });
   const machine = machineOf(clusterOf(setup));
-  const isCalm = ({ events }: MachineStep): boolean => !events.some(({ kind }) => kind === "startingElection");
+  const isCalm = ({ events }: MachineStep): boolean =>
+    !events.some(({ kind }) => kind === "startingElection");
   const path: MachineStep[] = [];
   const state = (): MachineState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
@@ -159,7 +208,14 @@ function forged(property: string, reason: string): Trace {
 }
 
 test("a lasso whose cycle holds only heartbeats shows nothing without end", () => {
-  for (const property of ["StepDowns", "ElectionRounds", "Elections", "TimeToStableLeader", "EventuallyStableLeader", "EventuallyFollowed"]) {
+  for (const property of [
+    "StepDowns",
+    "ElectionRounds",
+    "Elections",
+    "TimeToStableLeader",
+    "EventuallyStableLeader",
+    "EventuallyFollowed",
+  ]) {
     const found = replayed(forged(property, "there is no bound"), null);
     assert.ok(!found.ok && found.why.includes(`nothing in its cycle breaks ${property}`), property);
   }

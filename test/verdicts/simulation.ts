@@ -39,7 +39,10 @@ type Undrawn =
   | { readonly kind: "deliver"; readonly message: Message };
 
 /** In a run all members tick in one order, and every message arrives before the next one ticks. */
-export function simulated({ variant, scenario }: Setup, { runs, seed, patience }: Sampling): Sampled {
+export function simulated(
+  { variant, scenario }: Setup,
+  { runs, seed, patience }: Sampling,
+): Sampled {
   const random = randomFrom(seed);
   const rules = { ...variant.rules, ...settingsOf(scenario) };
   const bySlot = rulesBySlot(rules, scenario);
@@ -62,9 +65,12 @@ function lastElection(
     return electionTick + Math.floor(random() * electionTick);
   };
   const members = start.map((member, slot): Member => ({
-    ...member, node: { ...member.node, timeout: drawFor(slot), timeoutOpen: false },
+    ...member,
+    node: { ...member.node, timeout: drawFor(slot), timeoutOpen: false },
   }));
-  const order = members.map((_, slot) => [random(), slot] as const).sort(([one], [other]) => one - other);
+  const order = members
+    .map((_, slot) => [random(), slot] as const)
+    .sort(([one], [other]) => one - other);
   let [now, last, disturbed] = [1, 0, 0];
   const sent: Message[] = [];
   const take = (slot: number, input: Undrawn): void => {
@@ -72,7 +78,12 @@ function lastElection(
     const rules = bySlot[slot];
     if (member === undefined || rules === undefined || !member.up) return;
     const draws = Array.from({ length: 4 }, () => drawFor(slot));
-    const { node, events, sent: own, panic } = step(member.node, { ...input, draws } as Input, rules);
+    const {
+      node,
+      events,
+      sent: own,
+      panic,
+    } = step(member.node, { ...input, draws } as Input, rules);
     members[slot] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
     if (member.node.role === "leader" && node.role !== "leader") disturbed = now;
@@ -82,7 +93,8 @@ function lastElection(
     for (let message = sent.shift(); message !== undefined; message = sent.shift()) {
       const { from, to } = message;
       const receiver = members[to - 1];
-      if (receiver !== undefined && carries(receiver, from, to)) take(to - 1, { kind: "deliver", message });
+      if (receiver !== undefined && carries(receiver, from, to))
+        take(to - 1, { kind: "deliver", message });
     }
   };
   for (const [slot, { owedTicks, cut }] of members.entries()) {

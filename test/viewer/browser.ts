@@ -55,7 +55,9 @@ export async function opened(html: string, looks: Looks = {}): Promise<Opened> {
   const { width = 1280, height = 800, scheme = "light", hash = "" } = looks;
   const file = join(mkdtempSync(join(tmpdir(), "quorate-page-")), "page.html");
   writeFileSync(file, html);
-  const page = await (await launched()).newPage({ viewport: { width, height }, colorScheme: scheme });
+  const page = await (
+    await launched()
+  ).newPage({ viewport: { width, height }, colorScheme: scheme });
   const errors: string[] = [];
   const requests: string[] = [];
   page.on("console", (message) => {

@@ -28,7 +28,10 @@ function momentOf(story: Story, says: RegExp): Story["moments"][number] {
 test("mn-1 comes back before the deposition that its answer causes", async () => {
   const story = told(await incident());
   const back = momentOf(story, /^mn-1 restarts at term 152/);
-  const deposed = momentOf(story, /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/);
+  const deposed = momentOf(
+    story,
+    /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/,
+  );
   const answer = story.arrows.find(({ endsAt }) => endsAt === deposed.at);
   assert.ok(answer !== undefined && answer.sentAt > back.at);
   assert.deepEqual([answer.from, answer.isSendInferred], ["mn-1", true]);
@@ -38,7 +41,10 @@ test("no message arrives before it is sent, and no time goes back on the axis", 
   const story = told(await incident());
   for (const { sentAt, endsAt } of story.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
   const { positions, breaks } = timeScale(story, 10);
-  assert.deepEqual(positions, positions.toSorted((one, other) => one - other));
+  assert.deepEqual(
+    positions,
+    positions.toSorted((one, other) => one - other),
+  );
   assert.equal(breaks.length, 1, "mn-1 is away for 16 s in which nothing happens");
 });
 
@@ -50,7 +56,10 @@ test("every line of raft is told once, in its member's own order", async () => {
       .filter(({ member }) => member === name)
       .flatMap((moment) => moment.lines.map(({ place }) => place?.line));
     const own = new Set(raft.map(({ place }) => place.line));
-    assert.deepEqual(lines.filter((line) => own.has(line ?? 0)), [...own]);
+    assert.deepEqual(
+      lines.filter((line) => own.has(line ?? 0)),
+      [...own],
+    );
   }
 });
 
@@ -62,10 +71,22 @@ test("the story has the facts that the explanation counts", async () => {
     moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind)).length;
   const count = (of: (one: (typeof episodes)[number]) => readonly unknown[]): number =>
     episodes.reduce((sum, episode) => sum + of(episode).length, 0);
-  assert.equal(signed("elected"), count(({ elections }) => elections));
-  assert.equal(signed("deposed"), count(({ stepDowns }) => stepDowns));
-  assert.equal(signed("falseLead"), count(({ falseLeads }) => falseLeads));
-  assert.equal(signed("campaign"), count(({ campaigns }) => campaigns));
+  assert.equal(
+    signed("elected"),
+    count(({ elections }) => elections),
+  );
+  assert.equal(
+    signed("deposed"),
+    count(({ stepDowns }) => stepDowns),
+  );
+  assert.equal(
+    signed("falseLead"),
+    count(({ falseLeads }) => falseLeads),
+  );
+  assert.equal(
+    signed("campaign"),
+    count(({ campaigns }) => campaigns),
+  );
 });
 
 test("a leader without a log of its own is known by those that follow it", async () => {
@@ -85,12 +106,17 @@ test("a leader without a log of its own is known by those that follow it", async
 test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
   const timeline = told(await incident());
   const { marks, breaks } = timeScale(timeline, 10);
-  const positions = marks.map(({ position }) => position).filter((position) => position > (breaks[0]?.to ?? 0));
-  const distances = positions.slice(1).map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
+  const positions = marks
+    .map(({ position }) => position)
+    .filter((position) => position > (breaks[0]?.to ?? 0));
+  const distances = positions
+    .slice(1)
+    .map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
   assert.ok(distances.length > 3);
   assert.equal(new Set(distances).size, 1);
   const labels = timeline.moments.map(({ at }) => timeText(timeline, at));
-  for (const [i, label] of labels.entries()) assert.ok(timeline.moments[i]?.lines[0]?.place?.stamp?.includes(label));
+  for (const [i, label] of labels.entries())
+    assert.ok(timeline.moments[i]?.lines[0]?.place?.stamp?.includes(label));
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
@@ -98,20 +124,29 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
 
 test("a pre-vote response follows its request when all timestamps are equal", async () => {
   const [a, b] = ["1a2b3c4d5e6f7081", "2a2b3c4d5e6f7081"];
-  const toLog = (...lines: string[]): string => lines.map((line) => `raft2024/05/01 10:00:00 INFO: ${line}\n`).join("");
+  const toLog = (...lines: string[]): string =>
+    lines.map((line) => `raft2024/05/01 10:00:00 INFO: ${line}\n`).join("");
   const candidate = toLog(
     `${a} is starting a new election at term 4`,
     `${a} became pre-candidate at term 4`,
     `${a} [logterm: 4, index: 9] sent MsgPreVote request to ${b} at term 4`,
     `${a} received MsgPreVoteResp from ${b} at term 4`,
   );
-  const voter = toLog(`${b} [logterm: 4, index: 9, vote: 0] cast MsgPreVote for ${a} [logterm: 4, index: 9] at term 4`);
-  for (const texts of [[candidate, voter], [voter, candidate]]) {
+  const voter = toLog(
+    `${b} [logterm: 4, index: 9, vote: 0] cast MsgPreVote for ${a} [logterm: 4, index: 9] at term 4`,
+  );
+  for (const texts of [
+    [candidate, voter],
+    [voter, candidate],
+  ]) {
     const history = await readHistory(texts.map((text, i) => ({ name: `m${i}.log`, text })));
     assert.ok(history.ok);
     const timeline = told(history.value);
     const arrows = timeline.arrows.map(({ type, sentAt, endsAt }) => [type, sentAt, endsAt]);
-    assert.deepEqual(arrows, [["MsgPreVote", 0, 1], ["MsgPreVoteResp", 1, 2]]);
+    assert.deepEqual(arrows, [
+      ["MsgPreVote", 0, 1],
+      ["MsgPreVoteResp", 1, 2],
+    ]);
     assert.equal(momentOf(timeline, /grants .* pre-vote request/).at, 1);
   }
 });

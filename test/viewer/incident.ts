@@ -8,7 +8,10 @@ import type { History } from "../../traces/history/history.ts";
 import { explanationPage } from "../../traces/viewer/page.tsx";
 import { historyIn } from "../validate/asking.ts";
 
-export const incidentFile = join(dirname(fileURLToPath(import.meta.url)), "../logs/samples/incident.txt");
+export const incidentFile = join(
+  dirname(fileURLToPath(import.meta.url)),
+  "../logs/samples/incident.txt",
+);
 
 export const incident = (): Promise<History> => historyIn(incidentFile);
 

@@ -15,7 +15,10 @@ test("what the trace does next is among the choices, at every step", async () =>
   const trace = await deposed;
   for (const [after, { hash }] of trace.steps.entries()) {
     const { choices } = choicesAfter({ trace, after, mayFail: false, chosen: [] });
-    assert.ok(choices.some((choice) => choice.hash === hash), `after ${after} steps`);
+    assert.ok(
+      choices.some((choice) => choice.hash === hash),
+      `after ${after} steps`,
+    );
   }
 });
 

@@ -46,37 +46,52 @@ async function drop(page: Page, ...files: readonly Dropped[]): Promise<void> {
   await page.dispatchEvent("body", "drop", { dataTransfer });
 }
 
-test("a log that is dropped has the answer, the drawing and the evidence of explain", { skip }, async () => {
-  const { page } = await one();
-  const history = await incident();
-  const { title } = headOf(explainedRun(history, explain(history, { ask: null })));
-  await drop(page, packed("incident.txt.gz", gzipSync(text)));
-  await page.waitForSelector(".chart");
-  assert.equal(await page.textContent("h1"), title);
-  await shows(page, ".row", /mn-1 restarts/);
-  await shows(page, ".panel", /deposed the leader on its return/);
-});
+test(
+  "a log that is dropped has the answer, the drawing and the evidence of explain",
+  { skip },
+  async () => {
+    const { page } = await one();
+    const history = await incident();
+    const { title } = headOf(explainedRun(history, explain(history, { ask: null })));
+    await drop(page, packed("incident.txt.gz", gzipSync(text)));
+    await page.waitForSelector(".chart");
+    assert.equal(await page.textContent("h1"), title);
+    await shows(page, ".row", /mn-1 restarts/);
+    await shows(page, ".panel", /deposed the leader on its return/);
+  },
+);
 
-test("what was dropped is saved as a page of its own, which opens at the trouble", { skip }, async () => {
-  const { page } = await one();
-  const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
-  const saved = await opened(readFileSync(await download.path(), "utf8"));
-  assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
-  assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
-  await shows(saved.page, "[aria-current]", /steps down as leader/);
-  assert.deepEqual([saved.errors, saved.requests], [[], []]);
-  await saved.page.close();
-});
+test(
+  "what was dropped is saved as a page of its own, which opens at the trouble",
+  { skip },
+  async () => {
+    const { page } = await one();
+    const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
+    const saved = await opened(readFileSync(await download.path(), "utf8"));
+    assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
+    assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
+    await shows(saved.page, "[aria-current]", /steps down as leader/);
+    assert.deepEqual([saved.errors, saved.requests], [[], []]);
+    await saved.page.close();
+  },
+);
 
-test("what is no log of etcd gets one clear error, and the next file is read", { skip }, async () => {
-  const { page } = await one();
-  await drop(page, packed("notes.txt", "dear diary\nnothing happened today\n"));
-  await page.waitForSelector("[role=alert]");
-  assert.equal(await page.locator("[role=alert]").count(), 1);
-  assert.match((await page.textContent("[role=alert]")) ?? "", /notes\.txt: .*Give a log of etcd/);
-  await page.click("text=Show an example");
-  await page.waitForSelector(".chart");
-});
+test(
+  "what is no log of etcd gets one clear error, and the next file is read",
+  { skip },
+  async () => {
+    const { page } = await one();
+    await drop(page, packed("notes.txt", "dear diary\nnothing happened today\n"));
+    await page.waitForSelector("[role=alert]");
+    assert.equal(await page.locator("[role=alert]").count(), 1);
+    assert.match(
+      (await page.textContent("[role=alert]")) ?? "",
+      /notes\.txt: .*Give a log of etcd/,
+    );
+    await page.click("text=Show an example");
+    await page.waitForSelector(".chart");
+  },
+);
 
 test("a trace opens, and one that is torn is refused", { skip }, async () => {
   const { page } = await one();

@@ -26,7 +26,9 @@ const historyPage = once(incidentPage);
 /** The number of the step at which sn-2 follows mn-1. */
 async function depositionAt(): Promise<number> {
   const { steps } = await deposed;
-  return steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1;
+  return (
+    steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1
+  );
 }
 
 /** Opens a page, does something with it, and holds it to what every page must keep. */
@@ -74,21 +76,25 @@ test("keys lead from event to event, and from step to step", { skip }, async () 
   });
 });
 
-test("a step's address leads there, and rows and messages are links to steps", { skip }, async () => {
-  const at = await depositionAt();
-  const there = new RegExp(`Step ${at} `);
-  await on(await page, { hash: `#step=${at}` }, async ({ page }) => {
-    await page.keyboard.press("e");
-    await shows(page, "h2", there);
-    await page.waitForSelector(`[aria-current=step][href="#step=${at}"]`);
-    await page.click(".messages a");
-    const sender = await stepOf(page);
-    assert.ok(sender < at);
-    await shows(page, "h2", new RegExp(`Step ${sender} `));
-    await page.click(`.rows a[href="#step=${at}"]`);
-    await shows(page, "h2", there);
-  });
-});
+test(
+  "a step's address leads there, and rows and messages are links to steps",
+  { skip },
+  async () => {
+    const at = await depositionAt();
+    const there = new RegExp(`Step ${at} `);
+    await on(await page, { hash: `#step=${at}` }, async ({ page }) => {
+      await page.keyboard.press("e");
+      await shows(page, "h2", there);
+      await page.waitForSelector(`[aria-current=step][href="#step=${at}"]`);
+      await page.click(".messages a");
+      const sender = await stepOf(page);
+      assert.ok(sender < at);
+      await shows(page, "h2", new RegExp(`Step ${sender} `));
+      await page.click(`.rows a[href="#step=${at}"]`);
+      await shows(page, "h2", there);
+    });
+  },
+);
 
 test("what a step changes is marked, with what was there before", { skip }, async () => {
   await on(await page, { hash: `#step=${await depositionAt()}` }, async ({ page }) => {
@@ -229,9 +235,7 @@ test(`axe finds nothing wrong with any page, ${schemes.join(" or ")}`, { skip },
       await assertAccessible(page, scheme);
     });
   }
-  await on(await historyPage(), { width: 400 }, async ({ page }) =>
-    assertAccessible(page),
-  );
+  await on(await historyPage(), { width: 400 }, async ({ page }) => assertAccessible(page));
 });
 
 test("the browser ends", closeBrowser);

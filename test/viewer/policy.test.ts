@@ -15,9 +15,16 @@ test("a page's policy forbids everything remote, and stands before all that it g
   assert.ok(policy);
   const before = html.slice(0, policy.index);
   assert.doesNotMatch(before, /<(?:script|style|link|img|iframe|base)\b/);
-  const rules = new Map((policy[1] ?? "").split("; ").map((rule) => [rule.split(" ")[0] ?? "", rule.split(" ").slice(1)]));
-  for (const [name, sources] of rules) for (const source of sources) assert.match(source, local, name);
-  for (const name of ["default-src", "base-uri", "form-action"]) assert.deepEqual(rules.get(name), ["'none'"]);
-  for (const name of ["connect-src", "frame-src", "object-src"]) assert.ok((rules.get(name) ?? ["'none'"]).includes("'none'"));
+  const rules = new Map(
+    (policy[1] ?? "")
+      .split("; ")
+      .map((rule) => [rule.split(" ")[0] ?? "", rule.split(" ").slice(1)]),
+  );
+  for (const [name, sources] of rules)
+    for (const source of sources) assert.match(source, local, name);
+  for (const name of ["default-src", "base-uri", "form-action"])
+    assert.deepEqual(rules.get(name), ["'none'"]);
+  for (const name of ["connect-src", "frame-src", "object-src"])
+    assert.ok((rules.get(name) ?? ["'none'"]).includes("'none'"));
   assert.ok(!rules.get("script-src")?.includes("'unsafe-inline'"));
 });

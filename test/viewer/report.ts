@@ -11,8 +11,18 @@ export function generateIncidentReport(): Readonly<Record<string, string>> {
   const cli = fileURLToPath(new URL("../../checker/cli.ts", import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), "quorate-report-"));
   try {
-    execFileSync(process.execPath, ["--import", "tsx", cli, "incident", "--quiet", "--out", folder]);
-    return Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]));
+    execFileSync(process.execPath, [
+      "--import",
+      "tsx",
+      cli,
+      "incident",
+      "--quiet",
+      "--out",
+      folder,
+    ]);
+    return Object.fromEntries(
+      readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]),
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -47,10 +47,13 @@ test("under 3.1.4 the deposed leader takes the rejoiner for its leader: a false 
   const story = storyOfTrace(await deposed);
   const moment = story.moments.find(({ facts }) => facts.length > 0);
   const at = moment?.at;
-  assert.deepEqual(moment?.facts.map(({ kind, member }) => [kind, member]), [
-    ["deposed", "sn-2"],
-    ["falseLead", "sn-2"],
-  ]);
+  assert.deepEqual(
+    moment?.facts.map(({ kind, member }) => [kind, member]),
+    [
+      ["deposed", "sn-2"],
+      ["falseLead", "sn-2"],
+    ],
+  );
   const lane = lanesOf(story).find(({ name }) => name === "sn-2");
   const lead = lane?.leads.find(({ from }) => from === at)?.value;
   assert.deepEqual(lead, { lead: "mn-1", isFalse: true, hasLease: true });
@@ -84,8 +87,13 @@ test("every step has a row, its own or that of its event, and none has two", asy
     const count = story.moments.length;
     assert.equal(rowsOf(story, true).length, count);
     const rows = rowsOf(story, false);
-    const held = rows.flatMap(({ at, to }) => Array.from({ length: to - at + 1 }, (_, one) => at + one));
-    assert.deepEqual(held, story.moments.map(({ at }) => at));
+    const held = rows.flatMap(({ at, to }) =>
+      Array.from({ length: to - at + 1 }, (_, one) => at + one),
+    );
+    assert.deepEqual(
+      held,
+      story.moments.map(({ at }) => at),
+    );
     assert.ok(rows.length < count / 2);
   }
 });

@@ -45,7 +45,9 @@ const sortedIds = (nodes: readonly NodeId[], idOf: IdOf): readonly string[] =>
 
 /** Hexadecimal from 3.7 on: a letter shows it, and every id of etcd has some. */
 const idsIn = (text: string): readonly string[] =>
-  text === "" ? [] : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
+  text === ""
+    ? []
+    : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
 
 const changeNames: { readonly [Kind in Change["kind"]]: string } = {
   addVoter: "ConfChangeAddNode",
@@ -77,7 +79,8 @@ const kinds = {
   /** As Go prints it: kind and member, and what the server keeps with it. */
   change: kind(
     "\\{ConfChange[^}]*\\}",
-    ({ kind: name, member }: Change, idOf) => `{${changeNames[name]} ${value(idOf(member))} [] 0 []}`,
+    ({ kind: name, member }: Change, idOf) =>
+      `{${changeNames[name]} ${value(idOf(member))} [] 0 []}`,
     (text) => text,
   ),
   /** 3.5: " 2"; left out from 3.6 on. */
@@ -89,9 +92,17 @@ const kinds = {
     (text) => Number(/unstable\.offset=(\d+)/.exec(text)?.[1]),
   ),
   /** Any rest of a line, for lines that are only parsed. */
-  rest: kind(".*", (text: string) => text, (text) => text),
+  rest: kind(
+    ".*",
+    (text: string) => text,
+    (text) => text,
+  ),
   /** Real logs also name types that the model lacks, such as MsgSnap. */
-  message: kind("Msg[A-Za-z]+", (type: MessageType) => type, (text) => text),
+  message: kind(
+    "Msg[A-Za-z]+",
+    (type: MessageType) => type,
+    (text) => text,
+  ),
   voteAsked: named("MsgVote", "MsgPreVote"),
   voteAnswer: named("MsgVoteResp", "MsgPreVoteResp"),
   role: oneOf<Role>([

@@ -40,23 +40,29 @@ interface Printable<Fields> {
 type Worded<Line> = Line | { readonly [Version in Wording]?: Line };
 
 /** Every kind must have its line, and every field of a line must be a field of its event. */
-type Lines = { readonly [Kind in EventKind]: Worded<Printable<Extract<Event, { readonly kind: Kind }>>> };
+type Lines = {
+  readonly [Kind in EventKind]: Worded<Printable<Extract<Event, { readonly kind: Kind }>>>;
+};
 
 const position = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}]";
 const voter = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}, vote: {vote:hex}]";
 const request = "{from:hex} [logterm: {messageLogTerm:dec}, index: {messageIndex:dec}]";
 
 const snapshot = "[index: {index:dec}, term: {term:dec}]";
-const longLog = "{node:hex} [commit: {commit:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]";
+const longLog =
+  "{node:hex} [commit: {commit:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]";
 const leadersLog = "{node:hex} [firstindex: {firstIndex:dec}, commit: {commit:dec}]";
 const sendsSnapshot = `${leadersLog} sent snapshot${snapshot} to {peer:hex}` as const;
 const resumes = "resumed sending replication messages to {peer:hex}";
 /** What a leader knows of a peer. */
 const flags31 = "waiting = {waiting:bool}, pendingSnapshot = {pendingSnapshot:dec}";
-const progress31 = `next = {next:dec}, match = {match:dec}, state = {state:progress31}, ${flags31}` as const;
-const flags34 = "{isLearner:orLearner}{waiting:orPaused}{pendingSnapshot:orPending}{recentActive:orInactive}";
+const progress31 =
+  `next = {next:dec}, match = {match:dec}, state = {state:progress31}, ${flags31}` as const;
+const flags34 =
+  "{isLearner:orLearner}{waiting:orPaused}{pendingSnapshot:orPending}{recentActive:orInactive}";
 const window34 = "{inflights:orInflight}{windowFull:orFull}";
-const progress34 = `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
+const progress34 =
+  `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
 
 /** raft.go, log.go, log_unstable.go; node.go where they begin with raft.node. */
 export const templates = {
@@ -66,10 +72,12 @@ export const templates = {
   becameLeader: line("{node:hex} became leader at term {term:dec}"),
   newRaft: line(
     "newRaft {node:hex} [peers: [{peers:hexList}], term: {term:dec}, commit: {commit:dec}, ",
-      "applied: {applied:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]",
+    "applied: {applied:dec}, lastindex: {lastIndex:dec}, lastterm: {lastTerm:dec}]",
   ),
   switchedConfiguration: {
-    "3.4": line("{node:hex} switched to configuration voters=({voters:decIds}){learners:orLearners}"),
+    "3.4": line(
+      "{node:hex} switched to configuration voters=({voters:decIds}){learners:orLearners}",
+    ),
   },
   startingElection: line("{node:hex} is starting a new election at term {term:dec}"),
   sentVoteRequest: line(`${position} sent {type:voteAsked} request to {to:hex} at term {term:dec}`),
@@ -80,7 +88,7 @@ export const templates = {
   tally: {
     "3.1": line(
       "{node:hex} [quorum:{quorum:dec}] has received {granted:dec} {type:voteAnswer} votes ",
-        "and {rejected:dec} vote rejections",
+      "and {rejected:dec} vote rejections",
     ),
     "3.4": line(
       "{node:hex} has received {granted:dec} {type:voteAnswer} votes ",
@@ -89,15 +97,15 @@ export const templates = {
   },
   higherTerm: line(
     "{node:hex} [term: {term:dec}] received a {type:message} message with higher term ",
-      "from {from:hex} [term: {messageTerm:dec}]",
+    "from {from:hex} [term: {messageTerm:dec}]",
   ),
   lowerTerm: line(
     "{node:hex} [term: {term:dec}] ignored a {type:message} message with lower term ",
-      "from {from:hex} [term: {messageTerm:dec}]",
+    "from {from:hex} [term: {messageTerm:dec}]",
   ),
   leaseNotExpired: line(
     `${voter} ignored {type:voteAsked} from ${request} at term {term:dec}: `,
-      "lease is not expired (remaining ticks: {remaining:dec})",
+    "lease is not expired (remaining ticks: {remaining:dec})",
   ),
   castVote: line(`${voter} cast {type:voteAsked} for ${request} at term {term:dec}`),
   rejectedVote: line(`${voter} rejected {type:voteAsked} from ${request} at term {term:dec}`),
@@ -107,14 +115,14 @@ export const templates = {
   droppedReadIndex: line("{node:hex} no leader at term {term:dec}; dropping index reading msg"),
   startedElectionForTransfer: line(
     "{node:hex} [term {term:dec}] received MsgTimeoutNow from {from:hex} ",
-      "and starts an election to get leadership.",
+    "and starts an election to get leadership.",
   ),
   ignoredTimeoutNow: debug(
     "{node:hex} [term {term:dec} state {role:role}] ignored MsgTimeoutNow from {from:hex}",
   ),
   foundConflict: line(
     "found conflict at index {index:dec} ",
-      "[existing term: {existingTerm:dec}, conflicting term: {conflictingTerm:dec}]",
+    "[existing term: {existingTerm:dec}, conflicting term: {conflictingTerm:dec}]",
   ),
   replacedUnstable: line("replace the unstable entries from index {index:dec}"),
   rejectedAppend: {
@@ -130,15 +138,15 @@ export const templates = {
   receivedAppendRejection: {
     "3.1": debug(
       "{node:hex} received msgApp rejection(lastindex: {lastIndex:dec}) ",
-        "from {from:hex} for index {index:dec}",
+      "from {from:hex} for index {index:dec}",
     ),
     "3.4": debug(
       "{node:hex} received MsgAppResp(MsgApp was rejected, lastindex: {lastIndex:dec}) ",
-        "from {from:hex} for index {index:dec}",
+      "from {from:hex} for index {index:dec}",
     ),
     "3.5": debug(
       "{node:hex} received MsgAppResp(rejected, hint: (index {lastIndex:dec}, term {logTerm:dec})) ",
-        "from {from:hex} for index {index:dec}",
+      "from {from:hex} for index {index:dec}",
     ),
   },
   decreasedProgress: {
@@ -179,18 +187,20 @@ export const templates = {
   ignoredSnapshot: line(`{node:hex} [commit: {commit:dec}] ignored snapshot ${snapshot}`),
   refusedChange: line(
     "{node:hex} ignoring conf change {change:change} at config voters=({voters:decIds}){learners:orLearners}: ",
-      "possible unapplied conf change at index {index:dec} (applied to {applied:dec})",
+    "possible unapplied conf change at index {index:dec} (applied to {applied:dec})",
   ),
   changeNotApplied: warning(
     "{node:hex} cannot campaign at term {term:dec} since there are still{count:orCount} ",
-      "pending configuration changes to apply",
+    "pending configuration changes to apply",
   ),
   notPromotable: {
     "3.1": warning("{node:hex} is unpromotable and can not campaign; ignoring MsgHup"),
     "3.5": warning("{node:hex} is unpromotable and can not campaign"),
   },
   transferToLearner: debug("{node:hex} is learner. Ignored transferring leadership"),
-  timeoutNowToLearner: line("{node:hex} received MsgTimeoutNow from {from:hex} but is not promotable"),
+  timeoutNowToLearner: line(
+    "{node:hex} received MsgTimeoutNow from {from:hex} but is not promotable",
+  ),
   noProgress: debug("{node:hex} no progress available for {peer:hex}"),
   droppedProposalInTransfer: debug(
     "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress; ",
@@ -198,17 +208,13 @@ export const templates = {
   ),
   transferAlreadyPending: line(
     "{node:hex} [term {term:dec}] transfer leadership to {to:hex} is in progress, ",
-      "ignores request to same node {to:hex}",
+    "ignores request to same node {to:hex}",
   ),
   transferAborted: line(
     "{node:hex} [term {term:dec}] abort previous transferring leadership to {to:hex}",
   ),
-  transferToSelf: debug(
-    "{node:hex} is already leader. Ignored transferring leadership to self",
-  ),
-  transferStarted: line(
-    "{node:hex} [term {term:dec}] starts to transfer leadership to {to:hex}",
-  ),
+  transferToSelf: debug("{node:hex} is already leader. Ignored transferring leadership to self"),
+  transferStarted: line("{node:hex} [term {term:dec}] starts to transfer leadership to {to:hex}"),
   sentTimeoutNowAtOnce: line(
     "{node:hex} sends MsgTimeoutNow to {to:hex} immediately as {to:hex} already has up-to-date log",
   ),
@@ -233,10 +239,14 @@ const onlyRead = {
     "{node:hex} [term: {term:dec}] ignored entry appends from a {type:message} message with lower term ",
     "[term: {messageTerm:dec}]",
   ),
-  otherConfiguration: line("{node:hex} switched to configuration voters=({voters:decIds}){more:rest}"),
+  otherConfiguration: line(
+    "{node:hex} switched to configuration voters=({voters:decIds}){more:rest}",
+  ),
   ignoredConfiguration: line("{node:hex} ignoring conf change {more:rest}"),
   leavingJoint: line("initiating automatic transition out of joint configuration {more:rest}"),
-  configurationPending: line("propose conf {more:rest} ignored since pending unapplied configuration"),
+  configurationPending: line(
+    "propose conf {more:rest} ignored since pending unapplied configuration",
+  ),
   forgotLeader: line("{node:hex} forgetting leader {lead:hex} at term {term:dec}"),
   olderSnapshot: {
     "3.1": line(`${longLog} ignored snapshot ${snapshot}`),
@@ -305,7 +315,9 @@ const knownIn = (table: object): readonly Known[] =>
     return wordings.flatMap((version, at) => {
       const of = versions[version];
       if (of === undefined) return [];
-      const next = wordings.findIndex((later, place) => place > at && versions[later] !== undefined);
+      const next = wordings.findIndex(
+        (later, place) => place > at && versions[later] !== undefined,
+      );
       return [one(of, wordings.slice(at, next < 0 ? undefined : next))];
     });
   });
@@ -315,7 +327,9 @@ const parsedOnly = knownIn(onlyRead);
 
 /** The line that an event prints in a version; null: none. */
 export function logLine(event: Event, wording: Wording, idOf: IdOf): LogLine | null {
-  const found = printed.find(({ kind, wordings: by }) => kind === event.kind && by.includes(wording));
+  const found = printed.find(
+    ({ kind, wordings: by }) => kind === event.kind && by.includes(wording),
+  );
   if (found === undefined) return null;
   const { template: words, source } = found;
   return { level: words.level, text: words.print(event, idOf), source };

@@ -41,7 +41,9 @@ const unreached: ForCause = (cause, situation) => {
   const all = parts.flatMap((part) => forPeers(part, situation, situation.namesOf(part.members)));
   const byKind = grouped(all, ({ kind }) => kind);
   const joined = [...byKind.values()].flatMap((same) =>
-    same.slice(0, 1).map((first) => ({ ...first, message: same.map(({ message }) => message).join(" ") })),
+    same
+      .slice(0, 1)
+      .map((first) => ({ ...first, message: same.map(({ message }) => message).join(" ") })),
   );
   return [...joined, ...forOtherLogs(situation, cause)];
 };
@@ -59,8 +61,12 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
     if (error === null) return [...(tookMs === null ? [] : [load]), ...forUnknown(situation)];
     const known = meaningOf(error, who);
     if (known !== null) return [action(...known.helps)];
-    const hasEnded = situation.views.some((view) => view.hasEnded && cause.members.includes(view.member.id));
-    const then = hasEnded ? `before that error, then start ${who} again` : "around that error, and the other members' logs";
+    const hasEnded = situation.views.some(
+      (view) => view.hasEnded && cause.members.includes(view.member.id),
+    );
+    const then = hasEnded
+      ? `before that error, then start ${who} again`
+      : "around that error, and the other members' logs";
     return [action("seeOtherLogs", `Read the lines ${then}.`)];
   },
   splitVote: () => [
@@ -97,7 +103,10 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
   dataCorrupt: replaceMember,
   outOfSpace: (cause, _, who) => [
     isDiskFull(cause)
-      ? action("startPeers", `Free space on the disk of ${who} (not in its data directory), then start etcd there again.`)
+      ? action(
+          "startPeers",
+          `Free space on the disk of ${who} (not in its data directory), then start etcd there again.`,
+        )
       : action(
           "compactAndDefragment",
           "Compact, defragment one member after the other, then run etcdctl alarm disarm; or raise " +
@@ -114,9 +123,17 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
   sealed: nothing,
   none: (cause, { leader }) => {
     if (cause.error !== null) return forCertificates(cause);
-    if (cause.members.length > 0) return [action("fixClock", "Let NTP set the clocks of all members.")];
+    if (cause.members.length > 0)
+      return [action("fixClock", "Let NTP set the clocks of all members.")];
     if (cause.tookMs === null)
-      return leader.state === "leads" ? [] : [action("seeOtherLogs", "If something is wrong, check the lines after these, and the other members' logs.")];
+      return leader.state === "leads"
+        ? []
+        : [
+            action(
+              "seeOtherLogs",
+              "If something is wrong, check the lines after these, and the other members' logs.",
+            ),
+          ];
     return [action("lessLoad", "If that is too slow: faster disks, more CPU, fewer large reads.")];
   },
 };
@@ -127,7 +144,10 @@ const untilThen = action(
 );
 
 function forSlow({ reason }: FoundCause, who: string): readonly Action[] {
-  const disk = action("fasterDisk", `Give etcd on ${who} a disk of its own that syncs within 10 ms.`);
+  const disk = action(
+    "fasterDisk",
+    `Give etcd on ${who} a disk of its own that syncs within 10 ms.`,
+  );
   const load = action("lessLoad", `Take load off ${who}: fewer requests, more CPU.`);
   return reason === "disk" ? [disk] : [load, disk];
 }
@@ -148,24 +168,34 @@ function forPeers(cause: FoundCause, situation: Situation, who: string): readonl
     return [action("startPeers", start), ...(reason === "refused" ? [] : [network])];
   }
   const isBack = !isGone(cause, situation);
-  if (isClosedHere(error)) return [action("seeOtherLogs", "Read the lines before these: they say why it did so.")];
+  if (isClosedHere(error))
+    return [action("seeOtherLogs", "Read the lines before these: they say why it did so.")];
   if (/short read/.test(error ?? ""))
-    return [action("seeOtherLogs", "Check the disk and the database file of the sender: it could not read all of its snapshot.")];
-  const host = action("seeOtherLogs", `Check the logs of ${who} and of its host for what stopped it.`);
+    return [
+      action(
+        "seeOtherLogs",
+        "Check the disk and the database file of the sender: it could not read all of its snapshot.",
+      ),
+    ];
+  const host = action(
+    "seeOtherLogs",
+    `Check the logs of ${who} and of its host for what stopped it.`,
+  );
   if (reason === null && /remote error: tls|http status/.test(error ?? ""))
     return [action("seeOtherLogs", `Check the logs of ${who}: this error is its answer.`)];
   // A process that stops ends its connections without an error.
   if (isBack && reason === null && isolated === null && !isUnheard(cause))
-    return [action("seeOtherLogs", `Check the logs of ${who} for a restart at that time.`), network];
-  const start = isBack || reason === "reset" ? [] : [action("startPeers", `Start ${who}, if ${they} down.`)];
+    return [
+      action("seeOtherLogs", `Check the logs of ${who} for a restart at that time.`),
+      network,
+    ];
+  const start =
+    isBack || reason === "reset" ? [] : [action("startPeers", `Start ${who}, if ${they} down.`)];
   switch (reason) {
     case "refused":
       return isBack ? [host] : [action("startPeers", `Start etcd on ${who} again.`)];
     case "noSuchHost":
-      return [
-        action("fixNames", `Fix the name service, or the peer URLs of ${who}.`),
-        ...start,
-      ];
+      return [action("fixNames", `Fix the name service, or the peer URLs of ${who}.`), ...start];
     case "certificate":
       return [...forCertificates(cause), ...(isMisnamed(error) ? [network] : [])];
     default:
@@ -185,7 +215,10 @@ export function isolatedMember(
   if (leader.state === "leads" && leader.member === views[0]?.member.id) return null;
   const { kind, reason, members } = cause;
   const hasReached = byReason(cause).some((part) => part.reason === "refused");
-  const isLost = !hasReached && !isClosedHere(cause.error) && (kind === "linkLost" || reason === "timeout" || reason === "noRoute");
+  const isLost =
+    !hasReached &&
+    !isClosedHere(cause.error) &&
+    (kind === "linkLost" || reason === "timeout" || reason === "noRoute");
   const isAll = absent.length > 1 && absent.every(({ id }) => members.includes(id));
   return isLost && isAll && views.length === 1 ? (views[0]?.member.id ?? null) : null;
 }
@@ -195,16 +228,22 @@ export const areNewMembers = ({ members }: FoundCause, { history }: Situation): 
   members.length > 0 &&
   members.every((id) => {
     const wasUp = history.members.some(
-      (one) => one.id === id || one.server.some(({ event }) => event.kind === "peerActive" && event.peer === id),
+      (one) =>
+        one.id === id ||
+        one.server.some(({ event }) => event.kind === "peerActive" && event.peer === id),
     );
-    return !wasUp && history.members.some(({ raft }) => raft.some((_, at) => isAddedAt(raft, at, id)));
+    return (
+      !wasUp && history.members.some(({ raft }) => raft.some((_, at) => isAddedAt(raft, at, id)))
+    );
   });
 
 /** Is this the line of an added member? At a start, too, each member gets such a line. */
 function isAddedAt(raft: readonly RaftLine[], at: number, id: string): boolean {
   const [said, last] = [raft[at]?.said, raft[at - 1]?.said.kind ?? "newRaft"];
   if (said?.kind !== "switchedConfiguration" || !said.fields.voters.includes(id)) return false;
-  const before = raft.slice(0, at).findLast((line) => line.said.kind === "switchedConfiguration")?.said;
+  const before = raft
+    .slice(0, at)
+    .findLast((line) => line.said.kind === "switchedConfiguration")?.said;
   const isStart = ["newRaft", "becameFollower", "switchedConfiguration"].includes(last);
   return !isStart && before?.kind === "switchedConfiguration" && !before.fields.voters.includes(id);
 }
@@ -214,38 +253,53 @@ export const isSchemeMismatch = (error: string | null): boolean =>
   /TLS handshake$|oversized record|to HTTPS client|malformed HTTP/.test(error ?? "");
 
 /** The other side refuses this member's certificate. */
-export const isOwnCertificateRefused = (error: string | null): boolean => /remote error: tls: .*certificate/.test(error ?? "");
+export const isOwnCertificateRefused = (error: string | null): boolean =>
+  /remote error: tls: .*certificate/.test(error ?? "");
 
-const isMisnamed = (error: string | null): boolean => /match any|valid for|doesn't contain/.test(error ?? "");
+const isMisnamed = (error: string | null): boolean =>
+  /match any|valid for|doesn't contain/.test(error ?? "");
 
 /** This process closed the connection itself. */
 export const isClosedHere = (error: string | null): boolean =>
   /(?:context|request) canceled/.test(error ?? "") && reasonOf(error ?? "") === null;
 
 /** The disk is full, not the database's quota. */
-export const isDiskFull = ({ error }: FoundCause): boolean => /space left on device/.test(error ?? "");
+export const isDiskFull = ({ error }: FoundCause): boolean =>
+  /space left on device/.test(error ?? "");
 
 function forCertificates(cause: FoundCause): readonly Action[] {
   const error = cause.error ?? "";
   const renew = (message: string): readonly Action[] => [action("renewCertificates", message)];
-  if (isOwnCertificateRefused(error)) return renew("Check this member's certificate: its authority, names and dates.");
+  if (isOwnCertificateRefused(error))
+    return renew("Check this member's certificate: its authority, names and dates.");
   if (/is before/.test(error)) {
     return [action("fixClock", "Set the clock: by its time the certificates are not valid yet.")];
   }
   const from = cause.members.length > 0 ? null : refusedFrom(cause);
   if (isSchemeMismatch(error)) {
-    const whatever = from === null ? "all members' peer URLs one scheme, https or http" : `whatever calls from ${from} an https URL`;
+    const whatever =
+      from === null
+        ? "all members' peer URLs one scheme, https or http"
+        : `whatever calls from ${from} an https URL`;
     return [action("fixNames", `Give ${whatever}.`)];
   }
-  const whose = from === null ? "the peers' certificates on all members" : `the certificate of ${from}`;
+  const whose =
+    from === null ? "the peers' certificates on all members" : `the certificate of ${from}`;
   if (/is after|has exp/.test(error)) {
     // Before Go 1.14 the error leaves open which of the two it is.
     const isSure = /is after/.test(error);
-    return renew(`${isSure ? "Renew" : "If the clocks are right, renew"} ${whose}, and restart etcd.`);
+    return renew(
+      `${isSure ? "Renew" : "If the clocks are right, renew"} ${whose}, and restart etcd.`,
+    );
   }
-  if (/key usage/.test(error)) return renew("Issue certificates that both servers and clients may use (serverAuth, clientAuth).");
+  if (/key usage/.test(error))
+    return renew(
+      "Issue certificates that both servers and clients may use (serverAuth, clientAuth).",
+    );
   if (isMisnamed(error))
-    return renew(`Issue certificates that name ${refusedFrom(cause) ?? "the addresses which the members really use"}.`);
+    return renew(
+      `Issue certificates that name ${refusedFrom(cause) ?? "the addresses which the members really use"}.`,
+    );
   return renew(
     from === null
       ? "Give all members certificates of one authority that each of them trusts."
@@ -254,11 +308,15 @@ function forCertificates(cause: FoundCause): readonly Action[] {
 }
 
 /** One member's log does not show the whole cluster. */
-function forOtherLogs({ leader, history, namesOf }: Situation, told?: FoundCause): readonly Action[] {
+function forOtherLogs(
+  { leader, history, namesOf }: Situation,
+  told?: FoundCause,
+): readonly Action[] {
   const absent = history.absent.map(({ id }) => id);
   if (leader.state === "leads" || absent.length === 0) return [];
   const isTold = absent.every((id) => told?.members.includes(id));
-  const whose = absent.length > 4 ? "the logs of the other members" : `the logs of ${namesOf(absent)}`;
+  const whose =
+    absent.length > 4 ? "the logs of the other members" : `the logs of ${namesOf(absent)}`;
   const more = absent.length > 1 ? "Their logs may say more." : "Its log may say more.";
   return [action("seeOtherLogs", isTold ? more : `Check ${whose} before you change anything.`)];
 }
@@ -273,7 +331,8 @@ function forUnknown(situation: Situation): readonly Action[] {
   );
   const network = action("fixNetwork", "Check the network between the members.");
   const hasPeers = situation.history.clusterSize !== 1;
-  const isWithout = hasPeers && situation.leader.state !== "leads" && situation.troubles[0]?.outage != null;
+  const isWithout =
+    hasPeers && situation.leader.state !== "leads" && situation.troubles[0]?.outage != null;
   return [...(others.length > 0 ? others : [whole]), ...(isWithout ? [network] : [])];
 }
 
@@ -320,7 +379,8 @@ function forRestart(cause: FoundCause, situation: Situation, who: string): reado
     ({ id, processes }) =>
       cause.members.includes(id) && processes.some(({ end }) => end === "signal"),
   );
-  if (situation.troubles[0]?.outage?.isAlone !== false) return situation.leader.state === "leads" ? [] : [stops];
+  if (situation.troubles[0]?.outage?.isAlone !== false)
+    return situation.leader.state === "leads" ? [] : [stops];
   return wasStopped && situation.history.clusterSize !== 1
     ? [action("moveLeaderBeforeStop", `Before a planned stop of ${who} run etcdctl move-leader.`)]
     : [stops];

@@ -2,9 +2,25 @@
 
 import { breachesOf } from "../history/checks.ts";
 import type { History } from "../history/history.ts";
-import { actionsFor, areNewMembers, isClosedHere, isDiskFull, isSchemeMismatch, isOwnCertificateRefused, isolatedMember } from "./actions.ts";
+import {
+  actionsFor,
+  areNewMembers,
+  isClosedHere,
+  isDiskFull,
+  isSchemeMismatch,
+  isOwnCertificateRefused,
+  isolatedMember,
+} from "./actions.ts";
 import type { Situation } from "./actions.ts";
-import { beganWith, byReason, callersIn, isOfConnections, isUnheard, refusedFrom, slowFound } from "./cause.ts";
+import {
+  beganWith,
+  byReason,
+  callersIn,
+  isOfConnections,
+  isUnheard,
+  refusedFrom,
+  slowFound,
+} from "./cause.ts";
 import type { FoundCause, Kind } from "./cause.ts";
 import { clueTo } from "./clues.ts";
 import { dataSays, withCopyFirst } from "./data.ts";
@@ -41,8 +57,14 @@ export function answerFor(diagnosis: Diagnosis): Answer {
   const worst = troubles[0] ?? null;
   const cause = causeOf(diagnosis, leader);
   const violations = breachesOf(history);
-  const actions = withCopyFirst(actionsFor(cause, situation), history.product === undefined ? violations : []);
-  const others = [...(worst?.causes.slice(1) ?? []), ...troubles.slice(1).flatMap(({ causes }) => causes)];
+  const actions = withCopyFirst(
+    actionsFor(cause, situation),
+    history.product === undefined ? violations : [],
+  );
+  const others = [
+    ...(worst?.causes.slice(1) ?? []),
+    ...troubles.slice(1).flatMap(({ causes }) => causes),
+  ];
   const kinds = new Set(others.map(({ kind }) => kind));
   kinds.delete(cause.kind);
   // hashicorp/raft logs too little of entries to show a loss.
@@ -57,24 +79,33 @@ export function answerFor(diagnosis: Diagnosis): Answer {
     summary: {
       status: sentence(leaderSays(worst, situation)),
       cause: sentence(causeSays(cause, situation).replace(/\.$/, `${spanOf(worst)}.`)),
-      action: sentence(actions.slice(0, 2).map(({ message }) => message).join(" ")),
+      action: sentence(
+        actions
+          .slice(0, 2)
+          .map(({ message }) => message)
+          .join(" "),
+      ),
       dataSafety: data === null ? null : sentence(data),
       scope:
         strangers.length === 0
           ? null
-          : sentence(`This is about one cluster; the logs of ${listed(strangers)} belong to another: explain them separately.`),
+          : sentence(
+              `This is about one cluster; the logs of ${listed(strangers)} belong to another: explain them separately.`,
+            ),
     },
   };
 }
 
-const sentence = (text: string): string => oneLine(text).replace(ownBeginning, (letter) => letter.toUpperCase());
+const sentence = (text: string): string =>
+  oneLine(text).replace(ownBeginning, (letter) => letter.toUpperCase());
 
 /** Of words for members without a name; names keep their letters. */
 const ownBeginning = /^(?:t(?=his member|here)|a(?= peer))/;
 
 /** When connections were broken, if they have healed and cost nobody a leader. */
 function spanOf(trouble: Trouble | null): string {
-  if (trouble?.to == null || trouble.outage !== null || !isOfConnections(trouble.causes[0])) return "";
+  if (trouble?.to == null || trouble.outage !== null || !isOfConnections(trouble.causes[0]))
+    return "";
   const [begin, end] = [clock(trouble.from), clock(trouble.to)];
   return begin === null || end === null || begin === end ? "" : ` (${begin} to ${end})`;
 }
@@ -121,7 +152,8 @@ export function leaderSays(worst: Trouble | null, situation: Situation): string 
     case "none":
       if (history.clusterSize === 1 && views[0]?.hasEnded === true)
         return `${namesOf([views[0].member.id])} is the only member, and does not run.`;
-      if (history.clusterSize === 1 && leaderless === null) return "The only member does not lead yet.";
+      if (history.clusterSize === 1 && leaderless === null)
+        return "The only member does not lead yet.";
       if (leaderless === null) return "There is no leader when the logs end.";
       return `${gap}, and ${ofElections.has(worst?.causes[0].kind) ? "nobody leads when the logs end" : "no quorum is left"}.`;
     case "unknown":
@@ -133,19 +165,32 @@ export function leaderSays(worst: Trouble | null, situation: Situation): string 
 
 /** Enough members may run and hear each other: nobody should think that the cluster has to be restored. */
 const ofElections: ReadonlySet<Kind | undefined> = new Set([
-  "splitVote", "staleCandidate", "rejoinerWithHigherTerm", "falseLeadLivelock", "slowLeader", "bootstrap",
+  "splitVote",
+  "staleCandidate",
+  "rejoinerWithHigherTerm",
+  "falseLeadLivelock",
+  "slowLeader",
+  "bootstrap",
 ]);
 
 /** Whom the leader followed at once, or how often it changed; "": no line shows a change. */
 function changeSays(worst: Trouble | null, { leader, namesOf, story }: Situation): string {
   if (worst?.outage?.isAlone !== false || worst.to === null) return "";
-  const { from, to, outage: { lost } } = worst;
+  const {
+    from,
+    to,
+    outage: { lost },
+  } = worst;
   const elections = ofKind("elected", story.facts).filter(
     ({ moment: { position } }) => position >= from.position && position <= to.position,
   );
-  const [begin, end] = [clock(from), clock(elections[1] === undefined ? (elections[0]?.moment ?? to) : to)];
+  const [begin, end] = [
+    clock(from),
+    clock(elections[1] === undefined ? (elections[0]?.moment ?? to) : to),
+  ];
   if (end === null) return "";
-  if (elections.length > 1) return `The leader changed ${elections.length} times (${begin} to ${end}); `;
+  if (elections.length > 1)
+    return `The leader changed ${elections.length} times (${begin} to ${end}); `;
   return lost === null || lost === leader.member ? "" : `${namesOf([lost])} led until ${end}; `;
 }
 
@@ -176,7 +221,10 @@ export interface Leaderless {
 }
 
 /** null: nobody was without a leader, or for less time than the lines can show. */
-export function leaderlessIn({ outage, causes: [cause] }: Trouble, situation: Situation): Leaderless | null {
+export function leaderlessIn(
+  { outage, causes: [cause] }: Trouble,
+  situation: Situation,
+): Leaderless | null {
   if (outage === null) return null;
   // When the leader is removed, the whole cluster loses it.
   const isOfAll = cause.kind === "memberRemoved" && !outage.isAlone;
@@ -199,14 +247,24 @@ export function leaderlessIn({ outage, causes: [cause] }: Trouble, situation: Si
   const alone = isAlone || ofAll === null || isOnlyLog ? aloneMs(longest, views, electionMs) : 0;
   const ms = Math.max(0, end.ms - from.ms);
   if (alone > 2 * ms) {
-    return { member: longest.member, lacks: "leader", from, to, durationMs: alone, span: `at least ${duration(alone)}` };
+    return {
+      member: longest.member,
+      lacks: "leader",
+      from,
+      to,
+      durationMs: alone,
+      span: `at least ${duration(alone)}`,
+    };
   }
   // How long it lasted is known only if both ends are.
   const isShort = ms < electionMs && (to === null || situation.leader.state === "unknown");
   // A candidate has heard nothing for an election timeout, unless there was no leader, or it was told to.
-  const isTold = cause.kind === "bootstrap" || cause.kind === "plannedTransfer" || history.clusterSize === 1;
-  const hasWaited = !isTold && !isAlone && gaps[0].campaigns[0] === gaps[0].from && from === noticed;
-  const isSeen = ms >= Math.max(1, from.line.stamp?.resolutionMs ?? 0) || (hasWaited && outage.lost !== null);
+  const isTold =
+    cause.kind === "bootstrap" || cause.kind === "plannedTransfer" || history.clusterSize === 1;
+  const hasWaited =
+    !isTold && !isAlone && gaps[0].campaigns[0] === gaps[0].from && from === noticed;
+  const isSeen =
+    ms >= Math.max(1, from.line.stamp?.resolutionMs ?? 0) || (hasWaited && outage.lost !== null);
   if (isShort || !isSeen) return null;
   const leaders = new Set(gaps.flatMap(({ next }) => (next === null ? [] : [next]))).size;
   const [begin, stop] = [clock(from), clock(from, ms)];
@@ -214,15 +272,23 @@ export function leaderlessIn({ outage, causes: [cause] }: Trouble, situation: Si
   const durationMs = hasWaited && ms < electionMs ? ms + electionMs : ms;
   return {
     member: ofAll === null ? longest.member : null,
-    from, to, durationMs,
+    from,
+    to,
+    durationMs,
     lacks: leaders > 1 ? "stable leader" : "leader",
     span: durationMs > ms ? `${duration(durationMs)} or so` : `${duration(ms)}${when}`,
   };
 }
 
 /** A candidate waits for an election timeout before each term that it raises without a new entry. */
-function aloneMs({ campaigns, member, from, to }: Gap, views: Situation["views"], electionMs: number): number {
-  const betweenMs = campaigns.slice(1).map(({ ms }, at) => (ms ?? Infinity) - (campaigns[at]?.ms ?? 0));
+function aloneMs(
+  { campaigns, member, from, to }: Gap,
+  views: Situation["views"],
+  electionMs: number,
+): number {
+  const betweenMs = campaigns
+    .slice(1)
+    .map(({ ms }, at) => (ms ?? Infinity) - (campaigns[at]?.ms ?? 0));
   const shortestMs = Math.min(electionMs, ...betweenMs);
   // Of a timeout it waits once to twice.
   const waitMs = shortestMs < electionMs ? shortestMs / 2 : electionMs;
@@ -241,11 +307,16 @@ function aloneMs({ campaigns, member, from, to }: Gap, views: Situation["views"]
 const isOwnEnd = ({ kind, error }: FoundCause): boolean =>
   ownEnds.has(kind) || (kind === "unknown" && error !== null);
 const ownEnds: ReadonlySet<Kind> = new Set([
-  "dataCorrupt", "logLost", "memberRemoved", "wrongInitialCluster", "crashLoop",
+  "dataCorrupt",
+  "logLost",
+  "memberRemoved",
+  "wrongInitialCluster",
+  "crashLoop",
 ]);
 
 const lastOf = (views: Situation["views"]): Moment | null =>
-  views.map(({ last }) => last).toSorted((one, other) => (other?.ms ?? 0) - (one?.ms ?? 0))[0] ?? null;
+  views.map(({ last }) => last).toSorted((one, other) => (other?.ms ?? 0) - (one?.ms ?? 0))[0] ??
+  null;
 
 export function causeSays(cause: FoundCause, situation: Situation): string {
   const { namesOf, history, views, troubles, leader } = situation;
@@ -254,8 +325,10 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
   const areOthersNamed = absent.length > 0 && absent.length <= namedMax;
   if (isUnknown) {
     const others = areOthersNamed ? `; those of ${namesOf(absent)} may` : "";
-    const haveFailed = cause.lines.some(hasFailed) || (troubles.length === 0 && haveRequestsFailed(history));
-    if (haveFailed && views.some(isHealthy)) return `Requests failed for a while, and are served again. These logs do not show why${others}.`;
+    const haveFailed =
+      cause.lines.some(hasFailed) || (troubles.length === 0 && haveRequestsFailed(history));
+    if (haveFailed && views.some(isHealthy))
+      return `Requests failed for a while, and are served again. These logs do not show why${others}.`;
     if (haveFailed && leader.state === "leads" && isNewLeader(situation))
       return `Requests failed while a leader was elected. These logs do not show why the one before was lost${others}.`;
     if (cause.tookMs !== null)
@@ -269,13 +342,27 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
   const isolated = isolatedMember(cause, situation);
   if (isolated !== null)
     return `${namesOf([isolated])} reaches none of its peers: it may be cut off itself, or they are gone.`;
-  const isDown = views.some(({ member, hasEnded }) => hasEnded && cause.members.includes(member.id));
+  const isDown = views.some(
+    ({ member, hasEnded }) => hasEnded && cause.members.includes(member.id),
+  );
   if (cause.kind === "restart" && isDown) return `${stopSays(who, cause)}.`;
   const isKnown = history.members.some(({ settings }) => settings.electionMs !== null);
   const timeout = `the ${isKnown ? "" : "usual "}election timeout is ${duration(electionMsOf(history))}`;
-  if (cause.kind === "unknown") return meaningOf(cause.error, who, history)?.message ?? `${who} says: ${brief(cause.error)}.`;
-  const late = slowFound("", views.flatMap(({ delays }) => delays), true)?.tookMs ?? null;
-  if (cause.kind === "none" && late !== null && who === "" && cause.error === null && cause.tookMs === null)
+  if (cause.kind === "unknown")
+    return meaningOf(cause.error, who, history)?.message ?? `${who} says: ${brief(cause.error)}.`;
+  const late =
+    slowFound(
+      "",
+      views.flatMap(({ delays }) => delays),
+      true,
+    )?.tookMs ?? null;
+  if (
+    cause.kind === "none" &&
+    late !== null &&
+    who === "" &&
+    cause.error === null &&
+    cause.tookMs === null
+  )
     return `The leader was up to ${duration(late)} late, which does no harm: ${timeout}.`;
   const message = causes[cause.kind];
   return byReason(cause)
@@ -287,7 +374,10 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
 function isNewLeader({ story }: Situation): boolean {
   const electedMs = ofKind("elected", story.facts).at(-1)?.moment.ms ?? null;
   const failed = story.moments.all.filter(hasFailed);
-  return electedMs !== null && failed.every(({ ms }) => Math.abs((ms ?? Infinity) - electedMs) < requestMs);
+  return (
+    electedMs !== null &&
+    failed.every(({ ms }) => Math.abs((ms ?? Infinity) - electedMs) < requestMs)
+  );
 }
 
 const namedMax = 4;
@@ -298,8 +388,11 @@ const slow =
   (role: string): Says =>
   (who, { reason, tookMs, lines, error }, timeout) => {
     const long = tookMs === null ? "too long" : duration(tookMs);
-    if (error === "silent") return `${who} stood still for ${long}: it logged nothing, and did not answer.`;
-    const isOfEntries = lines.every(({ line }) => "event" in line && line.event.kind === "applySlow");
+    if (error === "silent")
+      return `${who} stood still for ${long}: it logged nothing, and did not answer.`;
+    const isOfEntries = lines.every(
+      ({ line }) => "event" in line && line.event.kind === "applySlow",
+    );
     if (isOfEntries) return `${who} took ${long} to apply an entry: it is overloaded.`;
     const what =
       reason === "disk"
@@ -324,7 +417,8 @@ const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
   peersUnreachable: (who, cause) => `${unreachableSays(cause, who)}.`,
   linkLost: (who, cause) => {
     const { error } = cause;
-    if (isUnheard(cause)) return `${who} does not hear the leader, and asks for votes in vain; no line says why.`;
+    if (isUnheard(cause))
+      return `${who} does not hear the leader, and asks for votes in vain; no line says why.`;
     if (error === null) return `The connections of ${who} broke, and no line says why.`;
     return isClosedHere(error)
       ? `This member ended its connections to ${who} itself: it was stopping, or had learned of a removal.`
@@ -338,11 +432,13 @@ const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
     `${who} campaigns again and again with a log that is behind: it cannot win, only disturb.`,
   falseLeadLivelock: (who) =>
     `Deposed leaders followed ${who}, which nobody elected, and ignored its vote requests.`,
-  plannedTransfer: (who) => `${who} transferred its leadership, by command or because it was told to stop.`,
+  plannedTransfer: (who) =>
+    `${who} transferred its leadership, by command or because it was told to stop.`,
   restart: (who, cause) =>
     cause.error === null ? `${who} started again.` : `${stopSays(who, cause)}, and started again.`,
   bootstrap: (_, { error, lines }) => {
-    if (error === null) return "This is the first start of the cluster: it elected its first leader.";
+    if (error === null)
+      return "This is the first start of the cluster: it elected its first leader.";
     const whose = lines.length > 1 ? "members" : "this member";
     return error === "joined"
       ? `This is the first start of ${whose}, in a cluster that has a leader.`
@@ -353,18 +449,21 @@ const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
       ? `${who} have different cluster ids, and refuse each other.`
       : `${who} has another cluster id than its peers, and they refuse each other.`,
   wrongInitialCluster: (who, { error }) =>
-    meaningOf(error, who)?.message ?? `${who} does not start: its list of members is not that of the cluster.`,
+    meaningOf(error, who)?.message ??
+    `${who} does not start: its list of members is not that of the cluster.`,
   memberRemoved: (who, { error }) => {
     if ((error ?? "").startsWith("failed to find"))
       return `${who} calls, and is not among the members that this one knows: removed, or started with other data.`;
     if (/not in configuration/.test(error ?? ""))
       return `${who} asks for votes, and is not in the others' list of servers: it was removed, or never added.`;
-    if (/leave/i.test(error ?? "")) return `${who} left the cluster, by command or as it does when it is stopped.`;
+    if (/leave/i.test(error ?? ""))
+      return `${who} left the cluster, by command or as it does when it is stopped.`;
     return /ID mismatch/.test(error ?? "")
       ? `The peers of ${who} know its address under another id: it was probably replaced, and still has its old data.`
       : `${who} was removed from the cluster, and still has its old data.`;
   },
-  logLost: (who) => `${who} has lost entries that it had acknowledged: its data are gone or too old.`,
+  logLost: (who) =>
+    `${who} has lost entries that it had acknowledged: its data are gone or too old.`,
   dataCorrupt: (who) => `The data of ${who} are damaged, or differ from its peers'.`,
   outOfSpace: (who, cause) =>
     isDiskFull(cause)
@@ -372,7 +471,8 @@ const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
       : "The database has reached its quota: it takes only reads and deletes.",
   crashLoop: (who, { error }) => `${who} ends in a panic of its own code: ${brief(error)}.`,
   none: (who, cause) => {
-    if (cause.error !== null) return `Nothing went wrong between members. ${certificateSays(cause, "")}.`;
+    if (cause.error !== null)
+      return `Nothing went wrong between members. ${certificateSays(cause, "")}.`;
     if (who === "")
       return cause.tookMs === null
         ? "These logs show no trouble."
@@ -392,7 +492,11 @@ function stopSays(who: string, { error, members }: FoundCause): string {
 const ofCertificate = (error: string | null): string =>
   brief((error ?? "").replace(/^.*(?:x509|tls): (?!x509|.* x509)| \(possibly .*/g, ""));
 
-const brief = (error: string | null): string => (error ?? "").replace(/ \{ID:.*/s, "").slice(0, 200).replace(/[.\s]+$/, "");
+const brief = (error: string | null): string =>
+  (error ?? "")
+    .replace(/ \{ID:.*/s, "")
+    .slice(0, 200)
+    .replace(/[.\s]+$/, "");
 
 /** In TLS, a remote error is what the other side says of this one. */
 function certificateSays(cause: FoundCause, who: string): string {
@@ -405,7 +509,9 @@ function certificateSays(cause: FoundCause, who: string): string {
     return `${who || others || "The other side"} ${are} not accept this member's certificate`;
   }
   if (isSchemeMismatch(error))
-    return who === "" ? `${from} speaks http, and this member https` : `${who} and its peers disagree on https and http`;
+    return who === ""
+      ? `${from} speaks http, and this member https`
+      : `${who} and its peers disagree on https and http`;
   return from === null
     ? `Certificates are refused: ${ofCertificate(error)}`
     : `The certificate of ${from} is refused: ${ofCertificate(error)}`;

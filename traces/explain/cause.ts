@@ -8,12 +8,29 @@ import { reasonAmong, reasonOf } from "./outages.ts";
 import type { Reason, Unreached } from "./outages.ts";
 
 export const kinds = [
-  "slowLeader", "slowFollower", "peersUnreachable", "linkLost",
-  "lostQuorum", "splitVote", "rejoinerWithHigherTerm", "staleCandidate",
-  "falseLeadLivelock", "plannedTransfer", "restart", "bootstrap",
-  "clusterIdMismatch", "wrongInitialCluster", "memberRemoved", "logLost",
-  "dataCorrupt", "outOfSpace", "crashLoop", "unknown",
-  "addressesChanged", "neverBootstrapped", "sealed",
+  "slowLeader",
+  "slowFollower",
+  "peersUnreachable",
+  "linkLost",
+  "lostQuorum",
+  "splitVote",
+  "rejoinerWithHigherTerm",
+  "staleCandidate",
+  "falseLeadLivelock",
+  "plannedTransfer",
+  "restart",
+  "bootstrap",
+  "clusterIdMismatch",
+  "wrongInitialCluster",
+  "memberRemoved",
+  "logLost",
+  "dataCorrupt",
+  "outOfSpace",
+  "crashLoop",
+  "unknown",
+  "addressesChanged",
+  "neverBootstrapped",
+  "sealed",
   "none",
 ] as const;
 export type Kind = (typeof kinds)[number];
@@ -47,7 +64,12 @@ export const found = (
   lines: readonly Moment[],
   more: Partial<Pick<FoundCause, "reason" | "error" | "tookMs">> = {},
 ): FoundCause => ({
-  kind, members: [...new Set(members)], lines, reason: null, error: null, tookMs: null,
+  kind,
+  members: [...new Set(members)],
+  lines,
+  reason: null,
+  error: null,
+  tookMs: null,
   ...more,
 });
 
@@ -80,11 +102,15 @@ export function candidateIn({ member, line }: Moment): string | null {
 
 /** Connections that are refused for a certificate; null: there are none. */
 export function refusedIn(moments: readonly Moment[]): FoundCause | null {
-  const lines = moments.filter((moment) => reasonOf(refusalIn(moment)?.error ?? "") === "certificate");
+  const lines = moments.filter(
+    (moment) => reasonOf(refusalIn(moment)?.error ?? "") === "certificate",
+  );
   const errors = lines.map((moment) => refusalIn(moment)?.error ?? "");
   // The other side only says "bad certificate"; this one knows why.
   const error = errors.findLast((one) => one.includes("x509")) ?? errors.at(-1) ?? null;
-  return error === null ? null : found("peersUnreachable", [], lines, { reason: "certificate", error });
+  return error === null
+    ? null
+    : found("peersUnreachable", [], lines, { reason: "certificate", error });
 }
 
 type Refusal = Extract<ServerEvent, { readonly kind: "connectionRejected" }>;
@@ -99,11 +125,13 @@ export const callersIn = ({ lines }: FoundCause): readonly string[] =>
 /** The one that the cause's error is about. */
 export const refusedFrom = (cause: FoundCause): string | null =>
   cause.lines.map(refusalIn).findLast((one) => one?.error === cause.error)?.from ??
-  callersIn(cause).at(-1) ?? null;
+  callersIn(cause).at(-1) ??
+  null;
 
 /** The leader does not reach it, though it reaches the voters that ignore it. */
 export const isUnheard = ({ lines }: FoundCause): boolean =>
-  lines.length > 0 && lines.every(({ line }) => "said" in line && line.said.kind === "leaseNotExpired");
+  lines.length > 0 &&
+  lines.every(({ line }) => "said" in line && line.said.kind === "leaseNotExpired");
 
 export const isOfConnections = ({ kind }: FoundCause): boolean =>
   kind === "peersUnreachable" || kind === "linkLost";
@@ -111,14 +139,21 @@ export const isOfConnections = ({ kind }: FoundCause): boolean =>
 /** Followers notice late that their leader has gone; broken connections show it sooner. */
 export function beganWith(cause: FoundCause, noticed: Moment, electionMs: number): Moment {
   const { ms: noticedMs } = noticed;
-  if (noticedMs === null || (!isOfConnections(cause) && cause.kind !== "memberRemoved")) return noticed;
+  if (noticedMs === null || (!isOfConnections(cause) && cause.kind !== "memberRemoved"))
+    return noticed;
   const earliest = noticedMs - 3 * electionMs;
   return cause.lines.find(({ ms }) => ms !== null && ms >= earliest && ms <= noticedMs) ?? noticed;
 }
 
-export function slowFound(id: string, delays: readonly Delay[], isLeader: boolean): FoundCause | null {
+export function slowFound(
+  id: string,
+  delays: readonly Delay[],
+  isLeader: boolean,
+): FoundCause | null {
   if (delays.length === 0) return null;
-  const worst = (["disk", "heartbeat", "apply"] as const).find((what) => delays.some(({ of }) => of === what));
+  const worst = (["disk", "heartbeat", "apply"] as const).find((what) =>
+    delays.some(({ of }) => of === what),
+  );
   const counted = delays.filter(({ of }) => of === worst);
   const tookMs = counted.reduce<number | null>(
     (most, { tookMs: ms }) => (ms === null ? most : Math.max(most ?? 0, ms)),

@@ -24,7 +24,9 @@ export function citationFor(explanation: Explanation): Citation {
     ...episodes.flatMap(({ causes }) => causes),
   ];
   const cited: readonly Cited[] = [
-    ...members.flatMap(({ name, processes }) => processes.map((place) => ({ ...place, member: name }))),
+    ...members.flatMap(({ name, processes }) =>
+      processes.map((place) => ({ ...place, member: name })),
+    ),
     ...episodes.flatMap(({ began, timeline }) => [began, ...timeline]),
     ...evidence.flatMap(({ evidence }) => evidence),
   ];

@@ -26,7 +26,11 @@ export function lateAmong(moments: readonly Moment[]): readonly Moment[] {
 
 /** A sentence; null: there is no clue. */
 export function clueTo({ lines: [first] }: FoundCause, situation: Situation): string | null {
-  const { story, troubles: [worst], namesOf } = situation;
+  const {
+    story,
+    troubles: [worst],
+    namesOf,
+  } = situation;
   const isNear = ({ ms }: Moment): boolean =>
     ms === null || (ms >= (worst?.from.ms ?? ms) - nearMs && ms <= (worst?.to?.ms ?? ms) + nearMs);
   const near = story.moments.all.filter(isNear);
@@ -34,8 +38,11 @@ export function clueTo({ lines: [first] }: FoundCause, situation: Situation): st
   if (late.size > 0)
     return `Messages of ${namesOf([...late])} came after their term was over: a member or the link was slow.`;
   const candidate = first === undefined ? null : candidateIn(first);
-  if (candidate !== null) return `${namesOf([candidate])} asked for votes, as no leader reached it in time.`;
-  const replaced = ofKind("deposed", story.facts).find(({ by, moment }) => namesLeader(by?.type ?? "") && isNear(moment));
+  if (candidate !== null)
+    return `${namesOf([candidate])} asked for votes, as no leader reached it in time.`;
+  const replaced = ofKind("deposed", story.facts).find(
+    ({ by, moment }) => namesLeader(by?.type ?? "") && isNear(moment),
+  );
   return replaced === undefined
     ? null
     : `${namesOf([replaced.member])} was replaced before it noticed: it stood still, or was not heard.`;

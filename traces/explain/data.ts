@@ -31,7 +31,10 @@ export interface Meaning {
 }
 
 /** By the words of the error. `who` is the member; `found` the error, with the groups of its pattern. */
-export type Meanings = readonly (readonly [RegExp, (who: string, found: RegExpExecArray) => Meaning])[];
+export type Meanings = readonly (readonly [
+  RegExp,
+  (who: string, found: RegExpExecArray) => Meaning,
+])[];
 
 const emptying = (message: string, kind: Emptying = "removeAndAddMember"): Action =>
   ({ kind, message: `Copy ${message}` }) as Action;
@@ -50,7 +53,9 @@ export function replacementOf({ members, error }: FoundCause, { history, namesOf
   const who = namesOf(members);
   const copy = `the data directory of ${who} first.`;
   if (history.clusterSize === 1)
-    return emptying(`${copy} A cluster of one has no other: restore a snapshot (etcdutl snapshot restore).`);
+    return emptying(
+      `${copy} A cluster of one has no other: restore a snapshot (etcdutl snapshot restore).`,
+    );
   if (/different hash|data inconsistency/.test(error ?? ""))
     return emptying(
       "each data directory first. Compare the hashes (etcdctl endpoint hashkv --cluster): remove the member " +
@@ -64,7 +69,7 @@ export function replacementOf({ members, error }: FoundCause, { history, namesOf
       `${copy} etcd 3.3.21 and 3.4.8 say this of sound data: instead of them, start the next ` +
         `patch release. If that fails too, and the others have a leader and all your data, remove ${who}, and add it again with an empty directory.`,
     );
-  
+
   return emptying(
     `${copy} If the others have a leader and all your data (etcdctl endpoint status --cluster), remove ${who}, ` +
       "and add it again with an empty directory.",
@@ -106,9 +111,14 @@ export const recoveryOf = (program: string, folder: string, peers: string): Acti
   );
 
 /** Where a rule of Raft is violated, members may differ, whatever else is wrong. */
-export function withCopyFirst(actions: readonly Action[], violations: readonly Breach[]): readonly Action[] {
-  if (violations.length === 0 || actions.some(({ message }) => message.startsWith("Copy "))) return actions;
-  const copy = "Unless a backup was restored on purpose, copy each data directory, and compare the members (etcdctl endpoint hashkv --cluster).";
+export function withCopyFirst(
+  actions: readonly Action[],
+  violations: readonly Breach[],
+): readonly Action[] {
+  if (violations.length === 0 || actions.some(({ message }) => message.startsWith("Copy ")))
+    return actions;
+  const copy =
+    "Unless a backup was restored on purpose, copy each data directory, and compare the members (etcdctl endpoint hashkv --cluster).";
   return [action("seeOtherLogs", copy), ...actions.filter(({ kind }) => kind !== "none")];
 }
 
@@ -118,17 +128,28 @@ interface Entry {
 }
 
 /** The last entry that any line shows of a member's log; null: none does. */
-export function lastEntryOf(id: string, { members }: Pick<History, "members">): (Entry & { when: string }) | null {
-  const entries = members.flatMap(({ raft }) => raft.flatMap(({ said, stamp }) => {
-    const time = timeOfDay(stamp);
-    return entriesIn(said).map((entry) => ({ ...entry, when: time === null ? "" : ` by ${time}` }));
-  }));
+export function lastEntryOf(
+  id: string,
+  { members }: Pick<History, "members">,
+): (Entry & { when: string }) | null {
+  const entries = members.flatMap(({ raft }) =>
+    raft.flatMap(({ said, stamp }) => {
+      const time = timeOfDay(stamp);
+      return entriesIn(said).map((entry) => ({
+        ...entry,
+        when: time === null ? "" : ` by ${time}`,
+      }));
+    }),
+  );
   const own = entries.filter(({ member }) => member === id);
   return own.toSorted((one, other) => other.term - one.term || other.index - one.index)[0] ?? null;
 }
 
 /** Whose logs end where, by one line. */
-function entriesIn({ kind, fields }: Member["raft"][number]["said"]): readonly (Entry & { member: string })[] {
+function entriesIn({
+  kind,
+  fields,
+}: Member["raft"][number]["said"]): readonly (Entry & { member: string })[] {
   switch (kind) {
     case "newRaft":
       return [{ member: fields.node, term: fields.lastTerm, index: fields.lastIndex }];
@@ -166,11 +187,21 @@ export function clustersIn({ members }: Pick<History, "members">): ReadonlyMap<s
   return clusters;
 }
 
-const ofData: ReadonlySet<Kind> = new Set(["dataCorrupt", "logLost", "memberRemoved", "clusterIdMismatch"]);
+const ofData: ReadonlySet<Kind> = new Set([
+  "dataCorrupt",
+  "logLost",
+  "memberRemoved",
+  "clusterIdMismatch",
+]);
 
 /** `kinds`: of the causes, the first one first. null: the logs can say nothing about the data. */
-export function dataSays(violations: readonly Breach[], kinds: readonly Kind[], told: Told): string | null {
-  if (violations[0] !== undefined) return `These logs violate a rule of Raft: ${violations[0].message}.`;
+export function dataSays(
+  violations: readonly Breach[],
+  kinds: readonly Kind[],
+  told: Told,
+): string | null {
+  if (violations[0] !== undefined)
+    return `These logs violate a rule of Raft: ${violations[0].message}.`;
   if (kinds.some((kind) => ofData.has(kind))) return holdersSay(told);
   const isAsked = kinds[0] !== "none" && kinds[0] !== "bootstrap";
   return isAsked && couldShowLoss(told.history) ? "No sign of lost or conflicting entries." : null;
@@ -197,9 +228,15 @@ function holdersSay({ history, namesOf }: Told): string | null {
     const entry = lastEntryOf(id, history);
     return entry === null ? [] : [`${whoIs(id)} had reached index ${entry.index}${entry.when}`];
   });
-  const hidden = ids.filter((id) => clusters.has(id) && lastEntryOf(id, history) === null).map(whoIs);
+  const hidden = ids
+    .filter((id) => clusters.has(id) && lastEntryOf(id, history) === null)
+    .map(whoIs);
   const hold = hidden.length > 1 ? "hold" : "holds";
-  const all = [...held.slice(0, 5), ...(hidden.length === 0 ? [] : [`what ${listed(hidden)} ${hold} is not shown`])];
-  const caveat = held.length === 0 ? "" : " These are lower bounds: the logs do not show later writes.";
+  const all = [
+    ...held.slice(0, 5),
+    ...(hidden.length === 0 ? [] : [`what ${listed(hidden)} ${hold} is not shown`]),
+  ];
+  const caveat =
+    held.length === 0 ? "" : " These are lower bounds: the logs do not show later writes.";
   return all.length === 0 ? null : `${all.join("; ").replace(/^what/, "What")}.${caveat}`;
 }

@@ -38,7 +38,9 @@ export function diagnose(history: History): Diagnosis {
   const scene = { history, story, views, unreached };
   const outages = outagesOf(views, history).map((outage) => ({
     causes: causesOfOutage(outage, scene),
-    outage, from: outage.from, to: outage.to,
+    outage,
+    from: outage.from,
+    to: outage.to,
   }));
   const all = [
     ...failuresIn(views),
@@ -47,10 +49,14 @@ export function diagnose(history: History): Diagnosis {
     ...otherClusters(story),
     ...hashicorpTroubles(scene),
     ...unheardIn(story, electionMsOf(history)),
-    ...unreached.filter((one) => !isOfFirstStart(one, outages)).map((one): Trouble => ({
-      causes: [frozenFound(one, story) ?? unreachedFound(one)],
-      outage: null, from: one.from, to: one.to,
-    })),
+    ...unreached
+      .filter((one) => !isOfFirstStart(one, outages))
+      .map((one): Trouble => ({
+        causes: [frozenFound(one, story) ?? unreachedFound(one)],
+        outage: null,
+        from: one.from,
+        to: one.to,
+      })),
     ...delaysIn(views, electionMsOf(history)),
   ];
   return { ...scene, outages, troubles: merged(all).toSorted(byWeight) };
@@ -69,12 +75,17 @@ function frozenFound(one: Unreached, { history, moments }: LogStory): FoundCause
   const own = moments.own.get(id) ?? [];
   const before = own.findLast(({ position }) => position < from.position);
   const after = own.find(({ position }) => position > from.position);
-  if (more.length > 0 || to?.ms == null || before?.line.process !== after?.line.process) return null;
+  if (more.length > 0 || to?.ms == null || before?.line.process !== after?.line.process)
+    return null;
   const electionMs = electionMsOf(history);
   if (from.ms === null || after?.ms == null || after.ms < to.ms - electionMs) return null;
   const tookMs = after.ms - from.ms;
   if (tookMs < frozenTimeouts * electionMs) return null;
-  return found("slowFollower", [id], [...lines, after], { reason: "load", error: "silent", tookMs });
+  return found("slowFollower", [id], [...lines, after], {
+    reason: "load",
+    error: "silent",
+    tookMs,
+  });
 }
 /** By then it would have campaigned, and said so. */
 const frozenTimeouts = 4;
@@ -102,7 +113,8 @@ const kindOfFailure: Readonly<Record<Failure, Kind>> = {
 };
 
 /** Errors of a start that follow from what peers, or a name service, did before. */
-const ofPeers = /could not retrieve cluster information|must include|forgot to set|failed to resolve/;
+const ofPeers =
+  /could not retrieve cluster information|must include|forgot to set|failed to resolve/;
 
 /** The first thing that a member logs about its end is the reason; later lines repeat it. */
 function failuresIn(views: readonly View[]): readonly Trouble[] {
@@ -172,7 +184,9 @@ function otherClusters({ moments, history }: LogStory): readonly Trouble[] {
 function unheardIn({ moments }: LogStory, electionMs: number): readonly Trouble[] {
   const ignored = moments.all.flatMap((moment) => {
     const said = "said" in moment.line ? moment.line.said : null;
-    return said?.kind === "leaseNotExpired" ? [{ moment, key: `${said.fields.node} ${said.fields.from}` }] : [];
+    return said?.kind === "leaseNotExpired"
+      ? [{ moment, key: `${said.fields.node} ${said.fields.from}` }]
+      : [];
   });
   return [...grouped(ignored, ({ key }) => key)].flatMap(([key, all]): readonly Trouble[] => {
     const lines = all.map(({ moment }) => moment);
@@ -187,7 +201,11 @@ function unheardIn({ moments }: LogStory, electionMs: number): readonly Trouble[
 function delaysIn(views: readonly View[], electionMs: number): readonly Trouble[] {
   return views.flatMap(({ member, delays: all }): readonly Trouble[] => {
     const delays = all.filter(({ tookMs }) => tookMs === null || tookMs >= electionMs / 10);
-    const slow = slowFound(member.id, delays, delays.some(({ wasLeader }) => wasLeader === true));
+    const slow = slowFound(
+      member.id,
+      delays,
+      delays.some(({ wasLeader }) => wasLeader === true),
+    );
     const [from, to] = [delays[0]?.moment, delays.at(-1)?.moment];
     return slow === null || from === undefined || to === undefined
       ? []
@@ -197,11 +215,26 @@ function delaysIn(views: readonly View[], electionMs: number): readonly Trouble[
 
 /** Of two troubles with the same culprit, the kind that stands first explains the other. */
 const explains: readonly Kind[] = [
-  "addressesChanged", "neverBootstrapped",
-  "dataCorrupt", "logLost", "memberRemoved", "wrongInitialCluster",
-  "clusterIdMismatch", "crashLoop", "plannedTransfer", "rejoinerWithHigherTerm",
-  "restart", "slowLeader", "slowFollower", "peersUnreachable", "linkLost",
-  "staleCandidate", "splitVote", "lostQuorum", "unknown", "bootstrap",
+  "addressesChanged",
+  "neverBootstrapped",
+  "dataCorrupt",
+  "logLost",
+  "memberRemoved",
+  "wrongInitialCluster",
+  "clusterIdMismatch",
+  "crashLoop",
+  "plannedTransfer",
+  "rejoinerWithHigherTerm",
+  "restart",
+  "slowLeader",
+  "slowFollower",
+  "peersUnreachable",
+  "linkLost",
+  "staleCandidate",
+  "splitVote",
+  "lostQuorum",
+  "unknown",
+  "bootstrap",
 ];
 const rankOf = (kind: Kind): number => {
   const rank = explains.indexOf(kind);
@@ -243,7 +276,11 @@ const worse = (one: Outage | null, other: Outage | null): Outage | null => {
 };
 
 const ofStarts: ReadonlySet<Kind> = new Set([
-  "restart", "peersUnreachable", "linkLost", "lostQuorum", "unknown",
+  "restart",
+  "peersUnreachable",
+  "linkLost",
+  "lostQuorum",
+  "unknown",
 ]);
 
 /** What begins so long after another trouble has ended has its own reason. */
@@ -255,7 +292,8 @@ function accountsFor(one: Trouble, other: Trouble): boolean {
   if (isApart(one, other) || isApart(other, one)) return false;
   const [first] = one.causes;
   const [second] = other.causes;
-  if (first.kind === "outOfSpace" || second.kind === "outOfSpace") return first.kind === second.kind;
+  if (first.kind === "outOfSpace" || second.kind === "outOfSpace")
+    return first.kind === second.kind;
   // A restart explains only why its member was not reached.
   if (first.kind === "restart" && !ofStarts.has(second.kind)) return false;
   const isKnown = one.causes.some(

@@ -48,16 +48,24 @@ export function episodesOf(
     const name = situation.namesOf([member]);
     const stable = stableIn(episode, situation);
     const times = timesOf(episode, stable !== null, situation.story);
-    const outageMs = trouble.outage.isAlone ? null : (leaderlessIn(trouble, situation)?.durationMs ?? null);
+    const outageMs = trouble.outage.isAlone
+      ? null
+      : (leaderlessIn(trouble, situation)?.durationMs ?? null);
     const asked = { situation, settings, tookMs: outageMs, ask };
     return {
-      number: at + 1, kind, message: summaryOf(episode, stable, outageMs, situation),
+      number: at + 1,
+      kind,
+      message: summaryOf(episode, stable, outageMs, situation),
       began: {
-        what, member: name, message: beginnings[what](name), ...moment.line.place,
+        what,
+        member: name,
+        message: beginnings[what](name),
+        ...moment.line.place,
         timestamp: stampText(moment.line.stamp),
       },
       ...factsOf(episode, situation),
-      stable: stable === null ? null : { leader: situation.namesOf([stable.member]), term: stable.term },
+      stable:
+        stable === null ? null : { leader: situation.namesOf([stable.member]), term: stable.term },
       outageMs,
       ...times,
       timeline: timelineOf(episode, situation.story),
@@ -77,7 +85,10 @@ const beginnings: Readonly<Record<Beginning["what"], (name: string) => string>> 
   unknown: (name) => `${name} has no leader`,
 };
 
-function episodeOf({ outage, causes }: Trouble & { readonly outage: Outage }, situation: Situation): Episode {
+function episodeOf(
+  { outage, causes }: Trouble & { readonly outage: Outage },
+  situation: Situation,
+): Episode {
   const { story, outages } = situation;
   const { isAlone, gaps, from, to } = outage;
   const [{ member, campaigns }] = gaps;
@@ -103,7 +114,9 @@ function episodeOf({ outage, causes }: Trouble & { readonly outage: Outage }, si
   const isWithin = (moment: Moment, last: number): boolean =>
     first <= moment.position && moment.position <= last && !isOther(moment);
   const end = isIsolation ? over : (next?.from.position ?? Infinity) - 1;
-  const facts = story.facts.filter(({ kind, moment }) => lengthens.has(kind) && isWithin(moment, end));
+  const facts = story.facts.filter(
+    ({ kind, moment }) => lengthens.has(kind) && isWithin(moment, end),
+  );
   const last = Math.max(over, facts.at(-1)?.moment.position ?? 0);
   const moments = story.moments.all.filter((moment) => isWithin(moment, last));
   return { kind: isIsolation ? "isolation" : "disturbance", outage, causes, began, moments, facts };
@@ -111,7 +124,13 @@ function episodeOf({ outage, causes }: Trouble & { readonly outage: Outage }, si
 
 /** An episode lasts as long as these happen. */
 const lengthens: ReadonlySet<LogFact["kind"]> = new Set([
-  "campaign", "preCampaign", "elected", "deposed", "lostQuorum", "heldLease", "falseLead",
+  "campaign",
+  "preCampaign",
+  "elected",
+  "deposed",
+  "lostQuorum",
+  "heldLease",
+  "falseLead",
 ]);
 
 function beginningOf(outage: Outage, cause: FoundCause, { history }: Situation): Beginning {
@@ -120,7 +139,8 @@ function beginningOf(outage: Outage, cause: FoundCause, { history }: Situation):
   if (begins !== "loss") return { what: begins, member, moment: from };
   const [culprit = member] = cause.members;
   if (cause.kind === "plannedTransfer") return { what: "transfer", member: culprit, moment: from };
-  if (cause.kind === "rejoinerWithHigherTerm") return { what: "return", member: culprit, moment: from };
+  if (cause.kind === "rejoinerWithHigherTerm")
+    return { what: "return", member: culprit, moment: from };
   const moment = beganWith(cause, from, electionMsOf(history));
   if (lost !== null) return { what: "leaderLost", member: lost, moment };
   return { what: campaigns.length > 0 ? "election" : "unknown", member, moment };
@@ -142,30 +162,43 @@ const round = (ms: number): number => Math.round(ms * 1000) / 1000;
 
 type Facts = Pick<
   ExplainedEpisode,
-  | "campaigns" | "preCampaigns" | "elections" | "stepDowns" | "quorumLosses"
-  | "votesIgnoredByLease" | "falseLeads"
+  | "campaigns"
+  | "preCampaigns"
+  | "elections"
+  | "stepDowns"
+  | "quorumLosses"
+  | "votesIgnoredByLease"
+  | "falseLeads"
 >;
 
 function factsOf({ facts, began }: Episode, { namesOf }: Situation): Facts {
   const nameOf = (id: string): string => namesOf([id]);
   const startMs = began.moment.ms;
   const at = ({ member, term, moment: { ms, line } }: LogFact & { readonly term: number }) => ({
-    member: nameOf(member), term, ...line.place,
+    member: nameOf(member),
+    term,
+    ...line.place,
     atMs: ms === null || startMs === null ? null : round(ms - startMs),
   });
   const campaigns = (kind: "campaign" | "preCampaign") =>
-    ofKind(kind, facts).map((fact) => ({ ...at(fact), why: fact.by === "transfer" ? fact.by : "timeout" }) as const);
+    ofKind(kind, facts).map(
+      (fact) => ({ ...at(fact), why: fact.by === "transfer" ? fact.by : "timeout" }) as const,
+    );
   return {
     campaigns: campaigns("campaign"),
     preCampaigns: campaigns("preCampaign"),
     elections: ofKind("elected", facts).map(at),
     stepDowns: ofKind("deposed", facts).map((fact) => ({
-      ...at(fact), newTerm: fact.newTerm,
+      ...at(fact),
+      newTerm: fact.newTerm,
       cause: fact.by && { message: fact.by.type, from: nameOf(fact.by.from) },
     })),
     quorumLosses: ofKind("lostQuorum", facts).map(at),
     votesIgnoredByLease: ofKind("heldLease", facts).length,
-    falseLeads: ofKind("falseLead", facts).map((fact) => ({ ...at(fact), lead: nameOf(fact.lead) })),
+    falseLeads: ofKind("falseLead", facts).map((fact) => ({
+      ...at(fact),
+      lead: nameOf(fact.lead),
+    })),
   };
 }
 
@@ -185,9 +218,7 @@ function summaryOf(
   if (stable === null) return `${work}; no leader stays to the end of these logs.`;
   const who = `${leader} (term ${stable.term})`;
   if (elections === 0) {
-    return campaigns + stepDowns === 0
-      ? `${who} stayed leader.`
-      : `${work}; ${who} leads.`;
+    return campaigns + stepDowns === 0 ? `${who} stayed leader.` : `${work}; ${who} leads.`;
   }
   const time = tookMs === null ? "" : ` after ${duration(tookMs)}`;
   const isFirst = causes[0]?.kind === "bootstrap";
@@ -231,7 +262,10 @@ function timelineOf({ began, moments }: Episode, story: LogStory): readonly Time
     return [
       {
         atMs: atMs === null || startMs === null ? null : round(atMs - startMs),
-        timestamp: stamp, member, file, line,
+        timestamp: stamp,
+        member,
+        file,
+        line,
         // The member's name stands before this.
         message: headline(facts).slice(member.length + 1, -1),
       },

@@ -10,7 +10,12 @@ import { answerFor, leaderlessIn, situationOf } from "./answer.ts";
 import { diagnose } from "./diagnosis.ts";
 import { episodesOf } from "./episode.ts";
 import type {
-  Answer, ExplainedCheck, ExplainedClock, ExplainedEpisode, ExplainedMember, ExplainedSettings,
+  Answer,
+  ExplainedCheck,
+  ExplainedClock,
+  ExplainedEpisode,
+  ExplainedMember,
+  ExplainedSettings,
   Explanation,
 } from "./explanation.ts";
 import { oldReadsOf } from "./old-reads.ts";
@@ -51,9 +56,14 @@ export function explain(history: History, options: ExplainOptions): Explanation 
     clockDifferences: clockDifferences(situation),
     checks: checksOf(history),
     sources: history.sources.map((source) => ({
-      file: source.file, lines: source.lines, raft: source.raft, server: source.server,
-      noise: source.noise, unknown: source.unknownCount,
-      formats: source.formats, warnings: source.warnings,
+      file: source.file,
+      lines: source.lines,
+      raft: source.raft,
+      server: source.server,
+      noise: source.noise,
+      unknown: source.unknownCount,
+      formats: source.formats,
+      warnings: source.warnings,
     })),
     unparsed: history.sources.flatMap(({ unknown }) => unknown.map((line) => ({ ...line }))),
     complete: missing.length === 0,
@@ -78,7 +88,11 @@ const memberOf = ({
   settings,
   processes,
 }: Member): ExplainedMember => ({
-  name, id, version, versionFrom, settings,
+  name,
+  id,
+  version,
+  versionFrom,
+  settings,
   processes: processes.map(({ pid, begins, end, first }) => ({ pid, begins, end, ...first })),
 });
 
@@ -104,7 +118,9 @@ function checksOf(history: History): readonly ExplainedCheck[] {
   return (Object.entries(checks) as [CheckName, string][]).map(([name, message]) => {
     const own = violations.filter(({ check }) => check === name);
     return {
-      name, description: message, holds: own.length === 0,
+      name,
+      description: message,
+      holds: own.length === 0,
       violations: own.map(({ message: why, evidence }) => ({ message: why, evidence })),
     };
   });
@@ -123,7 +139,8 @@ function clockSays(
   own: string,
   other: string,
 ): string {
-  if (shown === "none shown") return `No message shows the clocks of ${own} and ${other} to be apart.`;
+  if (shown === "none shown")
+    return `No message shows the clocks of ${own} and ${other} to be apart.`;
   if (shown === "unknown")
     return `No message between ${own} and ${other} is in these logs: their clocks are taken to agree.`;
   const ms = Math.round(aheadMs ?? 0);
@@ -166,7 +183,9 @@ function gapsOf(episodes: readonly ExplainedEpisode[]): readonly string[] {
     episodes.flatMap((one) => [...one.campaigns, ...one.elections].map(({ term }) => term)),
   );
   return episodes.flatMap(({ number, elections, quorumLosses, stepDowns, campaigns }) => {
-    const terms = [...elections, ...quorumLosses, ...stepDowns, ...campaigns].map(({ term }) => term);
+    const terms = [...elections, ...quorumLosses, ...stepDowns, ...campaigns].map(
+      ({ term }) => term,
+    );
     const [first, last] = [Math.min(...terms), Math.max(...terms)];
     if (terms.length === 0 || last - first > termsMax) return [];
     const all = Array.from({ length: last - first }, (_, at) => first + at);

@@ -51,7 +51,13 @@ const answer = whole({
   /** Most useful first. */
   actions: list(whole({ kind: action, message: text })),
   /** The answer in words. `scope` names logs that were left out because they belong to another cluster. */
-  summary: whole({ status: text, cause: text, action: text, dataSafety: textOrNull, scope: textOrNull }),
+  summary: whole({
+    status: text,
+    cause: text,
+    action: text,
+    dataSafety: textOrNull,
+    scope: textOrNull,
+  }),
 });
 export type Answer = Document<typeof answer>;
 
@@ -87,7 +93,12 @@ const member = whole({
   versionFrom: oneOf("line", "wording", "option", null),
   settings: whole(settings),
   processes: list(
-    whole({ pid: numberOrNull, begins: flag, end: oneOf("signal", "panic", "reboot", "memory", null), ...place }),
+    whole({
+      pid: numberOrNull,
+      begins: flag,
+      end: oneOf("signal", "panic", "reboot", "memory", null),
+      ...place,
+    }),
   ),
 });
 export type ExplainedMember = Document<typeof member>;
@@ -100,7 +111,13 @@ export type Evidence = Document<typeof evidence>;
 const at = { member: text, term: number, ...place, atMs: amountOrNull };
 const campaign = whole({ ...at, why: oneOf("timeout", "transfer") });
 
-const timelineEntry = whole({ atMs: amountOrNull, timestamp: textOrNull, member: text, message: text, ...place });
+const timelineEntry = whole({
+  atMs: amountOrNull,
+  timestamp: textOrNull,
+  member: text,
+  message: text,
+  ...place,
+});
 export type TimelineEntry = Document<typeof timelineEntry>;
 
 const cause = whole({ kind, message: text, evidence: list(evidence) });
@@ -152,7 +169,10 @@ const episode = whole({
   /** `timestamp`: as the line has it. */
   began: whole({
     what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "election", "unknown"),
-    member: text, message: text, ...place, timestamp: textOrNull,
+    member: text,
+    message: text,
+    ...place,
+    timestamp: textOrNull,
   }),
   campaigns: list(campaign),
   /** Pre-votes asked for: they raise no term. */
@@ -200,36 +220,46 @@ const check = whole({
 });
 export type ExplainedCheck = Document<typeof check>;
 
-export const explanation = document("quorate-explanation", "explanation", "What quorate explain found.", {
-  answer,
-  /** What the advice would change, by the model; null: the model does not answer that. */
-  expectedEffect: Type.Union([expectedEffect, Type.Null()]),
-  /** A read that may have returned old data; null: no line suggests it. */
-  staleReads: Type.Union([staleReads, Type.Null()]),
-  /** Where the trouble that the answer names begins; null: there is none. */
-  finding: Type.Union([whole({ ...place, episode: numberOrNull }), Type.Null()]),
-  /** Who led, in order. */
-  leadershipPeriods: list(reign),
-  members: list(member),
-  /** Named in lines, without a log. */
-  absent: list(whole({ name: text, id: text })),
-  clusterSize: numberOrNull,
-  settings: clusterSettings,
-  episodes: list(episode),
-  clockDifferences: list(clockDifference),
-  checks: list(check),
-  /** How many lines of each kind a file has. */
-  sources: list(
-    whole({
-      file: text, lines: number, raft: number, server: number, noise: number, unknown: number,
-      formats: Type.Record(text, number),
-      warnings: list(text),
-    }),
-  ),
-  /** Lines that speak of raft and could not be read: the first of each source. */
-  unparsed: list(whole({ ...place, text, why: text })),
-  /** Whether every episode has a cause; what is missing, if not. */
-  complete: flag,
-  missing: list(text),
-});
+export const explanation = document(
+  "quorate-explanation",
+  "explanation",
+  "What quorate explain found.",
+  {
+    answer,
+    /** What the advice would change, by the model; null: the model does not answer that. */
+    expectedEffect: Type.Union([expectedEffect, Type.Null()]),
+    /** A read that may have returned old data; null: no line suggests it. */
+    staleReads: Type.Union([staleReads, Type.Null()]),
+    /** Where the trouble that the answer names begins; null: there is none. */
+    finding: Type.Union([whole({ ...place, episode: numberOrNull }), Type.Null()]),
+    /** Who led, in order. */
+    leadershipPeriods: list(reign),
+    members: list(member),
+    /** Named in lines, without a log. */
+    absent: list(whole({ name: text, id: text })),
+    clusterSize: numberOrNull,
+    settings: clusterSettings,
+    episodes: list(episode),
+    clockDifferences: list(clockDifference),
+    checks: list(check),
+    /** How many lines of each kind a file has. */
+    sources: list(
+      whole({
+        file: text,
+        lines: number,
+        raft: number,
+        server: number,
+        noise: number,
+        unknown: number,
+        formats: Type.Record(text, number),
+        warnings: list(text),
+      }),
+    ),
+    /** Lines that speak of raft and could not be read: the first of each source. */
+    unparsed: list(whole({ ...place, text, why: text })),
+    /** Whether every episode has a cause; what is missing, if not. */
+    complete: flag,
+    missing: list(text),
+  },
+);
 export type Explanation = Document<typeof explanation>;

@@ -83,15 +83,23 @@ const nothing: ForCause = () => [];
 const forSlow: ForCause = ({ reason }, _, { who, multiplier }) => [
   action("lessLoad", `Check the machine of ${who}: CPU, memory, pauses of its virtual machine.`),
   ...(reason === "disk" ? [action("fasterDisk", `Give ${who} a faster disk.`)] : []),
-  action("longerElectionTimeout", `Until then, a larger ${multiplier} on all servers avoids elections.`),
+  action(
+    "longerElectionTimeout",
+    `Until then, a larger ${multiplier} on all servers avoids elections.`,
+  ),
 ];
 const seeOthers: ForCause = ({ error }, { history, namesOf }, { who, peers }) => {
   const absent = history.absent.map(({ id }) => id);
-  const whose = absent.length > 0 && absent.length <= 4 ? `the logs of ${namesOf(absent)}` : "the other servers' logs";
+  const whose =
+    absent.length > 0 && absent.length <= 4
+      ? `the logs of ${namesOf(absent)}`
+      : "the other servers' logs";
   const known = meaningOf(error, who, history);
   if (known !== null) return [action(...known.helps)];
   const around = error === null ? "" : "the lines around that error, ";
-  return [action("seeOtherLogs", `Check ${around}${whose}, and ${peers}, before you change anything.`)];
+  return [
+    action("seeOtherLogs", `Check ${around}${whose}, and ${peers}, before you change anything.`),
+  ];
 };
 
 const byCause: Readonly<Record<Kind, ForCause>> = {
@@ -109,12 +117,17 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
     leader.state === "leads"
       ? [action("fixNetwork", `Check the network of ${who}: it does not hear the leader.`)]
       : [
-          action("seeOtherLogs", `Only a server with a newer log can win. See what keeps those from it: their logs, ${peers}.`),
+          action(
+            "seeOtherLogs",
+            `Only a server with a newer log can win. See what keeps those from it: their logs, ${peers}.`,
+          ),
           action("startPeers", "Start all servers that are down."),
         ],
   falseLeadLivelock: forRejoiner,
   plannedTransfer: (cause, situation, { who }) =>
-    isGone(cause, situation) ? [action("startPeers", `Start ${who} again, if it was not meant to go.`)] : [],
+    isGone(cause, situation)
+      ? [action("startPeers", `Start ${who} again, if it was not meant to go.`)]
+      : [],
   restart: forRestart,
   bootstrap: nothing,
   clusterIdMismatch: seeOthers,
@@ -126,7 +139,10 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
     action("seeOtherLogs", `Then check with ${peers} that the others know the new address.`),
   ],
   memberRemoved: (_, _situation, { who, peers }) => [
-    action("startPeers", `If ${who} should be a member again, start or restart it: it joins by its retry_join.`),
+    action(
+      "startPeers",
+      `If ${who} should be a member again, start or restart it: it joins by its retry_join.`,
+    ),
     action("seeOtherLogs", `Until ${peers} shows it as a voter, stop no other server.`),
   ],
   logLost: (_, _situation, { who, peers }) => [
@@ -142,14 +158,23 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
     ),
   ],
   outOfSpace: (_, _situation, { who, product }) => [
-    action("startPeers", `Free space on the disk of ${who} (not in its data directory), then start ${product} there again.`),
+    action(
+      "startPeers",
+      `Free space on the disk of ${who} (not in its data directory), then start ${product} there again.`,
+    ),
   ],
   crashLoop: (_, _situation, { who, product }) => [
-    action("upgrade", `Upgrade ${who} to the newest patch release of the version of ${product} that the others run.`),
+    action(
+      "upgrade",
+      `Upgrade ${who} to the newest patch release of the version of ${product} that the others run.`,
+    ),
   ],
   addressesChanged: recovery,
   neverBootstrapped: () => [
-    action("startPeers", "Start the missing servers: there must be as many as bootstrap_expect says."),
+    action(
+      "startPeers",
+      "Start the missing servers: there must be as many as bootstrap_expect says.",
+    ),
     action(
       "fixInitialCluster",
       "If all run, check that they find each other (retry_join), and that all have the same bootstrap_expect.",
@@ -161,7 +186,12 @@ const byCause: Readonly<Record<Kind, ForCause>> = {
   none: (_, { leader }, { peers }) =>
     leader.state === "leads"
       ? []
-      : [action("seeOtherLogs", `If something is wrong, check the other servers' logs, and ${peers}.`)],
+      : [
+          action(
+            "seeOtherLogs",
+            `If something is wrong, check the other servers' logs, and ${peers}.`,
+          ),
+        ],
 };
 
 function forPeers(cause: FoundCause, situation: Situation, told: Told): readonly Action[] {
@@ -171,10 +201,17 @@ function forPeers(cause: FoundCause, situation: Situation, told: Told): readonly
   const isolated = isolatedMember(cause, situation);
   const whose = isolated === null ? who : `${situation.namesOf([isolated])} first`;
   const network = action("fixNetwork", `Check the network of ${whose}: firewall, routes, link.`);
-  const isSealed = product === "Vault" ? ", or unseal it: sealed servers refuse connections too" : "";
-  const ifDown = reason === "refused" ? isSealed : `, if ${cause.members.length > 1 ? "they are" : "it is"} down`;
+  const isSealed =
+    product === "Vault" ? ", or unseal it: sealed servers refuse connections too" : "";
+  const ifDown =
+    reason === "refused"
+      ? isSealed
+      : `, if ${cause.members.length > 1 ? "they are" : "it is"} down`;
   const start = isBack ? [] : [action("startPeers", `Start ${product} on ${who} again${ifDown}.`)];
-  const host = action("seeOtherLogs", `See that ${product} runs on ${who} by now, and check its logs for what stopped it.`);
+  const host = action(
+    "seeOtherLogs",
+    `See that ${product} runs on ${who} by now, and check its logs for what stopped it.`,
+  );
   const isRemoved = action("seeOtherLogs", `Check with ${peers} that ${who} is a voter again.`);
   switch (reason) {
     case "refused":
@@ -182,7 +219,9 @@ function forPeers(cause: FoundCause, situation: Situation, told: Told): readonly
     case "noSuchHost":
       return [action("fixNames", `Fix the name service, or the addresses of ${who}.`), ...start];
     case "certificate":
-      return [action("renewCertificates", "Check the servers' certificates: authority, names and dates.")];
+      return [
+        action("renewCertificates", "Check the servers' certificates: authority, names and dates."),
+      ];
     default:
       return [network, ...start, ...(isBack ? [isRemoved] : [])];
   }
@@ -191,18 +230,28 @@ function forPeers(cause: FoundCause, situation: Situation, told: Told): readonly
 /** Pre-vote came with hashicorp/raft 1.7. */
 function forRejoiner(_: FoundCause, situation: Situation, { product }: Told): readonly Action[] {
   const isOn = situation.history.members.some(({ settings }) => settings.preVote === true);
-  const first = product === "Nomad" ? "Nomad 1.9 or later" : `${product === "hashicorp/raft" ? "a program" : `a ${product}`} with hashicorp/raft 1.7 or later`;
+  const first =
+    product === "Nomad"
+      ? "Nomad 1.9 or later"
+      : `${product === "hashicorp/raft" ? "a program" : `a ${product}`} with hashicorp/raft 1.7 or later`;
   const network = action("fixNetwork", "Check the network between the servers.");
-  const upgrade = action("upgrade", `Upgrade to ${first}: with pre-vote a server that returns deposes nobody.`);
+  const upgrade = action(
+    "upgrade",
+    `Upgrade to ${first}: with pre-vote a server that returns deposes nobody.`,
+  );
   return isOn ? [network] : [upgrade, network];
 }
 
 function forRestart(cause: FoundCause, situation: Situation, told: Told): readonly Action[] {
   const { who, moveLeader, product } = told;
-  if (cause.error === "memory") return [action("lessLoad", `Give ${product} on ${who} more memory.`)];
-  const ended = situation.views.some(({ member, hasEnded }) => hasEnded && cause.members.includes(member.id));
+  if (cause.error === "memory")
+    return [action("lessLoad", `Give ${product} on ${who} more memory.`)];
+  const ended = situation.views.some(
+    ({ member, hasEnded }) => hasEnded && cause.members.includes(member.id),
+  );
   const stops = whatStops(cause, who);
-  if (ended) return [action("startPeers", `Start ${who} again, if it was not meant to stop.`), stops];
+  if (ended)
+    return [action("startPeers", `Start ${who} again, if it was not meant to stop.`), stops];
   if (situation.troubles[0]?.outage?.isAlone !== false) return [];
   return cause.error === "signal"
     ? [action("moveLeaderBeforeStop", `Before a planned stop of the leader, ${moveLeader}.`)]
@@ -222,11 +271,13 @@ function recovery(_: FoundCause, situation: Situation, told: Told): readonly Act
   const { history, namesOf } = situation;
   const file = buildPeersFile(history, namesOf);
   if (!file.established) {
-    const next = "Restart each server so that it logs its configuration, then explain all logs together.";
+    const next =
+      "Restart each server so that it logs its configuration, then explain all logs together.";
     return [action("seeOtherLogs", `Do not write peers.json yet: ${file.problem}. ${next}`)];
   }
   let notes = `The list is the configuration at index ${file.index}.`;
   if (file.omitted.length > 0) notes += ` It no longer contains ${namesOf(file.omitted)}.`;
-  if (file.withoutAddress.length > 0) notes += ` Fill in the address of ${namesOf(file.withoutAddress)}.`;
+  if (file.withoutAddress.length > 0)
+    notes += ` Fill in the address of ${namesOf(file.withoutAddress)}.`;
   return [recoveryOf(told.product, told.folder, `${file.json} ${notes}`)];
 }

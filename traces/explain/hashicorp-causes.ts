@@ -12,19 +12,28 @@ import type { Trouble } from "./diagnosis.ts";
 export const hashicorpTroubles = (scene: Scene): readonly Trouble[] =>
   scene.history.product === undefined
     ? []
-    : [...refusedIn(scene), ...movedIn(scene), ...ofMembers(scene, "notBootstrapped", "neverBootstrapped"), ...sealedIn(scene)];
+    : [
+        ...refusedIn(scene),
+        ...movedIn(scene),
+        ...ofMembers(scene, "notBootstrapped", "neverBootstrapped"),
+        ...sealedIn(scene),
+      ];
 
 /** Voters refuse the candidate again and again, as its log is behind. They may say nothing else. */
 function refusedIn({ story: { moments } }: Scene): readonly Trouble[] {
   const refused = moments.all.flatMap((moment) => {
     const said = "said" in moment.line ? moment.line.said : null;
-    return said?.kind === "rejectedVote" && isBehind(said.fields) ? [{ moment, from: said.fields.from }] : [];
+    return said?.kind === "rejectedVote" && isBehind(said.fields)
+      ? [{ moment, from: said.fields.from }]
+      : [];
   });
   return [...grouped(refused, ({ from }) => from)].flatMap(([from, all]): readonly Trouble[] => {
     const lines = all.map(({ moment }) => moment);
     const [first, last] = [lines[0], lines.at(-1)];
     if (first === undefined || last === undefined || lines.length < refusalsMin) return [];
-    return [{ causes: [found("staleCandidate", [from], lines)], outage: null, from: first, to: last }];
+    return [
+      { causes: [found("staleCandidate", [from], lines)], outage: null, from: first, to: last },
+    ];
   });
 }
 /** One campaign may ask twice. */
@@ -76,14 +85,23 @@ interface Shown {
 
 /** One trouble for all; it is over when they follow a leader. */
 function troubleOf(kind: Kind, all: readonly Shown[]): Trouble {
-  const lines = all.map(({ moment }) => moment).toSorted((one, other) => one.position - other.position);
+  const lines = all
+    .map(({ moment }) => moment)
+    .toSorted((one, other) => one.position - other.position);
   const ends = all.map(
     ({ view, moment }) =>
-      view.gaps.find(({ to, next }) => next !== null && (to?.position ?? 0) > moment.position)?.to ?? null,
+      view.gaps.find(({ to, next }) => next !== null && (to?.position ?? 0) > moment.position)
+        ?.to ?? null,
   );
   const positionOf = (end: Moment | null): number => end?.position ?? Infinity;
   const last = ends.toSorted((one, other) => positionOf(one) - positionOf(other)).at(-1);
-  const causes = [found(kind, all.map(({ view }) => view.member.id), lines)] as const;
+  const causes = [
+    found(
+      kind,
+      all.map(({ view }) => view.member.id),
+      lines,
+    ),
+  ] as const;
   return { causes, outage: null, from: lines[0] as Moment, to: last ?? null };
 }
 
@@ -99,13 +117,18 @@ function ofMembers(scene: Scene, event: ServerEvent["kind"], kind: Kind): readon
 function sealedIn(scene: Scene): readonly Trouble[] {
   const all = scene.views.flatMap((view) => {
     const moment = lastOf(scene, view, ["sealed", "unsealed"]);
-    const isSealed = moment !== null && "event" in moment.line && moment.line.event.kind === "sealed";
+    const isSealed =
+      moment !== null && "event" in moment.line && moment.line.event.kind === "sealed";
     return isSealed && !view.hasEnded ? [{ view, moment }] : [];
   });
   return all.length === 0 ? [] : [troubleOf("sealed", all)];
 }
 
-const lastOf = ({ story }: Scene, { member }: View, kinds: readonly ServerEvent["kind"][]): Moment | null =>
+const lastOf = (
+  { story }: Scene,
+  { member }: View,
+  kinds: readonly ServerEvent["kind"][],
+): Moment | null =>
   story.moments.own
     .get(member.id)
     ?.findLast(({ line }) => "event" in line && kinds.includes(line.event.kind)) ?? null;

@@ -43,7 +43,9 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
       case "forgotLeader": {
         const { node, lead } = said.fields;
         lose(node, stamp);
-        return lead === node ? `${nameOf(node)} no longer leads.` : `${nameOf(node)} has lost its leader, ${nameOf(lead)}.`;
+        return lead === node
+          ? `${nameOf(node)} no longer leads.`
+          : `${nameOf(node)} has lost its leader, ${nameOf(lead)}.`;
       }
       case "newRaft":
         lose(said.fields.node, stamp);
@@ -62,9 +64,12 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
     now: () => {
       // A killed leader logs nothing, so a member that lost it since then casts doubt on it.
       const all = [...members.values()];
-      const isLost = (term: number): boolean => all.some((known) => known.lead === null && known.term >= term);
+      const isLost = (term: number): boolean =>
+        all.some((known) => known.lead === null && known.term >= term);
       const led = all.filter(({ lead, term }) => lead !== null && !isLost(term));
-      const leaderless = [...members].filter(([, { lead }]) => lead === null).map(([id]) => nameOf(id));
+      const leaderless = [...members]
+        .filter(([, { lead }]) => lead === null)
+        .map(([id]) => nameOf(id));
       const [newest] = led.toSorted((one, other) => other.term - one.term);
       if (newest?.lead != null) return `${nameOf(newest.lead)} leads (term ${newest.term}).`;
       const verb = leaderless.length === 1 ? "has" : "have";

@@ -17,16 +17,25 @@ export function leaderOf(views: readonly View[], history: History): Leader {
   if (led?.lead != null) return { state: "leads", member: led.lead, term: led.term || null };
   // Only a member that has a leader logs a lease.
   const said = views.find(({ lead }) => lead === undefined)?.member.raft.at(-1)?.said;
-  if (said?.kind === "leaseNotExpired") return { state: "leads", member: null, term: said.fields.term };
+  if (said?.kind === "leaseNotExpired")
+    return { state: "leads", member: null, term: said.fields.term };
   if (views.some((view) => view.lead === undefined && isHealthy(view)))
     return { state: "leads", member: null, term: null };
-  return { state: hasNoQuorum(views, history, electionMs) ? "none" : "unknown", member: null, term: null };
+  return {
+    state: hasNoQuorum(views, history, electionMs) ? "none" : "unknown",
+    member: null,
+    term: null,
+  };
 }
 
 /** Does its last line about requests say that they are served? */
 export function isHealthy({ member, hasEnded, contacts }: View): boolean {
-  const last = member.server.findLast(({ event: { kind } }) => kind === "healthy" || kind === "requestFailed");
-  const isLostSince = contacts.some(({ to, from }) => to === null && from.line.order > (last?.order ?? 0));
+  const last = member.server.findLast(
+    ({ event: { kind } }) => kind === "healthy" || kind === "requestFailed",
+  );
+  const isLostSince = contacts.some(
+    ({ to, from }) => to === null && from.line.order > (last?.order ?? 0),
+  );
   return !hasEnded && last?.event.kind === "healthy" && !isLostSince;
 }
 
@@ -53,7 +62,11 @@ const isNotBootstrapped = ({ member, lead }: View): boolean =>
   lead == null && member.server.some(({ event }) => event.kind === "notBootstrapped");
 
 /** Do so many members follow nobody that the rest is no quorum? */
-function hasNoQuorum(views: readonly View[], { clusterSize }: History, electionMs: number): boolean {
+function hasNoQuorum(
+  views: readonly View[],
+  { clusterSize }: History,
+  electionMs: number,
+): boolean {
   if (views.length > 1 && views.every(isNotBootstrapped)) return true;
   if (clusterSize === null) return false;
   const leaderless = views.filter(

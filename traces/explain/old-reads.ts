@@ -9,7 +9,9 @@ import type { Evidence, OldReads } from "./explanation.ts";
  * with the same id (etcd#20418). A late answer may then let a deposed leader answer a later read.
  */
 const affected: Readonly<Record<string, readonly [first: number, mended: number]>> = {
-  "3.4": [20, 42], "3.5": [0, 28], "3.6": [0, 9],
+  "3.4": [20, 42],
+  "3.5": [0, 28],
+  "3.6": [0, 9],
 };
 
 /** The patch that mends this version; null: it is not affected, or not known to the patch. */
@@ -37,7 +39,11 @@ export function oldReadsOf({ members }: History): OldReads | null {
   const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
   if (first === undefined) return null;
   const { member, mended, repeated, changed } = first;
-  const evidence = (message: string, { place }: Line): Evidence => ({ message, member: member.name, ...place });
+  const evidence = (message: string, { place }: Line): Evidence => ({
+    message,
+    member: member.name,
+    ...place,
+  });
   const time = timeOfDay(changed.stamp);
   const at = time === null ? "" : ` at ${time}`;
   const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
@@ -57,7 +63,9 @@ interface RepeatedRead {
 }
 
 function repeatedBeforeChange({ id, raft, server }: Member): RepeatedRead | null {
-  const repeats = server.filter(({ text }) => text.startsWith("waiting for ReadIndex response took too long"));
+  const repeats = server.filter(({ text }) =>
+    text.startsWith("waiting for ReadIndex response took too long"),
+  );
   let lead: string | null = null;
   for (const line of raft) {
     const next = leaderIn(line);
@@ -75,5 +83,10 @@ const leaderIn = ({ said }: RaftLine): string | null =>
 
 function isSoonAfter(one: Line, other: Line): boolean {
   const isSame = one.process === other.process && one.order < other.order;
-  return isSame && one.stamp !== null && other.stamp !== null && other.stamp.ms - one.stamp.ms <= patienceMs;
+  return (
+    isSame &&
+    one.stamp !== null &&
+    other.stamp !== null &&
+    other.stamp.ms - one.stamp.ms <= patienceMs
+  );
 }

@@ -38,7 +38,8 @@ const quietTimeoutsOfProducts = 1;
 
 export function outagesOf(views: readonly View[], history: History): readonly Outage[] {
   const electionMs = electionMsOf(history);
-  const quietMs = electionMs * (history.product === undefined ? quietTimeouts : quietTimeoutsOfProducts);
+  const quietMs =
+    electionMs * (history.product === undefined ? quietTimeouts : quietTimeoutsOfProducts);
   const parts = views
     .flatMap((view) => view.gaps.flatMap((gap) => splitAtReturn(gap, views)))
     .toSorted((one, other) => one.gap.from.position - other.gap.from.position);
@@ -132,7 +133,9 @@ function outageOf({ gaps, isAlone, isReturn }: Group, views: readonly View[]): O
   const ends = counted.flatMap(({ to }) => (to === null ? [] : [to]));
   const last = ends.toSorted((one, other) => one.position - other.position).at(-1) ?? null;
   return {
-    gaps, isAlone, from: first.from,
+    gaps,
+    isAlone,
+    from: first.from,
     begins: isReturn ? "return" : first.isStart ? "start" : "loss",
     to: isOpen ? null : last,
     lost: gaps.find(({ lost }) => lost !== null)?.lost ?? null,
@@ -165,7 +168,9 @@ interface Seen {
 /** The longest time without a quorum that had a leader; null: there was always one. */
 export function withoutQuorum(outage: Span, seen: Seen): Span | null {
   const spans = timesWithoutQuorum(outage, seen, electionMsOf(seen.history) * quietTimeouts);
-  const lengths = spans.map(({ from, to }) => (to === null ? Infinity : (to.ms ?? 0) - (from.ms ?? 0)));
+  const lengths = spans.map(({ from, to }) =>
+    to === null ? Infinity : (to.ms ?? 0) - (from.ms ?? 0),
+  );
   return spans[lengths.indexOf(Math.max(...lengths))] ?? null;
 }
 
@@ -183,12 +188,17 @@ export function timesWithoutQuorum(
   const changes = views
     .filter(({ isVoter }) => isVoter)
     .flatMap((view) => {
-      const end = endsEarly(view, views, electionMsOf(history)) && !view.hasEnded ? view.last : null;
-      return view.gaps
-        .filter(({ to }) => ((to ?? end)?.position ?? Infinity) >= begin.position)
-        // The first gap afterwards counts too, as a follower notices late.
-        .filter((_, at, later) => (later[at - 1]?.from.position ?? -1) <= (over?.position ?? Infinity))
-        .map((gap) => ({ from: lostAt(gap, views), to: gap.to ?? end }));
+      const end =
+        endsEarly(view, views, electionMsOf(history)) && !view.hasEnded ? view.last : null;
+      return (
+        view.gaps
+          .filter(({ to }) => ((to ?? end)?.position ?? Infinity) >= begin.position)
+          // The first gap afterwards counts too, as a follower notices late.
+          .filter(
+            (_, at, later) => (later[at - 1]?.from.position ?? -1) <= (over?.position ?? Infinity),
+          )
+          .map((gap) => ({ from: lostAt(gap, views), to: gap.to ?? end }))
+      );
     })
     .flatMap(({ from, to }) => [{ at: from, by: 1 }, ...(to === null ? [] : [{ at: to, by: -1 }])])
     .filter(({ at }) => over === null || at.position <= over.position)
@@ -211,7 +221,9 @@ export function timesWithoutQuorum(
 function lostAt({ from, lost }: Gap, views: readonly View[]): Moment {
   const own = views
     .find(({ member }) => member.id === lost)
-    ?.gaps.findLast((gap) => gap.lost === lost && !gap.isStart && gap.from.position < from.position);
+    ?.gaps.findLast(
+      (gap) => gap.lost === lost && !gap.isStart && gap.from.position < from.position,
+    );
   const isSame = own !== undefined && (own.to === null || own.to.position > from.position);
   return isSame ? own.from : from;
 }
@@ -227,11 +239,17 @@ export type Reason = "refused" | "timeout" | "noRoute" | "noSuchHost" | "certifi
 
 /** In the words of Go's net and crypto/tls, and of the operating system: the most specific reason first. */
 const reasons: readonly (readonly [Reason, RegExp])[] = [
-  ["certificate", /x509|certificate|any of DNSNames|TLS handshake$|oversized record|to HTTPS client|malformed HTTP/i],
+  [
+    "certificate",
+    /x509|certificate|any of DNSNames|TLS handshake$|oversized record|to HTTPS client|malformed HTTP/i,
+  ],
   ["noSuchHost", /\blookup |name resolution/],
   ["noRoute", /no route to host|(?:network|host) is unreachable|host is down/],
   ["refused", /connection refused|actively refused/],
-  ["timeout", /timeout|timed out|deadline exceeded|did not properly respond|^Get .*request canceled/i],
+  [
+    "timeout",
+    /timeout|timed out|deadline exceeded|did not properly respond|^Get .*request canceled/i,
+  ],
   ["reset", /reset by peer|broken pipe|connection aborted|EOF/],
 ];
 
@@ -268,7 +286,10 @@ export interface Unreached {
 /** A killed process logs nothing. But afterwards its host refuses connections, as long as it does not run. */
 export const withKilled = (views: readonly View[]): readonly View[] =>
   views.map((view) => {
-    const { member: { id }, last } = view;
+    const {
+      member: { id },
+      last,
+    } = view;
     const isRefused = views.some(({ contacts }) =>
       contacts.some(({ peer, to, from, errors }) => {
         const isLater = from.position > (last?.position ?? Infinity);
@@ -313,7 +334,8 @@ function belongs(before: LostContact, contact: LostContact): boolean {
   const isMeanwhile = before.to === null || before.to.position > contact.from.position;
   if (!isSamePair || !isMeanwhile) return false;
   // If the reason is the same and both still last, it is one trouble, whenever each began.
-  const isSameState = before.to === null && contact.to === null && reasonFor(before) === reasonFor(contact);
+  const isSameState =
+    before.to === null && contact.to === null && reasonFor(before) === reasonFor(contact);
   return apart === null || apart <= togetherMs || before.peer === contact.peer || isSameState;
 }
 
@@ -354,7 +376,9 @@ function unreachedIn(group: readonly LostContact[], views: readonly View[]): Unr
 function culpritsOf(group: readonly LostContact[], views: readonly View[]): readonly string[] {
   const reporters = [...new Set(group.map(({ member }) => member))];
   const isolated = reporters.filter((reporter) => {
-    const peers = new Set(group.filter(({ member }) => member === reporter).map(({ peer }) => peer));
+    const peers = new Set(
+      group.filter(({ member }) => member === reporter).map(({ peer }) => peer),
+    );
     return peers.size > 1 && othersHadLeader(reporter, group, views);
   });
   const blamed = group.filter(({ member }) => !isolated.includes(member)).map(({ peer }) => peer);

@@ -40,13 +40,17 @@ export function buildPeersFile(
   for (const member of history.members) {
     const configuration = findCurrentConfiguration(member);
     if (configuration === null || configuration.servers.length === 0)
-      return refuse(`the log of ${formatNames([member.id])} does not show its current configuration`);
+      return refuse(
+        `the log of ${formatNames([member.id])} does not show its current configuration`,
+      );
     stored.set(member.id, configuration);
   }
   const [latest, ...older] = [...stored.values()].toSorted((a, b) => b.index - a.index);
   if (latest === undefined) return refuse("no log shows a configuration");
   const { index, servers } = latest;
-  if (older.some((other) => other.index === index && membershipKey(other) !== membershipKey(latest)))
+  if (
+    older.some((other) => other.index === index && membershipKey(other) !== membershipKey(latest))
+  )
     return refuse(`the logs disagree about the configuration at index ${index}`);
 
   const listed = servers.map(({ id }) => id);
@@ -74,7 +78,9 @@ export function buildPeersFile(
 function findCurrentConfiguration({ server, raft }: Member): Configuration | null {
   const start = server.findLast(({ event }) => event.kind === "configured");
   if (start?.event.kind !== "configured") return null;
-  const hadLeader = raft.some(({ order, said }) => order > start.order && leaderLines.has(said.kind));
+  const hadLeader = raft.some(
+    ({ order, said }) => order > start.order && leaderLines.has(said.kind),
+  );
   return hadLeader ? null : start.event;
 }
 
@@ -82,5 +88,8 @@ function findCurrentConfiguration({ server, raft }: Member): Configuration | nul
 const leaderLines = new Set(["becameLeader", "lostLeader"]);
 
 function membershipKey({ servers }: Configuration): string {
-  return servers.map(({ raftId, isVoter }) => `${raftId} ${isVoter}`).toSorted().join();
+  return servers
+    .map(({ raftId, isVoter }) => `${raftId} ${isVoter}`)
+    .toSorted()
+    .join();
 }

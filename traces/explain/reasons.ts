@@ -32,7 +32,10 @@ const timeoutsBefore = 3;
 /** A process that stops closes its connections soon after it has transferred leadership. */
 const stopsWithinMs = 3000;
 
-export function causesOfOutage(outage: Outage, scene: Scene): readonly [FoundCause, ...FoundCause[]] {
+export function causesOfOutage(
+  outage: Outage,
+  scene: Scene,
+): readonly [FoundCause, ...FoundCause[]] {
   const context = contextOf(outage, scene);
   const causes = (outage.isAlone ? causesForOne : causesForAll)
     .map((cause) => cause(context))
@@ -65,7 +68,8 @@ const causesForAll: readonly CauseOf[] = [
   lostQuorum,
 ];
 const causesForOne: readonly CauseOf[] = [
-  (context) => (ofKind("campaign", context.facts)[0]?.by === "transfer" ? handedOver(context) : null),
+  (context) =>
+    ofKind("campaign", context.facts)[0]?.by === "transfer" ? handedOver(context) : null,
   (context) => slow(context, context.gaps[0].member, false),
   campaignedBefore,
   (context) => (context.gaps[0].isStart ? restarted(context) : null),
@@ -81,12 +85,15 @@ function contextOf(outage: Outage, scene: Scene): Context {
   const startMs = outage.from.ms === null ? null : outage.from.ms - timeoutsBefore * electionMs;
   const isNear = ({ ms, position }: Moment): boolean => {
     const isLate = outage.to !== null && position > outage.to.position;
-    if (ms === null || startMs === null) return !isLate && position >= outage.from.position - nearMax;
+    if (ms === null || startMs === null)
+      return !isLate && position >= outage.from.position - nearMax;
     return !isLate && ms >= startMs;
   };
   const near = all.filter(isNear);
   return {
-    ...outage, scene, electionMs,
+    ...outage,
+    scene,
+    electionMs,
     raft: near.filter((moment): moment is RaftMoment => "said" in moment.line),
     server: near.filter((moment): moment is ServerMoment => "event" in moment.line),
     facts: scene.story.facts.filter(({ moment }) => isNear(moment)),
@@ -122,7 +129,9 @@ function handedOver(context: Context): FoundCause | null {
     ({ members, from }) =>
       members.includes(lost) &&
       from.position > to.position &&
-      from.ms !== null && to.ms !== null && from.ms - to.ms < stopsWithinMs,
+      from.ms !== null &&
+      to.ms !== null &&
+      from.ms - to.ms < stopsWithinMs,
   );
   return hasWaited || ended === undefined ? null : found("plannedTransfer", [lost], ended.lines);
 }
@@ -155,17 +164,24 @@ const depositions = ({ facts }: Context): readonly Deposed[] =>
 const rejoinerOf = (all: readonly Deposed[]): FoundCause | null =>
   all[0] === undefined
     ? null
-    : found("rejoinerWithHigherTerm", [all[0].by], all.map(({ line }) => line));
+    : found(
+        "rejoinerWithHigherTerm",
+        [all[0].by],
+        all.map(({ line }) => line),
+      );
 
 /** The member had been away, and raised its term alone. */
 function rejoinedFromAway(context: Context): FoundCause | null {
   return rejoinerOf(
     depositions(context).filter(({ by, line }) => {
-      const isBefore = ({ from }: { readonly from: Moment }): boolean => from.position < line.position;
+      const isBefore = ({ from }: { readonly from: Moment }): boolean =>
+        from.position < line.position;
       const campaigned = viewIn(context, by)?.gaps.some(
         (gap) => isBefore(gap) && gap.campaigns.length > (gap.returns === null ? 1 : 0),
       );
-      const wasGone = context.scene.unreached.some((one) => one.members.includes(by) && isBefore(one));
+      const wasGone = context.scene.unreached.some(
+        (one) => one.members.includes(by) && isBefore(one),
+      );
       return campaigned === true || wasGone;
     }),
   );
@@ -173,13 +189,17 @@ function rejoinedFromAway(context: Context): FoundCause | null {
 
 /** Its own log shows it: a leader that has far fewer terms reaches it. */
 function cameBack({ raft, facts }: Context): FoundCause | null {
-  const campaigned = new Set(ofKind("campaign", facts).map(({ member, term }) => `${member} ${term}`));
+  const campaigned = new Set(
+    ofKind("campaign", facts).map(({ member, term }) => `${member} ${term}`),
+  );
   const lines = raft.filter(({ line: { said } }) => {
     if (said.kind !== "lowerTerm" || !namesLeader(said.fields.type)) return false;
     const { node, term, messageTerm } = said.fields;
     return term > messageTerm + 1 && campaigned.has(`${node} ${term}`);
   });
-  return lines[0] === undefined ? null : found("rejoinerWithHigherTerm", [lines[0].member.id], lines);
+  return lines[0] === undefined
+    ? null
+    : found("rejoinerWithHigherTerm", [lines[0].member.id], lines);
 }
 
 /** Every election begins with a vote request at the next term, so that alone proves nothing. */
@@ -242,7 +262,8 @@ function unreached(context: Context): FoundCause | null {
   const near = context.scene.unreached.filter((one) => {
     // A lost member is noticed only when its connections time out, which may take a while.
     const isBefore = gaps.some(({ to }) => to === null || one.from.position <= to.position);
-    const isStill = one.to === null || one.to.position >= from.position || isSoon(one, from, electionMs);
+    const isStill =
+      one.to === null || one.to.position >= from.position || isSoon(one, from, electionMs);
     const isConcerned = [...one.reporters, ...one.members].some((id) => without.has(id));
     return isBefore && isStill && isConcerned;
   });
@@ -262,7 +283,8 @@ function stoodStill({ lost, from, gaps, electionMs, scene }: Context): FoundCaus
     ({ member, moment }) => member === lost && moment.position > from.position,
   )?.moment;
   const successions = gaps.flatMap(({ member, to }) => (member === lost ? [] : (to?.ms ?? [])));
-  if (lost === null || woke?.ms == null || from.ms === null || successions.length === 0) return null;
+  if (lost === null || woke?.ms == null || from.ms === null || successions.length === 0)
+    return null;
   // Clocks of two hosts may differ a little.
   if (woke.ms - Math.min(...successions) < electionMs / 5) return null;
   const tookMs = electionMs + woke.ms - from.ms;
@@ -273,7 +295,13 @@ function stoodStill({ lost, from, gaps, electionMs, scene }: Context): FoundCaus
 function falseLeads({ facts, from }: Context): FoundCause | null {
   const own = ofKind("falseLead", facts).filter(({ moment }) => moment.position >= from.position);
   const lines = own.map(({ moment }) => moment);
-  return own.length < 2 ? null : found("falseLeadLivelock", own.map(({ lead }) => lead), lines);
+  return own.length < 2
+    ? null
+    : found(
+        "falseLeadLivelock",
+        own.map(({ lead }) => lead),
+        lines,
+      );
 }
 
 /** A candidate campaigns again and again with a log that cannot win, and raises the term each time. */
@@ -281,10 +309,15 @@ function staleCandidate({ facts }: Context): FoundCause | null {
   // The rejection of a pre-vote has no term.
   const stale = ofKind("rejected", facts).filter(({ isBehind, term }) => isBehind && term !== null);
   const byCandidate = grouped(stale, ({ candidate }) => candidate);
-  const termsOf = (all: Readonly<typeof stale>): number => new Set(all.map(({ term }) => term)).size;
+  const termsOf = (all: Readonly<typeof stale>): number =>
+    new Set(all.map(({ term }) => term)).size;
   const [worst] = [...byCandidate].toSorted(([, one], [, other]) => termsOf(other) - termsOf(one));
   if (worst === undefined || termsOf(worst[1]) < 2) return null;
-  return found("staleCandidate", [worst[0]], worst[1].map(({ moment }) => moment));
+  return found(
+    "staleCandidate",
+    [worst[0]],
+    worst[1].map(({ moment }) => moment),
+  );
 }
 
 /** A member that rejects a request because it voted for itself is a candidate of the same term. */
@@ -313,18 +346,37 @@ function splitVote({ raft }: Context): FoundCause | null {
 
 /** Members with empty logs elect the first leader, in one of the first terms, or are about to. */
 function firstStart(context: Context): FoundCause | null {
-  const { raft, server, lost, next, gaps, electionMs, scene: { views } } = context;
-  const announced = server.filter(({ line: { event } }) => event.kind === "started" && event.how === "new");
-  const empty = raft.some(({ line }) => line.said.kind === "newRaft") ? raft.filter(isFirstStart) : announced;
+  const {
+    raft,
+    server,
+    lost,
+    next,
+    gaps,
+    electionMs,
+    scene: { views },
+  } = context;
+  const announced = server.filter(
+    ({ line: { event } }) => event.kind === "started" && event.how === "new",
+  );
+  const empty = raft.some(({ line }) => line.said.kind === "newRaft")
+    ? raft.filter(isFirstStart)
+    : announced;
   const isEarly = gaps.every(({ termBefore, termAfter }) => termBefore <= 1 && termAfter <= 2);
   const isElected = next !== null || raft.some(({ line }) => line.said.kind === "becameLeader");
-  const isWaiting = gaps.every((gap) => gap.campaigns.length === 0 && lengthOf(gap, views) < 2 * electionMs);
+  const isWaiting = gaps.every(
+    (gap) => gap.campaigns.length === 0 && lengthOf(gap, views) < 2 * electionMs,
+  );
   if ((lost !== null && !isInitialized(gaps)) || (empty.length === 0 && !isEarly)) return null;
-  if (!isElected) return isWaiting && empty.length > 0 ? found("bootstrap", [], empty, { error: "waiting" }) : null;
+  if (!isElected)
+    return isWaiting && empty.length > 0
+      ? found("bootstrap", [], empty, { error: "waiting" })
+      : null;
   // The first leader has term 2. A member that joins later hears of a higher one, or of any before its own.
   const joined = raft.filter(
     ({ line: { said } }) =>
-      said.kind === "higherTerm" && said.fields.term < 2 && said.fields.messageTerm > 2 * said.fields.term,
+      said.kind === "higherTerm" &&
+      said.fields.term < 2 &&
+      said.fields.messageTerm > 2 * said.fields.term,
   );
   const isJoined = gaps.every(({ member }) => joined.some((moment) => moment.member.id === member));
   return found("bootstrap", [], empty, { error: isJoined ? "joined" : null });
@@ -345,7 +397,13 @@ function campaignedBefore({ raft }: Context): FoundCause | null {
     if (said.kind !== "newRaft") return false;
     return said.fields.lastIndex > 0 && said.fields.term - said.fields.lastTerm > vainTermsMin;
   });
-  return lines.length === 0 ? null : found("lostQuorum", lines.map(({ member }) => member.id), lines);
+  return lines.length === 0
+    ? null
+    : found(
+        "lostQuorum",
+        lines.map(({ member }) => member.id),
+        lines,
+      );
 }
 const vainTermsMin = 10;
 
@@ -362,7 +420,12 @@ function restartFound(starts: readonly Moment[]): FoundCause {
     members.every(({ processes }) => processes.some(({ end }) => end === how));
   const wereSeen = starts.some(({ line }) => line.process > 0);
   const error = ["signal", "reboot", "memory"].find(haveAll) ?? (wereSeen ? "silent" : null);
-  return found("restart", members.map(({ id }) => id), starts, { error });
+  return found(
+    "restart",
+    members.map(({ id }) => id),
+    starts,
+    { error },
+  );
 }
 
 /** A cluster of one elects itself at every start. */
@@ -382,7 +445,8 @@ function unheardIn({ member, campaigns }: Gap, { facts, scene }: Context): reado
   const byCampaign = grouped(heard, ({ moment }) =>
     campaigns.findLast(({ position }) => position < moment.position),
   );
-  const listenersOf = (one: Moment): number => new Set(byCampaign.get(one)?.map((fact) => fact.member)).size;
+  const listenersOf = (one: Moment): number =>
+    new Set(byCampaign.get(one)?.map((fact) => fact.member)).size;
   return campaigns.filter((one) => listenersOf(one) < othersNeeded);
 }
 

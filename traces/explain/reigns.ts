@@ -30,11 +30,18 @@ export function reignsOf(situation: Situation): readonly Reign[] {
   const elections = ofKind("elected", story.facts);
   const without = timesWithout(situation, begin);
   const isLed = ({ position }: Moment): boolean =>
-    without.every(({ from, to }) => position < from.position || position > (to?.position ?? Infinity));
+    without.every(
+      ({ from, to }) => position < from.position || position > (to?.position ?? Infinity),
+    );
   const changes = [
     ...elections
       .filter(({ moment }) => isLed(moment))
-      .map(({ member, term, moment }): Change => ({ at: moment, leader: member, term, durationMs: null })),
+      .map(({ member, term, moment }): Change => ({
+        at: moment,
+        leader: member,
+        term,
+        durationMs: null,
+      })),
     ...without.flatMap(({ from, to, durationMs }): readonly Change[] => {
       const none = { at: from, leader: null, term: null, durationMs };
       if (to === null) return [none];
@@ -50,9 +57,19 @@ export function reignsOf(situation: Situation): readonly Reign[] {
       : lostAt(first, situation, changes[1]?.at ?? null);
   const isKnown = before.leader !== null && first?.at !== begin;
   return [...(isKnown ? [{ ...before, at: begin, durationMs: null }] : []), ...changes].map(
-    ({ at: { line: { place } }, leader, term, durationMs }) => ({
+    ({
+      at: {
+        line: { place },
+      },
+      leader,
+      term,
+      durationMs,
+    }) => ({
       leader: leader === null ? null : namesOf([leader]),
-      term, durationMs, file: place.file, line: place.line,
+      term,
+      durationMs,
+      file: place.file,
+      line: place.line,
     }),
   );
 }
@@ -63,7 +80,9 @@ function timesWithout(situation: Situation, begin: Moment): readonly Without[] {
   const elected = ofKind("elected", story.facts).findLast(({ member }) => member === leader.member);
   const without = (trouble: Trouble): readonly Without[] => {
     const found = trouble.outage?.isAlone === false ? leaderlessIn(trouble, situation) : null;
-    return found === null ? [] : [{ ...found, to: found.to ?? trouble.to ?? elected?.moment ?? null }];
+    return found === null
+      ? []
+      : [{ ...found, to: found.to ?? trouble.to ?? elected?.moment ?? null }];
   };
   // A single log speaks for its member alone.
   if (views.length === 1) return outages.flatMap(without);
@@ -88,7 +107,9 @@ function lostAt(
 ): Pick<Change, "leader" | "term"> {
   const gaps = views
     .flatMap((view) => view.gaps)
-    .filter(({ from }) => from.position >= at.position && from.position <= (to?.position ?? Infinity));
+    .filter(
+      ({ from }) => from.position >= at.position && from.position <= (to?.position ?? Infinity),
+    );
   const isLoss = leader === null && gaps.every(({ from, isStart }) => !isStart || from !== at);
   const gap = isLoss ? gaps.find(({ lost }) => lost !== null) : undefined;
   const lost = gap?.lost ?? null;

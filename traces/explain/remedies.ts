@@ -7,7 +7,14 @@ import { duration } from "../trace/narrate.ts";
 import { actionsFor, versionOf } from "./actions.ts";
 import type { Situation } from "./actions.ts";
 import type { FoundCause, Kind } from "./cause.ts";
-import type { ActionKind, Answer, ExplainedSettings, Gain, ModelOdds, Remedy } from "./explanation.ts";
+import type {
+  ActionKind,
+  Answer,
+  ExplainedSettings,
+  Gain,
+  ModelOdds,
+  Remedy,
+} from "./explanation.ts";
 
 /** A member's return under some variant and settings. */
 export interface ModelQuestion {
@@ -32,7 +39,11 @@ export interface EpisodeFacts {
 }
 
 /** Causes that the model covers: a member returns with a higher term and a log that is behind. */
-const ofReturns: readonly Kind[] = ["rejoinerWithHigherTerm", "staleCandidate", "falseLeadLivelock"];
+const ofReturns: readonly Kind[] = [
+  "rejoinerWithHigherTerm",
+  "staleCandidate",
+  "falseLeadLivelock",
+];
 
 /** Why an action helps against them. */
 const whyItHelps: Partial<Readonly<Record<ActionKind, string>>> = {
@@ -64,7 +75,10 @@ function modelOf(action: ActionKind, asked: EpisodeFacts): Remedy["model"] {
   const { ask, settings, situation } = asked;
   const question = questionOf(action, asked);
   if (question === null || ask === null) return null;
-  const now = ask({ ...question, variant: variantFor(versionIn(situation), settings) ?? "etcd-3.1.4" });
+  const now = ask({
+    ...question,
+    variant: variantFor(versionIn(situation), settings) ?? "etcd-3.1.4",
+  });
   const then = ask(question);
   return now === null || then === null ? null : { now, then };
 }
@@ -73,7 +87,10 @@ const versionIn = ({ history }: Situation): string | null =>
   history.members.find((member) => member.version !== null)?.version ?? null;
 
 /** How would the same return go after the action? null: the model has no such action. */
-function questionOf(action: ActionKind, { situation, settings, tookMs }: EpisodeFacts): ModelQuestion | null {
+function questionOf(
+  action: ActionKind,
+  { situation, settings, tookMs }: EpisodeFacts,
+): ModelQuestion | null {
   const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
   const isOld = (versionOf(situation) ?? 0) < 304;
   const variants: Partial<Record<ActionKind, string | null>> = {
@@ -83,19 +100,24 @@ function questionOf(action: ActionKind, { situation, settings, tookMs }: Episode
       : variantFor(versionIn(situation), { preVote: true, tickAdvance }),
   };
   const variant = variants[action] ?? null;
-  return variant === null ? null : {
-    variant,
-    scenario: "rejoin",
-    members: situation.history.clusterSize === 5 ? 5 : 3,
-    electionTick: electionTick ?? estimated?.electionTick ?? etcdDefaults.electionTick,
-    tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
-    tookMs,
-  };
+  return variant === null
+    ? null
+    : {
+        variant,
+        scenario: "rejoin",
+        members: situation.history.clusterSize === 5 ? 5 : 3,
+        electionTick: electionTick ?? estimated?.electionTick ?? etcdDefaults.electionTick,
+        tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
+        tookMs,
+      };
 }
 
 /** How long such a return takes once the advice is followed; null: the model does not answer that. */
 export function gainOf({ cause, actions }: Answer, asked: EpisodeFacts): Gain | null {
-  const { settings: { electionMs, estimated }, situation } = asked;
+  const {
+    settings: { electionMs, estimated },
+    situation,
+  } = asked;
   const isAdvised = actions.some(({ kind }) => kind === "enablePreVote");
   const isOfModel = returnsOnce.includes(cause.kind) && situation.history.clusterSize !== null;
   const question = isAdvised && isOfModel ? questionOf("enablePreVote", asked) : null;

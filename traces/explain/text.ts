@@ -3,7 +3,12 @@
 import { citationFor } from "./citation.ts";
 import type { Citation } from "./citation.ts";
 import type {
-  Evidence, ExplainedEpisode, ExplainedSettings, Explanation, ModelOdds, TimelineEntry,
+  Evidence,
+  ExplainedEpisode,
+  ExplainedSettings,
+  Explanation,
+  ModelOdds,
+  TimelineEntry,
 } from "./explanation.ts";
 
 export interface Sentence {
@@ -16,7 +21,11 @@ export interface Sentence {
  * The short answer: who leads, why, what to do and what that gains, whether data were lost, and whether a
  * read may have returned old data.
  */
-export function sentencesOf({ answer, expectedEffect, staleReads }: Explanation): readonly Sentence[] {
+export function sentencesOf({
+  answer,
+  expectedEffect,
+  staleReads,
+}: Explanation): readonly Sentence[] {
   const { status, cause, action, dataSafety, scope } = answer.summary;
   const texts = {
     "": status,
@@ -66,7 +75,10 @@ export function markdownOf(explanation: Explanation): string {
       return { message: label === "" ? text : `${label}: ${text}` };
     }),
   ];
-  return [...answer, ...reportOf(explanation)].flatMap((part) => [...inMarkdown(part), ""]).join("\n").trimEnd();
+  return [...answer, ...reportOf(explanation)]
+    .flatMap((part) => [...inMarkdown(part), ""])
+    .join("\n")
+    .trimEnd();
 }
 
 /** A part of the report, in either format. */
@@ -82,9 +94,15 @@ function reportOf(explanation: Explanation): readonly Part[] {
   const { sources, unparsed, staleReads } = explanation;
   const citation = citationFor(explanation);
   const broken = checks.flatMap(({ name, description, violations }) =>
-    violations.slice(0, breachesShown).map((breach) =>
-      [`${name}: ${breach.message}. ${description}`, ...breach.evidence.map(cited(citation))] as const,
-    ),
+    violations
+      .slice(0, breachesShown)
+      .map(
+        (breach) =>
+          [
+            `${name}: ${breach.message}. ${description}`,
+            ...breach.evidence.map(cited(citation)),
+          ] as const,
+      ),
   );
   const whose = (file: string): string => {
     const own = citation.membersIn(file);
@@ -104,11 +122,19 @@ function reportOf(explanation: Explanation): readonly Part[] {
     ...episodes.flatMap((episode) => episodeParts(episode, citation)),
     ...(staleReads === null
       ? []
-      : [{ title: "Reads", items: [[staleReads.message, ...staleReads.evidence.map(cited(citation))] as const] }]),
+      : [
+          {
+            title: "Reads",
+            items: [[staleReads.message, ...staleReads.evidence.map(cited(citation))] as const],
+          },
+        ]),
     broken.length === 0
       ? { message: "Safety: every check of the history holds." }
       : { title: "SAFETY VIOLATED", items: broken },
-    ...list("Clocks", clockDifferences.filter(({ shown }) => shown !== "none shown").map(({ message }) => message)),
+    ...list(
+      "Clocks",
+      clockDifferences.filter(({ shown }) => shown !== "none shown").map(({ message }) => message),
+    ),
     ...list("Read", [
       ...sources.map(
         ({ file, lines, raft, server, noise, unknown }) =>
@@ -127,11 +153,13 @@ const breachesShown = 10;
 
 const cited =
   ({ named, place }: Citation) =>
-  (evidence: Evidence): string => `${named(evidence.message)} (${place(evidence)})`;
+  (evidence: Evidence): string =>
+    `${named(evidence.message)} (${place(evidence)})`;
 
 function settingsText(settings: ExplainedSettings): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
-  const onOff = (value: boolean | null): string => (value === null ? "unknown" : value ? "on" : "off");
+  const onOff = (value: boolean | null): string =>
+    value === null ? "unknown" : value ? "on" : "off";
   const isSaid = heartbeatMs !== null && electionMs !== null;
   const timing = isSaid
     ? `heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms (${electionTick} ticks)`
@@ -148,15 +176,26 @@ function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly P
   const now = remedies.find(({ model }) => model !== null)?.model?.now;
   const helps = remedies.map(
     ({ message: what, model }) =>
-      [model === null ? what : `${what} If a higher term still comes back: ${oddsText(model.then)}.`] as const,
+      [
+        model === null
+          ? what
+          : `${what} If a higher term still comes back: ${oddsText(model.then)}.`,
+      ] as const,
   );
   return [
     { heading: `${number}. ${message}` },
     { message: `Began${at}: ${cited(citation)(began)}.` },
     { head: ["time", "line", "event"], rows: timelineRows(episode.timeline, citation) },
-    { title: "Why", items: causes.map((cause) => [cause.message, ...cause.evidence.map(cited(citation))] as const) },
+    {
+      title: "Why",
+      items: causes.map(
+        (cause) => [cause.message, ...cause.evidence.map(cited(citation))] as const,
+      ),
+    },
     ...(helps.length === 0 ? [] : [{ title: "What helps", items: helps }]),
-    ...(now === undefined ? [] : [{ message: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
+    ...(now === undefined
+      ? []
+      : [{ message: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
   ];
 }
 
@@ -213,17 +252,26 @@ function inText(part: Part): readonly string[] {
     ]);
     return [`${part.title}:`, ...items];
   }
-  const widths = part.head.map((_, at) => Math.max(...part.rows.map((row) => row[at]?.length ?? 0)));
+  const widths = part.head.map((_, at) =>
+    Math.max(...part.rows.map((row) => row[at]?.length ?? 0)),
+  );
   // Only the last column has sentences.
   return part.rows.flatMap((row) => {
-    const cells = row.slice(0, -1).map((cell, at) => cell.padEnd(Math.min(cellMax, widths[at] ?? 0)));
+    const cells = row
+      .slice(0, -1)
+      .map((cell, at) => cell.padEnd(Math.min(cellMax, widths[at] ?? 0)));
     const before = cells.map((cell) => `${cell}  `).join("");
     return wrapped(row.at(-1) ?? "", before, " ".repeat(before.length));
   });
 }
 
 /** Breaks a text into lines; `first` and `rest` stand before the first line and the others. */
-export function wrapped(text: string, first: string, rest: string, columns = width): readonly string[] {
+export function wrapped(
+  text: string,
+  first: string,
+  rest: string,
+  columns = width,
+): readonly string[] {
   const lines = [first];
   let isEmpty = true;
   for (const word of text.split(" ")) {

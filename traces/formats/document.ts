@@ -6,13 +6,40 @@ import type { Static } from "typebox";
 import type { Budgets } from "../../model/cluster/regime.ts";
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 import {
-  action, budgetFields, electionTick, identity, operatorStep, memberOverrides, configFields, ruleFields, rules, scenario,
-  size, pauseTicks, startingFields, tickMs,
+  action,
+  budgetFields,
+  electionTick,
+  identity,
+  operatorStep,
+  memberOverrides,
+  configFields,
+  ruleFields,
+  rules,
+  scenario,
+  size,
+  pauseTicks,
+  startingFields,
+  tickMs,
 } from "./model-schema.ts";
 import type { EnvironmentFields, MemberFields, SentMessage } from "./model-schema.ts";
 import {
-  amountOrNull, closed, count, countOrNull, counts, document, hash, name, nameOrNull,
-  pairOf, probability, run, text, textOrNull, verdict, whole, word,
+  amountOrNull,
+  closed,
+  count,
+  countOrNull,
+  counts,
+  document,
+  hash,
+  name,
+  nameOrNull,
+  pairOf,
+  probability,
+  run,
+  text,
+  textOrNull,
+  verdict,
+  whole,
+  word,
 } from "./shared-types.ts";
 import type { Document } from "./shared-types.ts";
 
@@ -55,42 +82,47 @@ export interface InitialState {
 const traceKind = word("counterexample", "lasso", "witness", "walk");
 export type TraceKind = Static<typeof traceKind>;
 
-export const trace = document("quorate-trace", "trace", "A run of the model, step by step, with all that a replay needs.", {
-  kind: traceKind,
-  variant: name,
-  /** In full, so that a variant from a user's file can be replayed too. */
-  rules,
-  scenario: name,
-  scenarioSettings: scenario,
-  ...configFields,
-  property: name,
-  /** The file of a user's own property; a replay needs it again. */
-  propertyFrom: optional(name),
-  /** Why the last state violates the property, or what a lasso, witness or walk shows. */
-  reason: text,
-  members: Type.Array(identity, { minItems: 1, maxItems: 7 }),
-  initial: Type.Unsafe<InitialState>(object),
-  steps: Type.Array(traceStep),
-  /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
-  loop: optional(count),
-  loopIterations: optional(Type.Literal(2)),
-  /** For a counterexample that continues after the violation: the index of the violating step. */
-  violatedAt: optional(count),
-  /** For a trace that `validate` found: how it relates to the logs. */
-  history: optional(
-    whole({
-      matchedLines: count,
-      /** How late a tick or a log line was allowed to be. */
-      toleranceMs: count,
-      /** The time of each step since the initial state. */
-      stepTimesMs: Type.Array(count),
-      /** By member: what its clock read in the initial state, on the scale of its log's timestamps. */
-      clockStartMs: Type.Record(Type.String(), Type.Number()),
-      /** The location of each matched line, and the index of the step that prints it. */
-      lines: Type.Array(whole({ step: count, file: text, line: count })),
-    }),
-  ),
-});
+export const trace = document(
+  "quorate-trace",
+  "trace",
+  "A run of the model, step by step, with all that a replay needs.",
+  {
+    kind: traceKind,
+    variant: name,
+    /** In full, so that a variant from a user's file can be replayed too. */
+    rules,
+    scenario: name,
+    scenarioSettings: scenario,
+    ...configFields,
+    property: name,
+    /** The file of a user's own property; a replay needs it again. */
+    propertyFrom: optional(name),
+    /** Why the last state violates the property, or what a lasso, witness or walk shows. */
+    reason: text,
+    members: Type.Array(identity, { minItems: 1, maxItems: 7 }),
+    initial: Type.Unsafe<InitialState>(object),
+    steps: Type.Array(traceStep),
+    /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
+    loop: optional(count),
+    loopIterations: optional(Type.Literal(2)),
+    /** For a counterexample that continues after the violation: the index of the violating step. */
+    violatedAt: optional(count),
+    /** For a trace that `validate` found: how it relates to the logs. */
+    history: optional(
+      whole({
+        matchedLines: count,
+        /** How late a tick or a log line was allowed to be. */
+        toleranceMs: count,
+        /** The time of each step since the initial state. */
+        stepTimesMs: Type.Array(count),
+        /** By member: what its clock read in the initial state, on the scale of its log's timestamps. */
+        clockStartMs: Type.Record(Type.String(), Type.Number()),
+        /** The location of each matched line, and the index of the step that prints it. */
+        lines: Type.Array(whole({ step: count, file: text, line: count })),
+      }),
+    ),
+  },
+);
 export type Trace = Document<typeof trace>;
 
 export type Verdict = Static<typeof verdict>;
@@ -109,7 +141,9 @@ const resultFields = {
   verdict,
   reason: optional(text),
   worst: optional(
-    Type.Union([count, Type.Literal("unbounded")], { description: 'a whole number from 0, or "unbounded"' }),
+    Type.Union([count, Type.Literal("unbounded")], {
+      description: 'a whole number from 0, or "unbounded"',
+    }),
   ),
   depth: optional(count),
   /** The name of the trace's file. */
@@ -182,13 +216,18 @@ export const report = document("quorate-report", "report", "What quorate check f
 });
 export type Report = Document<typeof report>;
 
-export const variantFile = document("quorate-variant", "variant", "A variant of your own: a named one, with some of its rules changed.", {
-  name,
-  description: optional(text),
-  /** The variant that it extends. */
-  extends: name,
-  rules: Type.Partial(Type.Object(ruleFields), closed),
-});
+export const variantFile = document(
+  "quorate-variant",
+  "variant",
+  "A variant of your own: a named one, with some of its rules changed.",
+  {
+    name,
+    description: optional(text),
+    /** The variant that it extends. */
+    extends: name,
+    rules: Type.Partial(Type.Object(ruleFields), closed),
+  },
+);
 export type VariantFile = Omit<Document<typeof variantFile>, "rules"> & {
   readonly rules: Partial<Omit<Trace["rules"], "bug">>;
 };
@@ -206,7 +245,10 @@ const comparisonRow = whole({
   p99Seconds: amountOrNull,
   /** The probability of 13 seconds or more. */
   atLeast13s: Type.Unsafe<number | null>({
-    description: "a probability from 0 to 1, or null", type: ["number", "null"], minimum: 0, maximum: 1,
+    description: "a probability from 0 to 1, or null",
+    type: ["number", "null"],
+    minimum: 0,
+    maximum: 1,
   }),
   states: count,
   scenario: name,
@@ -231,10 +273,15 @@ const comparisonRow = whole({
 });
 export type ComparisonRow = Document<typeof comparisonRow>;
 
-export const comparison = document("quorate-comparison", "comparison", "Variants against properties, bounds and odds.", {
-  rows: Type.Array(comparisonRow),
-  run: optional(run),
-});
+export const comparison = document(
+  "quorate-comparison",
+  "comparison",
+  "Variants against properties, bounds and odds.",
+  {
+    rows: Type.Array(comparisonRow),
+    run: optional(run),
+  },
+);
 export type Comparison = Document<typeof comparison>;
 
 const linksRow = Type.Object(
@@ -277,40 +324,45 @@ export const linksTable = document("quorate-links", "links", linksSays, {
 });
 export type LinksTable = Document<typeof linksTable>;
 
-export const odds = document("quorate-odds", "odds", "The exact distribution of the ticks until the stable leader's election.", {
-  variant: name,
-  scenario: optional(name),
-  members: optional(count),
-  term: optional(count),
-  electionTick: count,
-  tickMs: count,
-  /** [ticks, probability], by ascending ticks. */
-  distribution: Type.Array(pairOf(count, probability, "a pair of ticks and their probability")),
-  /** These four are in ticks; null if too much probability was cut off to know them. */
-  meanTicks: amountOrNull,
-  medianTicks: amountOrNull,
-  p90Ticks: amountOrNull,
-  p99Ticks: amountOrNull,
-  expectedCampaigns: amountOrNull,
-  expectedStepDowns: amountOrNull,
-  /** The probability of executions that were not followed to their end. */
-  truncatedProbability: probability,
-  /** The probability that the cluster never becomes stable. */
-  neverStableProbability: optional(probability),
-  /** The probability of so many seconds (so many ticks) or more, including what was cut off. */
-  atLeast: optional(
-    Type.Array(
-      Type.Object(
-        { seconds: Type.Number({ minimum: 0 }), ticks: count, probability },
-        { ...closed, description: "seconds, as many ticks or more, and their probability" },
+export const odds = document(
+  "quorate-odds",
+  "odds",
+  "The exact distribution of the ticks until the stable leader's election.",
+  {
+    variant: name,
+    scenario: optional(name),
+    members: optional(count),
+    term: optional(count),
+    electionTick: count,
+    tickMs: count,
+    /** [ticks, probability], by ascending ticks. */
+    distribution: Type.Array(pairOf(count, probability, "a pair of ticks and their probability")),
+    /** These four are in ticks; null if too much probability was cut off to know them. */
+    meanTicks: amountOrNull,
+    medianTicks: amountOrNull,
+    p90Ticks: amountOrNull,
+    p99Ticks: amountOrNull,
+    expectedCampaigns: amountOrNull,
+    expectedStepDowns: amountOrNull,
+    /** The probability of executions that were not followed to their end. */
+    truncatedProbability: probability,
+    /** The probability that the cluster never becomes stable. */
+    neverStableProbability: optional(probability),
+    /** The probability of so many seconds (so many ticks) or more, including what was cut off. */
+    atLeast: optional(
+      Type.Array(
+        Type.Object(
+          { seconds: Type.Number({ minimum: 0 }), ticks: count, probability },
+          { ...closed, description: "seconds, as many ticks or more, and their probability" },
+        ),
       ),
     ),
-  ),
-  /** Of all chains together. */
-  states: optional(count),
-  assumptions: optional(Type.Array(text)),
-  run: optional(run),
-});
+    /** Of all chains together. */
+    states: optional(count),
+    assumptions: optional(Type.Array(text)),
+    run: optional(run),
+  },
+);
 export type Odds = Document<typeof odds>;
 
 const unexplainedLine = whole({ member: name, file: text, line: count, text });
@@ -338,44 +390,53 @@ const episodeMatch = whole({
 });
 export type EpisodeMatch = Document<typeof episodeMatch>;
 
-export const validation = document("quorate-validation", "validation", "What quorate validate found: is a history a behaviour of a variant?", {
-  variant: name,
-  verdict: word("explained", "unexplained", "unknown"),
-  /** ticks */
-  electionTick: count,
-  /**
-   * `raft`: lines about terms, votes, leaders and members; `matched`: those explained; `missing`: how many
-   * more must have been printed; `ignored`: other lines of raft.
-   */
-  lines: whole({ raft: count, matched: count, missing: count, ignored: count }),
-  /** How many lines of each member are explained; `last`: the number of the last one in its file. */
-  longestPrefix: Type.Array(
-    whole({ member: name, lines: count, of: count, last: countOrNull }),
-  ),
-  /** null: every line is explained. */
-  firstUnexplained: Type.Union([unexplainedLine, Type.Null()]),
-  nearMisses: Type.Array(whole({ action: text, guard: text })),
-  /**
-   * "member": that member's log alone is impossible, whatever the others did; "others": another member's
-   * line contradicts it.
-   */
-  refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
-  /** The other variants that explain every line. */
-  explainedBy: Type.Array(name),
-  /** Present with `--out`. */
-  episodes: optional(Type.Array(episodeMatch)),
-  /** How often the model was stepped for this variant. */
-  steps: count,
-  notes: optional(Type.Array(text)),
-  run: optional(run),
-});
+export const validation = document(
+  "quorate-validation",
+  "validation",
+  "What quorate validate found: is a history a behaviour of a variant?",
+  {
+    variant: name,
+    verdict: word("explained", "unexplained", "unknown"),
+    /** ticks */
+    electionTick: count,
+    /**
+     * `raft`: lines about terms, votes, leaders and members; `matched`: those explained; `missing`: how many
+     * more must have been printed; `ignored`: other lines of raft.
+     */
+    lines: whole({ raft: count, matched: count, missing: count, ignored: count }),
+    /** How many lines of each member are explained; `last`: the number of the last one in its file. */
+    longestPrefix: Type.Array(whole({ member: name, lines: count, of: count, last: countOrNull })),
+    /** null: every line is explained. */
+    firstUnexplained: Type.Union([unexplainedLine, Type.Null()]),
+    nearMisses: Type.Array(whole({ action: text, guard: text })),
+    /**
+     * "member": that member's log alone is impossible, whatever the others did; "others": another member's
+     * line contradicts it.
+     */
+    refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
+    /** The other variants that explain every line. */
+    explainedBy: Type.Array(name),
+    /** Present with `--out`. */
+    episodes: optional(Type.Array(episodeMatch)),
+    /** How often the model was stepped for this variant. */
+    steps: count,
+    notes: optional(Type.Array(text)),
+    run: optional(run),
+  },
+);
 export type Validation = Document<typeof validation>;
 
 const memberInFile = whole({
-  ...Type.Partial(Type.Object({ ...startingFields, vote: nameOrNull, lead: nameOrNull })).properties,
-  name, term: count, log: startingFields.log,
+  ...Type.Partial(Type.Object({ ...startingFields, vote: nameOrNull, lead: nameOrNull }))
+    .properties,
+  name,
+  term: count,
+  log: startingFields.log,
 });
-type InFile = Omit<StartingMember, "vote" | "lead" | "id" | "electionElapsed"> & { vote: string | null; lead: string | null };
+type InFile = Omit<StartingMember, "vote" | "lead" | "id" | "electionElapsed"> & {
+  vote: string | null;
+  lead: string | null;
+};
 export type MemberInFile = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
 
 /** A user's own scenario. Absent fields are as in the scenario that it extends. */
@@ -384,48 +445,56 @@ const linksInFile = Type.Array(name, {
   maxItems: 20,
 });
 
-export const scenarioFile = document("quorate-scenario", "scenario-file", "A scenario of your own: a named one, changed.", {
-  name,
-  description: optional(text),
-  extends: name,
-  members: optional(size),
-  term: optional(count),
-  /** ticks */
-  electionTick: optional(electionTick),
-  tickMs: optional(tickMs),
-  budgets: optional(Type.Unsafe<Partial<Budgets>>(Type.Partial(Type.Object(budgetFields), closed))),
-  /** By name. */
-  targets: optional(
-    Type.Array(name, {
-      description: "an array of the names of members that may be crashed, cut and restarted",
-      maxItems: 5,
-    }),
-  ),
-  oneEntryPerAppend: optional(Type.Boolean()),
-  /** Links that are broken from the start, and links that the environment breaks and heals. */
-  broken: optional(linksInFile),
-  flappingLinks: optional(linksInFile),
-  /** A target is stalled for so many ticks instead of cut off. */
-  pauseTicks: optional(pauseTicks),
-  /** Cuts and stalls go on for ever, and spend no budget. */
-  unlimitedFaults: optional(Type.Literal(true)),
-  /** By name: rules and settings in which single members differ from the variant. */
-  memberOverrides: optional(Type.Record(Type.String(), memberOverrides)),
-  /** By name: the voters at the start of the logs; the other members are learners. */
-  voters: optional(Type.Array(name, { minItems: 1, maxItems: 5 })),
-  /** An operator's steps, which replace the member before the leader with the last member. */
-  changes: optional(Type.Array(operatorStep)),
-  /**
-   * Every member; by default it is up, a follower without a vote, and follows the leader of its term, if
-   * any.
-   */
-  cluster: optional(
-    Type.Array(Type.Unsafe<MemberInFile>(memberInFile), {
-      description: "an array with every member as the scenario begins with it",
-      minItems: 3, maxItems: 5,
-    }),
-  ),
-});
+export const scenarioFile = document(
+  "quorate-scenario",
+  "scenario-file",
+  "A scenario of your own: a named one, changed.",
+  {
+    name,
+    description: optional(text),
+    extends: name,
+    members: optional(size),
+    term: optional(count),
+    /** ticks */
+    electionTick: optional(electionTick),
+    tickMs: optional(tickMs),
+    budgets: optional(
+      Type.Unsafe<Partial<Budgets>>(Type.Partial(Type.Object(budgetFields), closed)),
+    ),
+    /** By name. */
+    targets: optional(
+      Type.Array(name, {
+        description: "an array of the names of members that may be crashed, cut and restarted",
+        maxItems: 5,
+      }),
+    ),
+    oneEntryPerAppend: optional(Type.Boolean()),
+    /** Links that are broken from the start, and links that the environment breaks and heals. */
+    broken: optional(linksInFile),
+    flappingLinks: optional(linksInFile),
+    /** A target is stalled for so many ticks instead of cut off. */
+    pauseTicks: optional(pauseTicks),
+    /** Cuts and stalls go on for ever, and spend no budget. */
+    unlimitedFaults: optional(Type.Literal(true)),
+    /** By name: rules and settings in which single members differ from the variant. */
+    memberOverrides: optional(Type.Record(Type.String(), memberOverrides)),
+    /** By name: the voters at the start of the logs; the other members are learners. */
+    voters: optional(Type.Array(name, { minItems: 1, maxItems: 5 })),
+    /** An operator's steps, which replace the member before the leader with the last member. */
+    changes: optional(Type.Array(operatorStep)),
+    /**
+     * Every member; by default it is up, a follower without a vote, and follows the leader of its term, if
+     * any.
+     */
+    cluster: optional(
+      Type.Array(Type.Unsafe<MemberInFile>(memberInFile), {
+        description: "an array with every member as the scenario begins with it",
+        minItems: 3,
+        maxItems: 5,
+      }),
+    ),
+  },
+);
 export type ScenarioFile = Document<typeof scenarioFile>;
 
 const simulationResult = whole({
@@ -439,22 +508,27 @@ const simulationResult = whole({
 export type SimulationResult = Document<typeof simulationResult>;
 
 /** The results of random walks. They prove nothing, so the verdict is never "holds". */
-export const simulation = document("quorate-simulation", "simulation", "What quorate simulate found on random walks.", {
-  variant: name,
-  scenario: name,
-  ...configFields,
-  /** The seed of the first walk; each further walk adds 1. */
-  seed: count,
-  assumptions,
-  walksAsked: count,
-  /** The most steps of a walk. */
-  stepsOfWalk: count,
-  /** Walks that were started, and the steps of all of them. */
-  walks: count,
-  steps: count,
-  results: Type.Array(simulationResult),
-  /** Why it stopped before all walks were done, or null. */
-  stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
-  run: optional(run),
-});
+export const simulation = document(
+  "quorate-simulation",
+  "simulation",
+  "What quorate simulate found on random walks.",
+  {
+    variant: name,
+    scenario: name,
+    ...configFields,
+    /** The seed of the first walk; each further walk adds 1. */
+    seed: count,
+    assumptions,
+    walksAsked: count,
+    /** The most steps of a walk. */
+    stepsOfWalk: count,
+    /** Walks that were started, and the steps of all of them. */
+    walks: count,
+    steps: count,
+    results: Type.Array(simulationResult),
+    /** Why it stopped before all walks were done, or null. */
+    stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
+    run: optional(run),
+  },
+);
 export type Simulation = Document<typeof simulation>;

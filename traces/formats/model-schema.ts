@@ -39,10 +39,16 @@ export const configFields = {
     order: oneOf({ fifo: true, any: true }),
     loss: count,
     dup: count,
-    skew: Type.Union([count, Type.Literal("async")], { description: 'a number of ticks or "async"' }),
+    skew: Type.Union([count, Type.Literal("async")], {
+      description: 'a number of ticks or "async"',
+    }),
     timers: optional(Type.Literal("free")),
   }),
-  bounds: whole<Regime["bounds"]>({ capacity: count, maxCampaigns: countOrNull, countedStepDowns: countOrNull }),
+  bounds: whole<Regime["bounds"]>({
+    capacity: count,
+    maxCampaigns: countOrNull,
+    countedStepDowns: countOrNull,
+  }),
   reductions: whole<Regime["reductions"]>({
     timeouts: oneOf({ lazy: true, eager: true }),
     termNormalization: boolean,
@@ -75,7 +81,13 @@ export const rules = whole<VersionRules>({
 });
 
 export const memberOverrides = Type.Unsafe<OwnRules>(
-  Type.Partial(Type.Object({ ...ruleFields, electionTick: integer("a whole number from 2 to 100000", 2, 100_000) }), closed),
+  Type.Partial(
+    Type.Object({
+      ...ruleFields,
+      electionTick: integer("a whole number from 2 to 100000", 2, 100_000),
+    }),
+    closed,
+  ),
 );
 
 export const budgetFields: Fields<Budgets> = {
@@ -89,15 +101,26 @@ const change = whole<Change>({
 });
 const ids = Type.Array(node, { maxItems: membersMax });
 
-const entries = Type.Array(whole<EntryRun>({ term: count, last: count, change: optional(change) }), {
-  description: "an array of runs of entries, each of one term, up to and including an index",
-});
+const entries = Type.Array(
+  whole<EntryRun>({ term: count, last: count, change: optional(change) }),
+  {
+    description: "an array of runs of entries, each of one term, up to and including an index",
+  },
+);
 
-const memberId = Type.String({ description: "a member's id: 1 to 16 hexadecimal digits", pattern: "^[0-9a-f]{1,16}$" });
+const memberId = Type.String({
+  description: "a member's id: 1 to 16 hexadecimal digits",
+  pattern: "^[0-9a-f]{1,16}$",
+});
 
 export const startingFields: Fields<Omit<StartingMember, "id" | "electionElapsed">> = {
   name,
-  condition: oneOf<StartingMember["condition"]>({ up: true, down: true, isolated: true, restarted: true }),
+  condition: oneOf<StartingMember["condition"]>({
+    up: true,
+    down: true,
+    isolated: true,
+    restarted: true,
+  }),
   role: oneOf<StartingMember["role"]>({ follower: true, leader: true }),
   term: count,
   vote: count,
@@ -107,7 +130,11 @@ export const startingFields: Fields<Omit<StartingMember, "id" | "electionElapsed
   compacted: optional(count),
 };
 
-const startingMember = whole<StartingMember>({ ...startingFields, id: optional(memberId), electionElapsed: optional(count) });
+const startingMember = whole<StartingMember>({
+  ...startingFields,
+  id: optional(memberId),
+  electionElapsed: optional(count),
+});
 
 export const electionTick = integer("a whole number from 2 to 100000", 2, 100_000);
 export const tickMs = integer("a whole number from 1 to 1000000000", 1, 1_000_000_000);
@@ -116,12 +143,24 @@ export const size = integer(`a whole number from 2 to ${membersMax}`, 2, members
 
 const links = Type.Array(whole<Link>({ from: node, to: node, oneWay: boolean }), { maxItems: 20 });
 
-export const operatorStep = oneOf<OperatorStep>({ add: true, learner: true, promote: true, remove: true });
+export const operatorStep = oneOf<OperatorStep>({
+  add: true,
+  learner: true,
+  promote: true,
+  remove: true,
+});
 
 export const scenario = whole<Scenario>({
   name: oneOf<Scenario["name"]>({
-    rejoin: true, partition: true, "leader-crash": true, bootstrap: true, "figure-8": true,
-    "rejoin-far-behind": true, "replace-member": true, "replace-dead-member": true, reads: true,
+    rejoin: true,
+    partition: true,
+    "leader-crash": true,
+    bootstrap: true,
+    "figure-8": true,
+    "rejoin-far-behind": true,
+    "replace-member": true,
+    "replace-dead-member": true,
+    reads: true,
   }),
   description: text,
   members: integer("a whole number from 2 to 7", 2, membersMax),

@@ -3,8 +3,7 @@
 import leven from "leven";
 
 export type Read<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 export const refused = (error: string): { readonly ok: false; readonly error: string } => ({
   ok: false,
@@ -20,11 +19,14 @@ export function parseJson(text: string): Read<unknown> {
     const invalid = invalidPart(value);
     return invalid === null ? { ok: true, value } : refused(invalid);
   } catch (error) {
-    return refused(`the text: is not JSON (${reasonIn(error)}); give the whole file, or mend the syntax.`);
+    return refused(
+      `the text: is not JSON (${reasonIn(error)}); give the whole file, or mend the syntax.`,
+    );
   }
 }
 
-const reasonIn = (error: unknown): string => String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
+const reasonIn = (error: unknown): string =>
+  String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
 
 /** No document of quorate nests a fifth as deep. The limit protects recursive readers and printers. */
 const depthMax = 200;

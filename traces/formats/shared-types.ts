@@ -10,7 +10,9 @@ import type { Static, TProperties, TSchema } from "typebox";
 export type Document<Schema extends TSchema> = Frozen<Static<Schema>>;
 
 type Plain = string | number | boolean | null | undefined;
-type Frozen<Value> = Value extends Plain ? Value : { readonly [Key in keyof Value]: Frozen<Value[Key]> };
+type Frozen<Value> = Value extends Plain
+  ? Value
+  : { readonly [Key in keyof Value]: Frozen<Value[Key]> };
 
 /** An object without other fields. */
 export const closed = { additionalProperties: false } as const;
@@ -26,8 +28,11 @@ export const document = <const Format extends string, Fields extends TProperties
   Type.Object(
     { format: Type.Literal(format), version: Type.Literal(2), ...fields },
     {
-      $schema: "https://json-schema.org/draft/2020-12/schema", $id: `${file}.json`,
-      title: format, description, ...closed,
+      $schema: "https://json-schema.org/draft/2020-12/schema",
+      $id: `${file}.json`,
+      title: format,
+      description,
+      ...closed,
     },
   );
 
@@ -57,8 +62,15 @@ export const amountOrNull = orNull<number>("number", "a number from 0, or null",
 export const textOrNull = orNull<string>("string", `${textSays}, or null`, textLimits);
 export const nameOrNull = orNull<string>("string", `${nameSays}, or null for none`, nameLimits);
 
-export const probability = Type.Number({ description: "a number from 0 to 1", minimum: 0, maximum: 1 });
-export const hash = Type.String({ description: "12 hexadecimal digits", pattern: "^[0-9a-f]{12}$" });
+export const probability = Type.Number({
+  description: "a number from 0 to 1",
+  minimum: 0,
+  maximum: 1,
+});
+export const hash = Type.String({
+  description: "12 hexadecimal digits",
+  pattern: "^[0-9a-f]{12}$",
+});
 export const counts = Type.Record(Type.String(), count);
 
 /** One of a few words. */
@@ -74,7 +86,11 @@ export const pairOf = <One extends TSchema, Other extends TSchema = One>(
   description = "a pair: before and after",
 ) =>
   Type.Unsafe<[Static<One>, Static<Other>]>({
-    description, type: "array", prefixItems: [one, other], minItems: 2, items: false,
+    description,
+    type: "array",
+    prefixItems: [one, other],
+    minItems: 2,
+    items: false,
   });
 
 /** Times and rates: the only part that differs between two runs of the same question. */

@@ -7,7 +7,18 @@ import { clusterBudgets, readBudgets } from "../../model/cluster/regime.ts";
 import { comparison, odds, report } from "./document.ts";
 import type { Comparison, Odds, Report } from "./document.ts";
 import {
-  amountOrNull, closed, count, document, eachOf, name, nameOrNull, run, text, textOrNull, whole, word,
+  amountOrNull,
+  closed,
+  count,
+  document,
+  eachOf,
+  name,
+  nameOrNull,
+  run,
+  text,
+  textOrNull,
+  whole,
+  word,
 } from "./shared-types.ts";
 import type { Document } from "./shared-types.ts";
 
@@ -58,7 +69,9 @@ const valueOf = (field: TSchema): TSchema => {
 
 const eachField = (schemaOf: (field: TSchema) => TSchema) =>
   Type.Partial(
-    Type.Object(Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, schemaOf(field)]))),
+    Type.Object(
+      Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, schemaOf(field)])),
+    ),
     closed,
   );
 
@@ -71,32 +84,45 @@ const axes = Type.Unsafe<Partial<Record<FieldName, FieldValue[]>>>(
 /** By field: one value or several, one of which a question must have. */
 const match = Type.Unsafe<Partial<Record<FieldName, FieldValue | FieldValue[]>>>(
   eachField((field) =>
-    Type.Union([valueOf(field), Type.Array(valueOf(field))], { description: "a value, or an array of values" }),
+    Type.Union([valueOf(field), Type.Array(valueOf(field))], {
+      description: "a value, or an array of values",
+    }),
   ),
 );
 export type CellMatch = Document<typeof match>;
 
 const limits = whole({
   maxStates: Type.Optional(
-    Type.Integer({ description: "a whole number from 1", minimum: 1, maximum: Number.MAX_SAFE_INTEGER }),
+    Type.Integer({
+      description: "a whole number from 1",
+      minimum: 1,
+      maximum: Number.MAX_SAFE_INTEGER,
+    }),
   ),
   /** The answer then depends on the machine, so the next sweep computes it again. */
-  maxSeconds: Type.Optional(Type.Number({ description: "seconds, more than 0", exclusiveMinimum: 0 })),
+  maxSeconds: Type.Optional(
+    Type.Number({ description: "seconds, more than 0", exclusiveMinimum: 0 }),
+  ),
 });
 
-export const sweepPlan = document("quorate-sweep-plan", "sweep-plan", "What quorate sweep is to ask: a matrix of questions.", {
-  name,
-  description: Type.Optional(text),
-  /** Every combination is a question, except those that `exclude` matches. */
-  matrix: axes,
-  exclude: Type.Optional(Type.Array(match)),
-  /** Further questions, also if `exclude` matches them. */
-  include: Type.Optional(Type.Array(cellFields)),
-  /** For the search of each question. */
-  limits: Type.Optional(limits),
-  /** Other limits for matching questions; the last match counts. */
-  overrides: Type.Optional(Type.Array(whole({ match, limits }))),
-});
+export const sweepPlan = document(
+  "quorate-sweep-plan",
+  "sweep-plan",
+  "What quorate sweep is to ask: a matrix of questions.",
+  {
+    name,
+    description: Type.Optional(text),
+    /** Every combination is a question, except those that `exclude` matches. */
+    matrix: axes,
+    exclude: Type.Optional(Type.Array(match)),
+    /** Further questions, also if `exclude` matches them. */
+    include: Type.Optional(Type.Array(cellFields)),
+    /** For the search of each question. */
+    limits: Type.Optional(limits),
+    /** Other limits for matching questions; the last match counts. */
+    overrides: Type.Optional(Type.Array(whole({ match, limits }))),
+  },
+);
 export type SweepPlan = Document<typeof sweepPlan>;
 
 /** What the question's command prints with `--format json`, without its times. */
@@ -221,16 +247,21 @@ const drillRow = Type.Object({
 });
 export type DrillRow = Document<typeof drillRow>;
 
-export const drill = document("quorate-drill", "drill", "What real servers did, beside what the model says of them.", {
-  etcd: name,
-  heartbeatMs: count,
-  electionMs: count,
-  /** Why relays stood between the members; null: each had a network namespace, a machine of its own. */
-  relaysBecause: textOrNull,
-  rows: Type.Array(drillRow),
-  /** What was assumed to compare measured times with the model. */
-  assumptions: Type.Array(text),
-  /** When, and for how long: real servers never take the same time twice. */
-  run: Type.Optional(run),
-});
+export const drill = document(
+  "quorate-drill",
+  "drill",
+  "What real servers did, beside what the model says of them.",
+  {
+    etcd: name,
+    heartbeatMs: count,
+    electionMs: count,
+    /** Why relays stood between the members; null: each had a network namespace, a machine of its own. */
+    relaysBecause: textOrNull,
+    rows: Type.Array(drillRow),
+    /** What was assumed to compare measured times with the model. */
+    assumptions: Type.Array(text),
+    /** When, and for how long: real servers never take the same time twice. */
+    run: Type.Optional(run),
+  },
+);
 export type Drill = Document<typeof drill>;

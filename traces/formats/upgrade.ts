@@ -32,7 +32,9 @@ export function upgradeUserFile(value: unknown): unknown {
   if (isObject(budgets)) file["budgets"] = renameFields(budgets);
   if (Array.isArray(cluster)) {
     file["cluster"] = cluster.map((member: unknown) =>
-      isObject(member) && member["condition"] === "cut" ? { ...member, condition: "isolated" } : member,
+      isObject(member) && member["condition"] === "cut"
+        ? { ...member, condition: "isolated" }
+        : member,
     );
   }
   return file;

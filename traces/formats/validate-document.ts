@@ -6,10 +6,26 @@ import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 import { explanation } from "../explain/explanation.ts";
 import type { Explanation } from "../explain/explanation.ts";
 import {
-  comparison, linksTable, odds, report, scenarioFile, simulation, trace, validation, variantFile,
+  comparison,
+  linksTable,
+  odds,
+  report,
+  scenarioFile,
+  simulation,
+  trace,
+  validation,
+  variantFile,
 } from "./document.ts";
 import type {
-  Comparison, LinksTable, Odds, Report, ScenarioFile, Simulation, Trace, Validation, VariantFile,
+  Comparison,
+  LinksTable,
+  Odds,
+  Report,
+  ScenarioFile,
+  Simulation,
+  Trace,
+  Validation,
+  VariantFile,
 } from "./document.ts";
 import { drill, sweep, sweepPlan } from "./sweep-document.ts";
 import type { Drill, Sweep, SweepPlan } from "./sweep-document.ts";
@@ -21,8 +37,19 @@ import type { StartingMember } from "../../model/cluster/scenarios.ts";
 export type { Read } from "./parse-json.ts";
 
 export type QuorateDocument =
-  Trace | Report | VariantFile | ScenarioFile | Comparison | LinksTable | Odds | Validation
-  | SweepPlan | Sweep | Simulation | Drill | Explanation;
+  | Trace
+  | Report
+  | VariantFile
+  | ScenarioFile
+  | Comparison
+  | LinksTable
+  | Odds
+  | Validation
+  | SweepPlan
+  | Sweep
+  | Simulation
+  | Drill
+  | Explanation;
 
 type Format = QuorateDocument["format"];
 type DocumentOf<Name extends Format> = Extract<QuorateDocument, { readonly format: Name }>;
@@ -47,7 +74,10 @@ export const schemas: Readonly<Record<Format, object>> = {
 const version = 2;
 
 /** Names of variants, scenarios and members in a user's own file are left to the caller. */
-export function readDocument<Name extends Format>(format: Name, text: string): Read<DocumentOf<Name>> {
+export function readDocument<Name extends Format>(
+  format: Name,
+  text: string,
+): Read<DocumentOf<Name>> {
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
   const value = upgradeUserFile(parsed.value);
@@ -77,7 +107,8 @@ function foreignFormat(format: Format, value: unknown): string | null {
       : `format: is ${shown(own)}; a ${format} has "format": "${format}".`;
   }
   if (found === 1) {
-    const advice = format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
+    const advice =
+      format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
     return `version: format version 1 is no longer supported, expected ${version}; ${advice}.`;
   }
   return found === version
@@ -144,14 +175,18 @@ function invalidRole(member: StartingMember, own: number, members: number): stri
   if (term === 0 && vote !== 0) return ".vote: nobody votes in term 0; give no vote.";
   const hasBegunAnew = condition === "down" || condition === "restarted";
   if (role === "follower") {
-    if (lead === own) return ".lead: is the member itself, which does not lead; give another, or none.";
+    if (lead === own)
+      return ".lead: is the member itself, which does not lead; give another, or none.";
     return hasBegunAnew && lead !== 0
       ? `.lead: a member that is ${condition} knows no leader; leave it out.`
       : null;
   }
-  if (hasBegunAnew) return `.role: a member that is ${condition} does not lead; make it a follower.`;
+  if (hasBegunAnew)
+    return `.role: a member that is ${condition} does not lead; make it a follower.`;
   if (term === 0) return ".term: nobody leads in term 0; give 1 or more.";
-  return vote === own && lead === own ? null : ".vote: a leader has voted for itself; leave vote and lead out.";
+  return vote === own && lead === own
+    ? null
+    : ".vote: a leader has voted for itself; leave vote and lead out.";
 }
 
 /* The errors of ajv as one sentence: where, what, and how to fix it. */

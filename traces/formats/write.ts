@@ -13,8 +13,11 @@ export const documentText = (document: QuorateDocument): string =>
   `${JSON.stringify(document, null, 1)}\n`;
 
 /** Returns the path. */
-export const writeDocument = (folder: string, name: string, document: QuorateDocument): Read<string> =>
-  writeWhole(folder, name, documentText(document));
+export const writeDocument = (
+  folder: string,
+  name: string,
+  document: QuorateDocument,
+): Read<string> => writeWhole(folder, name, documentText(document));
 
 /**
  * Makes the folder if it is missing. The text goes to a temporary file beside its place, which is then
@@ -30,7 +33,9 @@ export function writeWhole(folder: string, name: string, text: string): Read<str
     return { ok: true, value: path };
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary);
-    return refused(`${path}: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`);
+    return refused(
+      `${path}: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`,
+    );
   }
 }
 
@@ -63,7 +68,10 @@ export const traceFileName = (trace: {
  * change, it ends in a hash of the original, so that two names never share a file.
  */
 export function safeName(name: string): string {
-  const safe = name.replaceAll(/[^A-Za-z0-9.+_-]/g, "-").replace(/^[.-]+/, "").slice(0, 60);
+  const safe = name
+    .replaceAll(/[^A-Za-z0-9.+_-]/g, "-")
+    .replace(/^[.-]+/, "")
+    .slice(0, 60);
   if (safe === name && safe !== "") return safe;
   const hash = createHash("sha256").update(name).digest("hex").slice(0, 8);
   return safe === "" ? hash : `${safe}-${hash}`;

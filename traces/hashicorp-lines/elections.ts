@@ -40,7 +40,11 @@ export interface Election {
   readonly endMs: number;
 }
 
-export function electionsIn(id: string, lines: readonly MemberLine[], terms: Terms): readonly Election[] {
+export function electionsIn(
+  id: string,
+  lines: readonly MemberLine[],
+  terms: Terms,
+): readonly Election[] {
   let term = 0;
   return lines.flatMap(({ draft }, at): readonly Election[] => {
     term = Math.max(term, ofOwnTerm.has(draft.hashicorp.kind) ? (terms.get(draft) ?? 0) : 0);
@@ -63,10 +67,20 @@ export function nextOf(
   }
 }
 
-const endsLead: ReadonlySet<HashicorpKind> = new Set(["follower", "booted", "configuration", "stops"]);
+const endsLead: ReadonlySet<HashicorpKind> = new Set([
+  "follower",
+  "booted",
+  "configuration",
+  "stops",
+]);
 
 /** Lines that name the writer's own term. */
-export const ofOwnTerm: ReadonlySet<HashicorpKind> = new Set(["candidate", "won", "preVoteWon", "granted"]);
+export const ofOwnTerm: ReadonlySet<HashicorpKind> = new Set([
+  "candidate",
+  "won",
+  "preVoteWon",
+  "granted",
+]);
 
 /** When leaders had no answer from a peer, and for how long they do without. */
 export interface Misses {
@@ -93,14 +107,20 @@ export function missesIn(drafts: readonly OwnDraft[]): Misses {
   const all = drafts.filter(({ hashicorp }) => hashicorp.kind === "uncontacted");
   const least = all.map(tookMs).reduce((one, other) => Math.min(one, other), Infinity);
   const missed = all
-    .flatMap((draft): readonly Miss[] => (draft.stamp === null ? [] : [{ draft, ms: draft.stamp.ms }]))
+    .flatMap((draft): readonly Miss[] =>
+      draft.stamp === null ? [] : [{ draft, ms: draft.stamp.ms }],
+    )
     .toSorted((one, other) => one.ms - other.ms);
-  const timeout = drafts.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp.values.timeout;
+  const timeout = drafts.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
+    .values.timeout;
   const timeoutMs = timeout === undefined ? null : Number(timeout) / 1e6;
   const steps = Math.max(1, Math.floor(least / leaseStepMs));
   const of = grouped(missed, ({ draft }) => draft.hashicorp.values.peer ?? "");
-  const places = new Map([...of.values()].flatMap((own) => own.map(({ draft }, at) => [draft, at] as const)));
+  const places = new Map(
+    [...of.values()].flatMap((own) => own.map(({ draft }, at) => [draft, at] as const)),
+  );
   return { of, places, timeoutMs, leaseMs: steps <= multiplierMax ? steps * leaseStepMs : 0 };
 }
 
-export const tookMs = ({ hashicorp: { values } }: OwnDraft): number => durationMs(values.took ?? "") ?? 0;
+export const tookMs = ({ hashicorp: { values } }: OwnDraft): number =>
+  durationMs(values.took ?? "") ?? 0;

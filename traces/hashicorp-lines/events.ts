@@ -8,13 +8,18 @@ import type { MemberLine, Miss, OwnDraft } from "./elections.ts";
 import { serversIn } from "./lines.ts";
 import type { Walk } from "./meaning.ts";
 
-export function eventsOf({ draft, idOf }: MemberLine, at: number, walk: Walk): readonly ServerEvent[] {
+export function eventsOf(
+  { draft, idOf }: MemberLine,
+  at: number,
+  walk: Walk,
+): readonly ServerEvent[] {
   const { kind, values } = draft.hashicorp;
   const { error = null } = values;
   const peer = idOf(peerIn(draft));
   const isPeer = peer !== walk.id;
   const misnamed = misnamedPeer(draft, walk);
-  if (misnamed !== null) return [{ kind: "failure", of: "initialCluster", why: misnamed, member: peer }];
+  if (misnamed !== null)
+    return [{ kind: "failure", of: "initialCluster", why: misnamed, member: peer }];
   switch (kind) {
     case "booted":
       walk.before = null;
@@ -60,11 +65,16 @@ export function eventsOf({ draft, idOf }: MemberLine, at: number, walk: Walk): r
 }
 
 function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): readonly ServerEvent[] {
-  const { kind, values: { says = "", from = "" } } = draft.hashicorp;
+  const {
+    kind,
+    values: { says = "", from = "" },
+  } = draft.hashicorp;
   switch (kind) {
     case "stranger":
       // Autopilot removes whom the leader misses: then that came first.
-      return walk.misses.of.size > 0 ? [] : [{ kind: "failure", of: "stranger", why: says, member: idOf(from) }];
+      return walk.misses.of.size > 0
+        ? []
+        : [{ kind: "failure", of: "stranger", why: says, member: idOf(from) }];
     case "acquired":
     case "replicating":
       return [{ kind: "leading" }];
@@ -76,13 +86,17 @@ function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): read
     case "error": {
       const of = failureIn(says);
       const isOfData = of === "noSpace" || of === "corrupt";
-      return [isOfData ? { kind: "failure", of, why: says, member: null } : { kind: "complaint", says }];
+      return [
+        isOfData ? { kind: "failure", of, why: says, member: null } : { kind: "complaint", says },
+      ];
     }
     case "notVoter":
       return [{ kind: "complaint", says }];
     case "isNew":
       // Every new Vault says so, until it has data.
-      return at === walk.lines.length - 1 && walk.before === null ? [{ kind: "complaint", says }] : [];
+      return at === walk.lines.length - 1 && walk.before === null
+        ? [{ kind: "complaint", says }]
+        : [];
     case "other":
       // A log with nothing else is still that of a server.
       return at === walk.lines.length - 1 ? [{ kind: "running" }] : [];
@@ -92,14 +106,18 @@ function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): read
 }
 
 /** A peer that is known at an address of this very host: it advertises the wrong one. */
-function misnamedPeer({ hashicorp: { kind, values } }: OwnDraft, { address: own }: Walk): string | null {
+function misnamedPeer(
+  { hashicorp: { kind, values } }: OwnDraft,
+  { address: own }: Walk,
+): string | null {
   if (kind !== "unanswered" && kind !== "unreached" && kind !== "asked") return null;
   const { address = serversIn(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
   const isWrong = own !== undefined && isLoopback(address) && !isLoopback(own);
   return isWrong ? `known at ${address}` : null;
 }
 
-export const isLoopback = (address: string): boolean => /^(?:127\.|\[::1\]|localhost:)/.test(address);
+export const isLoopback = (address: string): boolean =>
+  /^(?:127\.|\[::1\]|localhost:)/.test(address);
 
 function peerIn({ hashicorp: { kind, values } }: OwnDraft): string {
   const named = kind === "asked" ? values.from : values.peer;
@@ -110,19 +128,31 @@ function peerIn({ hashicorp: { kind, values } }: OwnDraft): string {
 
 /** It has no data yet: it is about to be initialized, or to join. */
 function isNewVault(later: readonly MemberLine[]): boolean {
-  const next = later.find(({ draft: { hashicorp: { kind } } }) => kind === "isNew" || kind === "booted");
+  const next = later.find(
+    ({
+      draft: {
+        hashicorp: { kind },
+      },
+    }) => kind === "isNew" || kind === "booted",
+  );
   return next?.draft.hashicorp.kind === "isNew";
 }
 
 const hasLeft = ({ text }: KeptLine, member: string | null): ServerEvent => ({
-  kind: "failure", of: "removed", why: text, member,
+  kind: "failure",
+  of: "removed",
+  why: text,
+  member,
 });
 
 /** A server says so once; it may be only too early. */
 const isNeverElected = ({ stamp }: KeptLine, { elections, lines, hasRun }: Walk): boolean =>
   !hasRun &&
   !elections.some(({ ms }) => ms >= (stamp?.ms ?? 0)) &&
-  !lines.some(({ draft: one }) => one.hashicorp.kind === "follows" && (one.stamp?.ms ?? 0) >= (stamp?.ms ?? 0));
+  !lines.some(
+    ({ draft: one }) =>
+      one.hashicorp.kind === "follows" && (one.stamp?.ms ?? 0) >= (stamp?.ms ?? 0),
+  );
 
 /**
  * A leader misses a peer as soon as the lease has run out. If it notices later, and misses others too, it
@@ -141,10 +171,11 @@ function uncontacted(draft: OwnDraft, peer: string, { misses }: Walk): readonly 
   const byMs = tookMs(draft) - leaseMs;
   const isFirst = isNew(all, at, leaseMs);
   const isThen = (one: Miss): boolean => Math.abs(one.ms - ms) <= leaseMs;
-  const missesOthers = (): boolean => [...of].some(
-    ([other, more]) =>
-      other !== named && more.some((one, place) => isThen(one) && isNew(more, place, leaseMs)),
-  );
+  const missesOthers = (): boolean =>
+    [...of].some(
+      ([other, more]) =>
+        other !== named && more.some((one, place) => isThen(one) && isNew(more, place, leaseMs)),
+    );
   if (isFirst && byMs > leaseMs / 2 && missesOthers())
     return [timeout, { kind: "heartbeatLate", byMs, to: peer }];
   const isBack = isFirst && (all[at + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;

@@ -49,7 +49,10 @@ const keysOf = {
  */
 const table = {
   /* Roles and elections. */
-  configuration: ["initial configuration", /^Initial configuration \(index=(?<index>\d+)\): (?<servers>.*)/],
+  configuration: [
+    "initial configuration",
+    /^Initial configuration \(index=(?<index>\d+)\): (?<servers>.*)/,
+  ],
   follower: [
     "entering follower state",
     /^Node at .* entering Follower state(?: \(Leader: "(?<leader>[^"]*)"\))?/,
@@ -78,7 +81,8 @@ const table = {
   ],
   /* Why a vote was refused. */
   hasLeader: [
-    "rejecting vote request since we have a leader", "rejecting pre-vote request since we have a leader",
+    "rejecting vote request since we have a leader",
+    "rejecting pre-vote request since we have a leader",
     /^Rejecting vote (?:request )?from (?<from>\S+) since we have a leader: (?<leader>\S+)/,
   ],
   olderTerm: [
@@ -95,7 +99,10 @@ const table = {
     "rejecting vote request since node is not in configuration",
     "rejecting pre-vote request since node is not in configuration",
   ],
-  hasVoted: ["duplicate requestVote for same term", /^Duplicate RequestVote for same term: (?<term>\d+)/],
+  hasVoted: [
+    "duplicate requestVote for same term",
+    /^Duplicate RequestVote for same term: (?<term>\d+)/,
+  ],
   /* Why a leader stopped. */
   newerTerm: [
     "peer has newer term, stopping replication",
@@ -121,7 +128,9 @@ const table = {
     /^Failed to make RequestVote RPC to (?<peer>\{[^}]*\}|\S+): (?<error>.*)/,
   ],
   unreached: [
-    "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries to",
+    "failed to heartbeat to",
+    "failed to appendEntries to",
+    "failed to pipeline appendEntries to",
     /^Failed to (?:heartbeat|(?:pipeline )?AppendEntries) to (?<peer>\{[^}]*\}|\S+): (?<error>.*)/,
   ],
   /** Only leaders write these. */
@@ -154,7 +163,8 @@ const table = {
   failed: [/^EventMemberFailed: (?<name>\S+)/],
   left: [/^EventMemberLeave: (?<name>\S+)/],
   server: [
-    "adding server", "Adding LAN server",
+    "adding server",
+    "Adding LAN server",
     /^[Aa]dding (?:LAN )?server (?<name>\S+) \(Addr: (?:tcp\/)?(?<address>[^)]+)\)/,
   ],
   follows: ["New leader elected", /^New leader elected: (?<name>\S+)/],
@@ -167,7 +177,9 @@ const table = {
   recovered: [/^found peers\.json file, recovering Raft configuration/],
   leaves: ["server starting leave"],
   stops: [
-    "requesting shutdown", "Requesting shutdown", "shutting down server",
+    "requesting shutdown",
+    "Requesting shutdown",
+    "shutting down server",
     /^(?:==> )?Caught(?: signal)?: |^==> (?:Vault|OpenBao) shutdown triggered/,
   ],
   sealed: ["vault is sealed"],
@@ -178,14 +190,26 @@ const table = {
     /^(?:join attempt failed|a TLS certificate with a CommonName|[Uu]nable to get address for se)/,
     /failed to get conn: dial tcp /,
   ],
-  other: [/\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/],
+  other: [
+    /\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/,
+  ],
 } as const satisfies Readonly<Record<string, readonly (string | RegExp)[]>>;
 
 export type HashicorpKind = keyof typeof table;
 
 const repeated: ReadonlySet<HashicorpKind> = new Set([
-  "uncontacted", "unreached", "unanswered", "requestFailed", "joined", "failed", "stranger",
-  "replicating", "leadersError", "receiving", "error", "other",
+  "uncontacted",
+  "unreached",
+  "unanswered",
+  "requestFailed",
+  "joined",
+  "failed",
+  "stranger",
+  "replicating",
+  "leadersError",
+  "receiving",
+  "error",
+  "other",
 ]);
 /** A server that misses a peer says so again and again. */
 export const isRepeated = ({ kind }: HashicorpLine): boolean => repeated.has(kind);
@@ -194,7 +218,10 @@ const ofProducts = Object.keys(table).slice(Object.keys(table).indexOf("booted")
 
 const messages = new Map<string, HashicorpKind>();
 const patterns: (readonly [RegExp, HashicorpKind])[] = [];
-for (const [kind, all] of Object.entries(table) as [HashicorpKind, readonly (string | RegExp)[]][]) {
+for (const [kind, all] of Object.entries(table) as [
+  HashicorpKind,
+  readonly (string | RegExp)[],
+][]) {
   for (const words of all) {
     if (typeof words === "string") messages.set(words.toLowerCase(), kind);
     else patterns.push([words, kind]);
@@ -230,7 +257,9 @@ export function hashicorpLine(text: string, fields: Fields | null): FoundLine | 
   const at = begin === null ? 0 : begin.index;
   const whole = text.slice(at + (begin?.[0].length ?? 0)).trimEnd();
   const [, named = "", words = ""] = modules.exec(whole) ?? [];
-  const [from, rank] = isObject ? [`${String(fields["@module"])}: `, String(fields["@level"])] : [named, begin?.[0] ?? ""];
+  const [from, rank] = isObject
+    ? [`${String(fields["@module"])}: `, String(fields["@level"])]
+    : [named, begin?.[0] ?? ""];
   const found = kindOf(words) ?? otherKind(from, rank);
   if (found === null) return null;
   // Any server may listen on all addresses of its host.
@@ -247,7 +276,9 @@ export function hashicorpLine(text: string, fields: Fields | null): FoundLine | 
 
 function kindOf(words: string): Pick<HashicorpLine, "kind" | "values"> | null {
   const end = words.indexOf(": ");
-  const known = messages.get((end === -1 ? words.replace(/:$/, "") : words.slice(0, end)).toLowerCase());
+  const known = messages.get(
+    (end === -1 ? words.replace(/:$/, "") : words.slice(0, end)).toLowerCase(),
+  );
   const hasKeys = end === -1 || /^[\w -]+=/.test(words.slice(end + 2));
   if (known !== undefined && hasKeys) return { kind: known, values: {} };
   for (const [pattern, kind] of patterns) {
@@ -269,7 +300,9 @@ function otherKind(from: string, rank: string): ReturnType<typeof kindOf> {
 function productOf(words: string): Product | null {
   if (/\bnomad\b|Nomad agent/.test(words)) return "Nomad";
   if (/\bconsul\b|\bagent\.server\b|Consul agent/.test(words)) return "Consul";
-  return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(words) ? "Vault" : null;
+  return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(words)
+    ? "Vault"
+    : null;
 }
 
 const pairs = /(?:^|[ :])([\w-]+)=(?:"((?:[^"\\]|\\.)*)"?|(\S*))/g;

@@ -53,9 +53,21 @@ export function translated(
   context: ServerSoFar,
 ): readonly KeptLine[] {
   const walk: Walk = {
-    ...context, id, lines, servers: serversAmong(lines), hasPreVote: hasPreVote(lines, context.terms),
-    term: 0, role: "follower", lead: null, missed: null, before: null, hasRun: false,
-    failed: new Set(), unanswered: new Set(), unheard: "", tries: new Map(),
+    ...context,
+    id,
+    lines,
+    servers: serversAmong(lines),
+    hasPreVote: hasPreVote(lines, context.terms),
+    term: 0,
+    role: "follower",
+    lead: null,
+    missed: null,
+    before: null,
+    hasRun: false,
+    failed: new Set(),
+    unanswered: new Set(),
+    unheard: "",
+    tries: new Map(),
     address: lines.map(({ draft }) => draft.hashicorp.values.own ?? "").find(isAddress),
   };
   return lines.flatMap((line, at) => {
@@ -67,7 +79,9 @@ export function translated(
     const begins = kind === "configuration" && beginsProcess(lines) && !isAfterJoin(lines[at - 1]);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): KeptLine => ({
-      ...draft, owner: id, stage: place === 0 ? stage : null,
+      ...draft,
+      owner: id,
+      stage: place === 0 ? stage : null,
       ...("fields" in meaning ? { said: meaning, event: null } : { said: null, event: meaning }),
     }));
     return [...own, ...followedAfter(line, at, walk)];
@@ -87,15 +101,28 @@ const startStage = 3;
 
 /** Vault makes a new raft whenever it is unsealed, in the same process. */
 const beginsProcess = (lines: readonly MemberLine[]): boolean =>
-  !lines.some(({ draft: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault");
+  !lines.some(
+    ({ draft: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
+  );
 
 /** A new Vault makes its first raft long after its start. */
-const isAfterJoin = (before: MemberLine | undefined): boolean => /join raft cluster/.test(before?.draft.text ?? "");
+const isAfterJoin = (before: MemberLine | undefined): boolean =>
+  /join raft cluster/.test(before?.draft.text ?? "");
 
 /** Lines of the same kind as the one before would not change what it means. */
 const ofRoles: ReadonlySet<HashicorpKind> = new Set([
-  "booted", "configuration", "follower", "timedOut", "retried", "candidate", "leader", "newerTerm",
-  "lostQuorum", "noPeers", "notVoter", "leftRaft",
+  "booted",
+  "configuration",
+  "follower",
+  "timedOut",
+  "retried",
+  "candidate",
+  "leader",
+  "newerTerm",
+  "lostQuorum",
+  "noPeers",
+  "notVoter",
+  "leftRaft",
 ]);
 
 const says = (kind: ParsedLine["kind"], fields: Readonly<Record<string, unknown>>): ParsedLine =>
@@ -105,7 +132,8 @@ const says = (kind: ParsedLine["kind"], fields: Readonly<Record<string, unknown>
 function leadAlready({ draft: { hashicorp }, idOf }: MemberLine, walk: Walk): readonly Meaning[] {
   const { id: node, before, role, tries } = walk;
   if (before !== null || role === "leader") return [];
-  const peerIn = ({ values: { peer = "" } }: HashicorpLine): string => idOf(serversIn(peer)[0]?.id ?? peer);
+  const peerIn = ({ values: { peer = "" } }: HashicorpLine): string =>
+    idOf(serversIn(peer)[0]?.id ?? peer);
   const peer = peerIn(hashicorp);
   // One that has just stepped down may still fail once with entries, and once with a heartbeat.
   if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
@@ -115,7 +143,12 @@ function leadAlready({ draft: { hashicorp }, idOf }: MemberLine, walk: Walk): re
 }
 
 const ofLeaders: ReadonlySet<HashicorpKind> = new Set([
-  "newerTerm", "lostQuorum", "uncontacted", "changed", "added", "replicates",
+  "newerTerm",
+  "lostQuorum",
+  "uncontacted",
+  "changed",
+  "added",
+  "replicates",
 ]);
 
 function meaningsOf(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
@@ -148,7 +181,10 @@ function meaningsOf(line: MemberLine, at: number, walk: Walk): readonly Meaning[
       return [says("quorumNotActive", { node })];
     case "newerTerm":
       // It follows from this that it steps down, even if the log ends here.
-      return [higherTerm(line, walk), ...(at === walk.lines.length - 1 ? becameFollower(line, walk) : [])];
+      return [
+        higherTerm(line, walk),
+        ...(at === walk.lines.length - 1 ? becameFollower(line, walk) : []),
+      ];
     case "lostLead":
       return lostLead(line, walk);
     case "hasLeader":
@@ -197,16 +233,25 @@ function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
   walk.failed.clear();
   const isOnNetwork = servers.length > 1 && own !== null && isAddress(own) && !isLoopback(own);
   const misnamed = servers.filter(({ address }) => isOnNetwork && isLoopback(address));
-  const isUnlisted = isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
+  const isUnlisted =
+    isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
   const why = "starts with an empty data directory";
   const lastIndex = isNew && !hasRun ? 0 : Number(index);
   return [
     says("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
     { kind: "configured", index: Number(index), servers, own },
     ...misnamed.map(
-      ({ id, address }) => ({ kind: "failure", of: "initialCluster", why: `known at ${address}`, member: id }) as const,
+      ({ id, address }) =>
+        ({
+          kind: "failure",
+          of: "initialCluster",
+          why: `known at ${address}`,
+          member: id,
+        }) as const,
     ),
-    ...(isUnlisted ? [{ kind: "complaint", says: "not part of stable configuration" } as const] : []),
+    ...(isUnlisted
+      ? [{ kind: "complaint", says: "not part of stable configuration" } as const]
+      : []),
     ...(isEmptied ? [{ kind: "failure", of: "logLost", why, member: null } as const] : []),
   ];
 }
@@ -261,8 +306,13 @@ function becameCandidate({ idOf, draft }: MemberLine, walk: Walk): readonly Mean
 
 /** With pre-vote a candidate asks for the same term again and again. */
 function hasPreVote(lines: readonly MemberLine[], terms: Terms): boolean {
-  const asked = lines.flatMap(({ draft }) => (draft.hashicorp.kind === "candidate" ? [terms.get(draft)] : []));
-  return new Set(asked).size < asked.length || lines.some(({ draft: { text } }) => text.includes("pre-vot"));
+  const asked = lines.flatMap(({ draft }) =>
+    draft.hashicorp.kind === "candidate" ? [terms.get(draft)] : [],
+  );
+  return (
+    new Set(asked).size < asked.length ||
+    lines.some(({ draft: { text } }) => text.includes("pre-vot"))
+  );
 }
 
 const latestOf = ({ elections, id }: Walk, { stamp }: KeptLine): Election | undefined =>

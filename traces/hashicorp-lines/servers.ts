@@ -49,7 +49,9 @@ export function serversOf(streams: readonly Stream[]): Servers {
     if (own === undefined) return null;
     const who = idFor(own);
     // Another log may tell whose address that is.
-    return isAddress(who) ? idFor(everywhere.findLast(({ address }) => address === who)?.who ?? who) : who;
+    return isAddress(who)
+      ? idFor(everywhere.findLast(({ address }) => address === who)?.who ?? who)
+      : who;
   };
   const written = new Set(streams.map(writerOf));
   const byAddress = everywhere
@@ -87,7 +89,9 @@ function joining() {
 }
 
 /** The name and address in `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or in two keys. */
-export function namedServer({ values: { name = "", address } }: HashicorpLine): Omit<Server, "isVoter"> | null {
+export function namedServer({
+  values: { name = "", address },
+}: HashicorpLine): Omit<Server, "isVoter"> | null {
   const [, first = name, within] = /^(\S+) \(Addr: (?:tcp\/)?([^)]+)\)/.exec(name) ?? [];
   const found = within ?? address;
   return first === "" || found === undefined ? null : { id: first, address: found };
@@ -95,9 +99,13 @@ export function namedServer({ values: { name = "", address } }: HashicorpLine): 
 
 function bindingsIn(stream: Stream): readonly Binding[] {
   const shown = stream.flatMap((line, at): readonly Binding[] => {
-    const { kind, values: { servers = "", peer = "", leader, leaderId } } = line;
+    const {
+      kind,
+      values: { servers = "", peer = "", leader, leaderId },
+    } = line;
     const named = kind === "server" ? [namedServer(line)] : [];
-    const told = leader === undefined || leaderId === undefined ? [] : [{ address: leader, id: leaderId }];
+    const told =
+      leader === undefined || leaderId === undefined ? [] : [{ address: leader, id: leaderId }];
     return [...serversIn(servers), ...serversIn(peer), ...told, ...named].flatMap((one) =>
       one === null || one.address === "" ? [] : [{ at, address: one.address, who: one.id }],
     );
@@ -124,12 +132,17 @@ function onlyMissed(stream: Stream): readonly Binding[] {
 
 /** Consul's leader announces itself as soon as it leads. */
 const announcedName = (stream: Stream): string | undefined =>
-  stream.find(({ kind }, at) => kind === "follows" && stream[at - 1]?.kind === "acquired")?.values.name;
+  stream.find(({ kind }, at) => kind === "follows" && stream[at - 1]?.kind === "acquired")?.values
+    .name;
 
 /** Names of servers, not of other agents. */
 function namesIn(stream: Stream): ReadonlySet<string> {
   const named = stream.map((line) =>
-    line.kind === "ownName" ? line.values.name : line.kind === "server" ? namedServer(line)?.id : undefined,
+    line.kind === "ownName"
+      ? line.values.name
+      : line.kind === "server"
+        ? namedServer(line)?.id
+        : undefined,
   );
   return new Set([...named, announcedName(stream)].filter((name) => name !== undefined));
 }
@@ -143,7 +156,9 @@ function settledIn(stream: Stream): readonly Omit<Server, "isVoter">[] {
   const isSettled = stream
     .filter(({ kind }) => kind === "configuration")
     .map(({ values }) => serversIn(values.servers ?? ""))
-    .every((all) => all.length === 0 || all.some(({ id, address }) => own.has(address) || own.has(id)));
+    .every(
+      (all) => all.length === 0 || all.some(({ id, address }) => own.has(address) || own.has(id)),
+    );
   return stream.flatMap(({ kind, values: { servers = "", peer = "", leader, leaderId } }) => [
     ...(kind === "changed" || isSettled ? serversIn(servers) : []),
     ...(kind === "replicates" || isSettled ? serversIn(peer) : []),
@@ -163,16 +178,23 @@ function writerIn(stream: Stream): readonly string[] {
     ),
   ]);
   const known = ids.length > 0 ? ids : neverNamed(stream, peers);
-  const name = stream.find(({ kind }) => kind === "ownName")?.values.name ?? firstJoined(stream, own) ?? announcedName(stream);
+  const name =
+    stream.find(({ kind }) => kind === "ownName")?.values.name ??
+    firstJoined(stream, own) ??
+    announcedName(stream);
   return [...new Set([...known.toReversed(), ...(name === undefined ? [] : [name]), ...own])];
 }
 
 const peersIn = (stream: Stream): ReadonlySet<string> =>
-  new Set(stream.flatMap(({ values: { peer = "" } }) => [peer, ...serversIn(peer).map(({ id }) => id)]));
+  new Set(
+    stream.flatMap(({ values: { peer = "" } }) => [peer, ...serversIn(peer).map(({ id }) => id)]),
+  );
 
 /** A server writes to all others of its configuration, but not to itself. */
 function neverNamed(stream: Stream, peers: ReadonlySet<string>): readonly string[] {
-  const lists = stream.flatMap(({ kind, values }) => (kind === "configuration" ? [serversIn(values.servers ?? "")] : []));
+  const lists = stream.flatMap(({ kind, values }) =>
+    kind === "configuration" ? [serversIn(values.servers ?? "")] : [],
+  );
   const servers = lists.findLast((all) => all.length > 0) ?? [];
   const left = servers.filter(({ id }) => !peers.has(id));
   return left.length === 1 ? left.map(({ id }) => id) : [];

@@ -18,15 +18,24 @@ const isOwn = (draft: KeptLine): draft is OwnDraft => draft.hashicorp !== null;
 /** The program that wrote most lines; null: etcd did. */
 export function productOf(logs: readonly LogFile[]): Product | null {
   const own = logs.flatMap((log) => log.drafts).filter(isOwn);
-  const named = grouped(own.flatMap(({ hashicorp }) => hashicorp.product ?? []), (product) => product);
+  const named = grouped(
+    own.flatMap(({ hashicorp }) => hashicorp.product ?? []),
+    (product) => product,
+  );
   const [most] = [...named].toSorted(([, one], [, other]) => other.length - one.length);
   if (most !== undefined || own.length === 0) return most?.[0] ?? null;
-  const byPort = own.flatMap(({ text }) => ports.get(/:(8300|4647|8201)\b/.exec(text)?.[1] ?? "") ?? []);
+  const byPort = own.flatMap(
+    ({ text }) => ports.get(/:(8300|4647|8201)\b/.exec(text)?.[1] ?? "") ?? [],
+  );
   return byPort[0] ?? "hashicorp/raft";
 }
 
 /** Where their servers usually listen for each other. */
-const ports: ReadonlyMap<string, Product> = new Map([["8300", "Consul"], ["4647", "Nomad"], ["8201", "Vault"]]);
+const ports: ReadonlyMap<string, Product> = new Map([
+  ["8300", "Consul"],
+  ["4647", "Nomad"],
+  ["8201", "Vault"],
+]);
 
 export function inEtcdsWords(logs: readonly LogFile[]): readonly LogFile[] {
   const drafts = logs.flatMap((log) => withStamps(oldestFirst(log).filter(isOwn)));
@@ -70,12 +79,16 @@ function membersIn(drafts: readonly OwnDraft[]): {
   const servers = serversOf(runs.map(({ stream }) => stream));
   const byWriter = grouped(
     runs,
-    ({ own: [first], stream }) => servers.writerOf(stream) ?? first?.origin ?? first?.place.file ?? "",
+    ({ own: [first], stream }) =>
+      servers.writerOf(stream) ?? first?.origin ?? first?.place.file ?? "",
   );
   const members = [...byWriter].map(([id, all]) => {
     const inOrder = all.toSorted((one, other) => startOf(one.own) - startOf(other.own));
     const lines = inOrder.flatMap(({ own, stream }) =>
-      own.map((draft, at): MemberLine => ({ draft, idOf: (text) => servers.idOf(stream, at, text) })),
+      own.map((draft, at): MemberLine => ({
+        draft,
+        idOf: (text) => servers.idOf(stream, at, text),
+      })),
     );
     return { id, lines };
   });
@@ -110,8 +123,16 @@ function withDrafts(log: LogFile, all: readonly KeptLine[], names: readonly Memb
   const [first] = own;
   if (first === undefined) return log;
   const others = log.drafts.filter(({ event }) => anyPrograms.has(event?.kind ?? ""));
-  const known: KeptLine = { ...first, said: null, event: { kind: "memberMap", names }, stage: null };
+  const known: KeptLine = {
+    ...first,
+    said: null,
+    event: { kind: "memberMap", names },
+    stage: null,
+  };
   const inOrder = [...own, ...others.map((draft) => ({ ...draft, owner: first.owner })), known];
   const way = isNewestFirst(log.drafts) ? -1 : 1;
-  return { ...log, drafts: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)) };
+  return {
+    ...log,
+    drafts: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)),
+  };
 }

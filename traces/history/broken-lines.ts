@@ -40,7 +40,8 @@ export function joiningLines(give: Give): Joiner {
     pieces = [];
     length = 0;
     if (whole === null || first === undefined) {
-      for (const { text, number, messages } of held) give(text, number, messages ?? messagesIn(text));
+      for (const { text, number, messages } of held)
+        give(text, number, messages ?? messagesIn(text));
     } else {
       joined += 1;
       give(whole.text, first.number, whole.messages);

@@ -51,7 +51,10 @@ const breach = (
   check,
   message,
   evidence: lines.map(({ member, line: { place, text } }) => ({
-    message: text, member: member.name, file: place.file, line: place.line,
+    message: text,
+    member: member.name,
+    file: place.file,
+    line: place.line,
   })),
 });
 
@@ -63,7 +66,12 @@ export function breachesOf(history: History): readonly Breach[] {
   return [
     ...conflicts(leaders).map(([one, other]) => {
       const who = `${one.member.name} and ${other.member.name}`;
-      return breach("ElectionSafety", `${who} both became leader at term ${other.value.term}`, one, other);
+      return breach(
+        "ElectionSafety",
+        `${who} both became leader at term ${other.value.term}`,
+        one,
+        other,
+      );
     }),
     ...members.flatMap((member) => {
       const unsaved = unsavedIn(member, history);
@@ -101,7 +109,9 @@ interface Choice {
 }
 
 /** The first line of each term, with every other line that contradicts it. */
-function conflicts(choices: readonly Told<Choice>[]): readonly (readonly [Told<Choice>, Told<Choice>])[] {
+function conflicts(
+  choices: readonly Told<Choice>[],
+): readonly (readonly [Told<Choice>, Told<Choice>])[] {
   const first = new Map<number, Told<Choice>>();
   return choices.flatMap((one) => {
     const before = first.get(one.value.term);
@@ -120,7 +130,9 @@ const goesBack = (
   });
 
 const leadIn = ({ said }: RaftLine): Choice | null =>
-  said.kind === "becameLeader" && said.fields.term > 0 ? { term: said.fields.term, who: said.fields.node } : null;
+  said.kind === "becameLeader" && said.fields.term > 0
+    ? { term: said.fields.term, who: said.fields.node }
+    : null;
 
 const commitIn = ({ said }: RaftLine): number | null =>
   said.kind === "newRaft" ? said.fields.commit : null;
@@ -143,7 +155,12 @@ type NameOf = (id: string) => string;
 const twoVotes = (member: Member, lines: readonly RaftLine[], nameOf: NameOf): readonly Breach[] =>
   conflicts(toldIn(member, lines, voteIn)).map(([one, other]) => {
     const whom = `${nameOf(one.value.who)} and for ${nameOf(other.value.who)}`;
-    return breach("VoteOncePerTerm", `${member.name} voted for ${whom} at term ${one.value.term}`, one, other);
+    return breach(
+      "VoteOncePerTerm",
+      `${member.name} voted for ${whom} at term ${one.value.term}`,
+      one,
+      other,
+    );
   });
 
 /** A candidate votes for itself. */
@@ -213,7 +230,8 @@ function isOneUnsavedStep([first, ...rest]: readonly RaftLine[]): boolean {
   return rest.every((line) => {
     const { said } = line;
     if (said.kind === "receivedVote") return said.fields.from === said.fields.node;
-    const isOfStep = said.kind === "sentVoteRequest" || said.kind === "castVote" || said.kind === "rejectedVote";
+    const isOfStep =
+      said.kind === "sentVoteRequest" || said.kind === "castVote" || said.kind === "rejectedVote";
     return ownTermOf(line) === null && (isOfStep || said.kind === "lostLeader");
   });
 }

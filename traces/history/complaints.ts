@@ -47,11 +47,19 @@ export function complaintIn(text: string, fields: Fields | null): Complaint | nu
     if (!bad.test(text)) return null;
     const found = own.exec(text)?.groups;
     const says = found?.["says"] ?? "";
-    return says === "" || harmless.test(says) ? null : { at: (found?.["before"] ?? "").length, says };
+    return says === "" || harmless.test(says)
+      ? null
+      : { at: (found?.["before"] ?? "").length, says };
   }
   const isBad = /^(?:warn|error|dpanic)/i.test(String(fields["level"] ?? fields["severity"]));
   // A single word is another field.
-  if (!isBad || !text.includes(" ") || harmless.test(text) || !caller.test(String(fields["caller"]))) return null;
+  if (
+    !isBad ||
+    !text.includes(" ") ||
+    harmless.test(text) ||
+    !caller.test(String(fields["caller"]))
+  )
+    return null;
   const error = typeof fields["error"] === "string" ? fields["error"] : "";
   return { at: 0, says: !/\w/.test(error) || text.includes(error) ? text : `${text}: ${error}` };
 }

@@ -114,7 +114,10 @@ export type ServerEvent =
   /** "began": a line that is printed only at the start of the program. */
   | { readonly kind: "started"; readonly how: "new" | "restart" | "forced" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
-  | { readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift"; readonly peer: string }
+  | {
+      readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift";
+      readonly peer: string;
+    }
   /** `error`: the reason in the line, in the words of Go's network library. */
   | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
@@ -182,8 +185,16 @@ export type ServerEvent =
  * as others are down. `stopped`: the process ends for a reason outside its code. `crash`: in its own code.
  */
 export type Failure =
-  | "corrupt" | "logLost" | "removed" | "replaced" | "stranger" | "changeRefused" | "initialCluster"
-  | "noSpace" | "stopped" | "crash";
+  | "corrupt"
+  | "logLost"
+  | "removed"
+  | "replaced"
+  | "stranger"
+  | "changeRefused"
+  | "initialCluster"
+  | "noSpace"
+  | "stopped"
+  | "crash";
 
 export interface MemberName {
   readonly id: string;

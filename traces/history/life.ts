@@ -9,41 +9,46 @@ import { namesLeader } from "./moments.ts";
 export type Fields = Partial<MemberFields>;
 
 /** What a line of raft means for an election. Members stand by id, unless `named`. */
-export type RaftFact = { readonly member: string } & (
+export type RaftFact = { readonly member: string } &
   /** `term`: the one it campaigns for. A pre-campaign does not change its own term. */
-  | {
-      readonly kind: "campaign" | "preCampaign";
-      readonly term: number;
-      readonly by: "timeout" | "wonPreVotes" | "transfer";
-    }
-  /** `voters`: null if no line names them. */
-  | { readonly kind: "elected"; readonly term: number; readonly voters: readonly string[] | null }
-  | { readonly kind: "gaveUp" | "lostQuorum"; readonly term: number }
-  | {
-      readonly kind: "deposed";
-      readonly term: number;
-      /** null: no line shows the message. */
-      readonly by: { readonly from: string; readonly type: string } | null;
-      readonly newTerm: number;
-    }
-  | {
-      readonly kind: "granted" | "rejected" | "heldLease" | "wasAhead";
-      readonly candidate: string;
-      /** null: not in the line. */
-      readonly term: number | null;
-      /** For a rejection: does the candidate's log end before the voter's? */
-      readonly isBehind: boolean;
-      readonly isPreVote: boolean;
-    }
-  | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
-  /** Before 3.3: follows a member that nobody elected. */
-  | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
-  | { readonly kind: "asked"; readonly to: string }
-  /** A change of membership that it applies. */
-  | { readonly kind: "reconfigured"; readonly voters: readonly string[]; readonly learners: readonly string[] }
-  /** `says` continues after the member's name. */
-  | { readonly kind: "note"; readonly says: string }
-);
+  (
+    | {
+        readonly kind: "campaign" | "preCampaign";
+        readonly term: number;
+        readonly by: "timeout" | "wonPreVotes" | "transfer";
+      }
+    /** `voters`: null if no line names them. */
+    | { readonly kind: "elected"; readonly term: number; readonly voters: readonly string[] | null }
+    | { readonly kind: "gaveUp" | "lostQuorum"; readonly term: number }
+    | {
+        readonly kind: "deposed";
+        readonly term: number;
+        /** null: no line shows the message. */
+        readonly by: { readonly from: string; readonly type: string } | null;
+        readonly newTerm: number;
+      }
+    | {
+        readonly kind: "granted" | "rejected" | "heldLease" | "wasAhead";
+        readonly candidate: string;
+        /** null: not in the line. */
+        readonly term: number | null;
+        /** For a rejection: does the candidate's log end before the voter's? */
+        readonly isBehind: boolean;
+        readonly isPreVote: boolean;
+      }
+    | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
+    /** Before 3.3: follows a member that nobody elected. */
+    | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
+    | { readonly kind: "asked"; readonly to: string }
+    /** A change of membership that it applies. */
+    | {
+        readonly kind: "reconfigured";
+        readonly voters: readonly string[];
+        readonly learners: readonly string[];
+      }
+    /** `says` continues after the member's name. */
+    | { readonly kind: "note"; readonly says: string }
+  );
 
 export interface Reading {
   /** null: nothing that matters for an election. */
@@ -84,14 +89,17 @@ function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fiel
     case "becameFollower": {
       const { term } = line.fields;
       const cause = causeOf(lines, at);
-      if (cause !== null && namesLeader(cause.type)) return { term, role: "follower", lead: cause.from };
+      if (cause !== null && namesLeader(cause.type))
+        return { term, role: "follower", lead: cause.from };
       // A term has one leader.
       return { term, role: "follower", ...(term > (was.term ?? 0) ? { lead: null } : {}) };
     }
     case "higherTerm": {
       // The next line says what follows from it, unless the log ends here.
       const { type, from, messageTerm: term } = line.fields;
-      return at === lines.length - 1 && namesLeader(type) ? { term, role: "follower", lead: from } : {};
+      return at === lines.length - 1 && namesLeader(type)
+        ? { term, role: "follower", lead: from }
+        : {};
     }
     case "becamePreCandidate":
       return { term: line.fields.term, role: "preCandidate", lead: null, votes: [] };
@@ -122,8 +130,13 @@ function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fiel
 
 /** Where a log begins in the middle of a campaign, only these show that there is no leader. */
 const withoutLeader: ReadonlySet<ParsedLine["kind"]> = new Set([
-  "startingElection", "sentVoteRequest", "droppedProposal", "droppedTransfer", "droppedReadIndex",
-  "lostLeader", "forgotLeader",
+  "startingElection",
+  "sentVoteRequest",
+  "droppedProposal",
+  "droppedTransfer",
+  "droppedReadIndex",
+  "lostLeader",
+  "forgotLeader",
 ]);
 
 /** What a line shows of its member's state before it. */
@@ -163,7 +176,9 @@ function factOf(line: ParsedLine, context: StepContext): RaftFact | null {
     case "becamePreCandidate":
       return { kind: "preCampaign", member, term: line.fields.term + 1, by: "timeout" };
     case "becameCandidate": {
-      const isTransfer = lines.slice(Math.max(0, at - 2), at).some(({ kind }) => kind === "startedElectionForTransfer");
+      const isTransfer = lines
+        .slice(Math.max(0, at - 2), at)
+        .some(({ kind }) => kind === "startedElectionForTransfer");
       const by = isTransfer ? "transfer" : was.role === "preCandidate" ? "wonPreVotes" : "timeout";
       return { kind: "campaign", member, term: line.fields.term, by };
     }
@@ -172,7 +187,11 @@ function factOf(line: ParsedLine, context: StepContext): RaftFact | null {
     case "becameFollower":
       return followerFact(line.fields.term, context);
     case "quorumNotActive":
-      return { kind: "lostQuorum", member, term: was.term ?? (next?.kind === "becameFollower" ? next.fields.term : 0) };
+      return {
+        kind: "lostQuorum",
+        member,
+        term: was.term ?? (next?.kind === "becameFollower" ? next.fields.term : 0),
+      };
     case "transferStarted":
       return { kind: "asked", member, to: line.fields.to };
     case "electedLeader":
@@ -181,10 +200,16 @@ function factOf(line: ParsedLine, context: StepContext): RaftFact | null {
     case "lostLeader":
     case "forgotLeader":
       // What it did before says as much, unless it forgets a leader on demand.
-      if (line.kind === "lostLeader" && (was.lead === null || line.fields.lead === member)) return null;
+      if (line.kind === "lostLeader" && (was.lead === null || line.fields.lead === member))
+        return null;
       return { kind: "follows", member, lead: null, term: line.fields.term };
     case "switchedConfiguration":
-      return { kind: "reconfigured", member, voters: line.fields.voters, learners: line.fields.learners };
+      return {
+        kind: "reconfigured",
+        member,
+        voters: line.fields.voters,
+        learners: line.fields.learners,
+      };
     default:
       return answerOf(line, member);
   }
@@ -196,7 +221,10 @@ function votersOf(member: string, { votes = [] }: Fields): readonly string[] | n
   return voters.length === 0 ? null : [...new Set(voters)].filter((voter) => voter !== member);
 }
 
-type FieldsOf<Kind extends ParsedLine["kind"]> = Extract<ParsedLine, { readonly kind: Kind }>["fields"];
+type FieldsOf<Kind extends ParsedLine["kind"]> = Extract<
+  ParsedLine,
+  { readonly kind: Kind }
+>["fields"];
 
 /** The message with a higher term that made the member a follower. */
 function causeOf(lines: readonly ParsedLine[], at: number): FieldsOf<"higherTerm"> | null {
@@ -217,7 +245,10 @@ function followerFact(
 }
 
 /** raft.node tells of a leader. That it leads itself is news only if the line of raft is missing. */
-function leadFact({ lead, term }: FieldsOf<"electedLeader">, context: StepContext): RaftFact | null {
+function leadFact(
+  { lead, term }: FieldsOf<"electedLeader">,
+  context: StepContext,
+): RaftFact | null {
   const { member, was } = context;
   const kind = isFalseLead(lead, term, context) ? "falseLead" : "follows";
   if (lead !== member) return { kind, member, lead, term };
@@ -229,12 +260,19 @@ function leadFact({ lead, term }: FieldsOf<"electedLeader">, context: StepContex
  * asks for a vote (raft.go `Step`; fixed by 58b98c6a1). raft.node then logs it like a real leader.
  */
 function isFalseLead(lead: string, term: number, { lines, at, led }: StepContext): boolean {
-  const cause = lines.slice(Math.max(0, at - nearMax), at).findLast(({ kind }) => changesLead.has(kind));
+  const cause = lines
+    .slice(Math.max(0, at - nearMax), at)
+    .findLast(({ kind }) => changesLead.has(kind));
   if (cause?.kind !== "higherTerm" || led.has(`${term} ${lead}`)) return false;
   const { from, type, messageTerm } = cause.fields;
   return from === lead && messageTerm === term && !namesLeader(type) && !/Vote$/.test(type);
 }
-const changesLead: ReadonlySet<ParsedLine["kind"]> = new Set(["higherTerm", "castVote", "lostLeader", "newRaft"]);
+const changesLead: ReadonlySet<ParsedLine["kind"]> = new Set([
+  "higherTerm",
+  "castVote",
+  "lostLeader",
+  "newRaft",
+]);
 const nearMax = 20;
 
 /** The answer to a vote request, and what befalls a log; null: the line is about something else. */
@@ -247,19 +285,43 @@ function answerOf(line: ParsedLine, member: string): RaftFact | null {
       const kind = line.kind === "castVote" ? "granted" : "rejected";
       const hasOldLog = kind === "rejected" && isBehind(line.fields);
       // The line of a pre-vote has the voter's term.
-      return { kind, member, candidate, term: isPreVote ? null : term, isBehind: hasOldLog, isPreVote };
+      return {
+        kind,
+        member,
+        candidate,
+        term: isPreVote ? null : term,
+        isBehind: hasOldLog,
+        isPreVote,
+      };
     }
     case "leaseNotExpired":
-      return { kind: "heldLease", member, candidate: line.fields.from, term: null, isBehind: false, isPreVote };
+      return {
+        kind: "heldLease",
+        member,
+        candidate: line.fields.from,
+        term: null,
+        isBehind: false,
+        isPreVote,
+      };
     case "lowerTerm": {
       const { type, from: candidate, messageTerm: term } = line.fields;
-      return /Vote$/.test(type) ? { kind: "wasAhead", member, candidate, term, isBehind: false, isPreVote } : null;
+      return /Vote$/.test(type)
+        ? { kind: "wasAhead", member, candidate, term, isBehind: false, isPreVote }
+        : null;
     }
     case "restoredSnapshot":
-      return { kind: "note", member, says: `takes a snapshot up to index ${line.fields.index} for its log` };
+      return {
+        kind: "note",
+        member,
+        says: `takes a snapshot up to index ${line.fields.index} for its log`,
+      };
     case "commitOutOfRange": {
       const { commit, lastIndex } = line.fields;
-      return { kind: "note", member, says: `is told to commit ${commit}, but its log ends at ${lastIndex}` };
+      return {
+        kind: "note",
+        member,
+        says: `is told to commit ${commit}, but its log ends at ${lastIndex}`,
+      };
     }
     default:
       return null;

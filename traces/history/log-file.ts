@@ -62,14 +62,21 @@ interface Growing {
   readonly unknown: UnreadLine[];
   readonly foreign: Map<string, number>;
   readonly formats: { JSON: number; text: number };
-  readonly count: Record<"lines" | "raft" | "server" | "noise" | "unknown" | "cut" | "etcds" | "tooMany", number>;
+  readonly count: Record<
+    "lines" | "raft" | "server" | "noise" | "unknown" | "cut" | "etcds" | "tooMany",
+    number
+  >;
   heading: string | null;
 }
 
 /** `done` gets the contents of the file once it has been read. */
 export function readingLog(file: string, room: Room, done: (log: LogFile) => void): LineTaker {
   const log: Growing = {
-    file, drafts: [], unknown: [], foreign: new Map(), heading: null,
+    file,
+    drafts: [],
+    unknown: [],
+    foreign: new Map(),
+    heading: null,
     formats: { JSON: 0, text: 0 },
     count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, cut: 0, etcds: 0, tooMany: 0 },
   };
@@ -110,7 +117,9 @@ const lastingMax = 1000;
 /** The latest lines matter most: a log may be read while it is written, for weeks. */
 function forgetOldest({ drafts, count }: Growing, room: Room): void {
   const oldest = drafts.splice(0, Math.ceil(drafts.length / 2));
-  const kept = oldest.filter(({ event }) => event !== null && lasting.has(event.kind)).slice(0, lastingMax);
+  const kept = oldest
+    .filter(({ event }) => event !== null && lasting.has(event.kind))
+    .slice(0, lastingMax);
   // Without its other lines a start would look like one that has just happened.
   drafts.unshift(...kept.map((draft) => ({ ...draft, stage: null })));
   room.left += oldest.length - kept.length;
@@ -138,7 +147,8 @@ function takeLine(
     }
     count.unknown += 1;
     const why = "no line of raft that is known";
-    if (unknown.length < unknownShown) unknown.push({ ...place, text: message.text.slice(0, 200), why });
+    if (unknown.length < unknownShown)
+      unknown.push({ ...place, text: message.text.slice(0, 200), why });
   }
 }
 
@@ -148,16 +158,27 @@ const isOfEtcd = ({ said, events }: Message): boolean =>
   events.some((event) =>
     "of" in event
       ? ofEtcd.has(event.of) || ofUnit.has(event.why) || inOwnWords.test(event.why)
-      : ownEvents.has(event.kind) || ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
+      : ownEvents.has(event.kind) ||
+        ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
   );
-const ownEvents: ReadonlySet<string> = new Set(["complaint", "diskSlow", "heartbeatLate", "clusterIdMismatch"]);
+const ownEvents: ReadonlySet<string> = new Set([
+  "complaint",
+  "diskSlow",
+  "heartbeatLate",
+  "clusterIdMismatch",
+]);
 const ofUnit: ReadonlySet<string> = new Set([startTimeout, unitFailed, cannotRun, containerFailed]);
 /** Errors that only etcd, its database, or a client of it has. */
 const inOwnWords = new RegExp(
   String.raw`^(?:freepages|page \d+|invalid (?:freelist )?page|etcd stopped)|bbolt\.|\.snap\.db|etcdserver: |etcd --help|` +
     "data directory: |NOSPACE",
 );
-const ofEtcd: ReadonlySet<string> = new Set(["logLost", "removed", "initialCluster", "changeRefused"]);
+const ofEtcd: ReadonlySet<string> = new Set([
+  "logLost",
+  "removed",
+  "initialCluster",
+  "changeRefused",
+]);
 
 /** So many lines are proof enough. */
 const etcdsMax = 100;
@@ -174,7 +195,9 @@ const otherMax = 4000;
 
 /** Names that people and `tail` put above parts of a file. */
 function headingIn(text: string): string | null {
-  const found = headings.map((pattern) => pattern.exec(text)?.[1]).find((name) => name !== undefined);
+  const found = headings
+    .map((pattern) => pattern.exec(text)?.[1])
+    .find((name) => name !== undefined);
   return found === undefined ? null : nameOfPlace(found);
 }
 
@@ -215,10 +238,18 @@ function draftsOf(message: Message, place: Place, heading: string | null): reado
   const { text, said, events, after, around, hashicorp } = message;
   const { name, ...origin } = originOf(around);
   const fields = around.findLast((part) => typeof part !== "string") ?? null;
-  const start = said?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
+  const start =
+    said?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
   const draft = {
-    ...origin, place, text, said, event: null, hashicorp, origin: name ?? heading,
-    owner: said === null ? ownerOf(text, typeof fields === "string" ? null : fields) : speakerOf(said),
+    ...origin,
+    place,
+    text,
+    said,
+    event: null,
+    hashicorp,
+    origin: name ?? heading,
+    owner:
+      said === null ? ownerOf(text, typeof fields === "string" ? null : fields) : speakerOf(said),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(after)?.[1] ?? null,
     stage: start === -1 ? null : start,
   };
@@ -239,7 +270,10 @@ function warningsOf(
       count.cut,
       "lines are cut off at the terminal's width: `journalctl -u etcd --no-pager` gives whole ones",
     ),
-    ...warning(count.tooMany, "older lines are beyond the most that are kept: give a shorter part of the log"),
+    ...warning(
+      count.tooMany,
+      "older lines are beyond the most that are kept: give a shorter part of the log",
+    ),
   ];
 }
 
@@ -261,8 +295,16 @@ function foreignProgram(line: string): string | null {
 
 /** Events in a member's life are rare, and always kept. */
 const rare: ReadonlySet<string> = new Set([
-  "version", "name", "setting", "started", "tickAdvance", "memberMap", "stopping",
-  "transferStarted", "transferFinished", "transferFailed",
+  "version",
+  "name",
+  "setting",
+  "started",
+  "tickAdvance",
+  "memberMap",
+  "stopping",
+  "transferStarted",
+  "transferFinished",
+  "transferFailed",
 ]);
 
 /** Of each kind of line, so many at the beginning of a run and so many at its end. */
@@ -299,7 +341,8 @@ function sampling(keep: (draft: KeptLine) => void): Sampling {
       if (run.length === 0) runs.set(kind, run);
       run.push({ message, order, make });
       order += 1;
-      if (run.length === 3 * nearMax) run.splice(nearMax, nearMax, longest(run.slice(nearMax, 2 * nearMax)));
+      if (run.length === 3 * nearMax)
+        run.splice(nearMax, nearMax, longest(run.slice(nearMax, 2 * nearMax)));
     }
   };
   return { take, end };

@@ -50,7 +50,9 @@ export function sharesOf(logs: readonly Pick<LogFile, "drafts" | "etcds">[]): Sh
   }
   // Lines that name no host come last: they belong to the file's only member.
   const unowned = streams.filter(({ own }) => ownersIn(own).length === 0);
-  for (const { own, isEtcds } of unowned.toSorted((one, other) => rankOf(one.own) - rankOf(other.own))) {
+  for (const { own, isEtcds } of unowned.toSorted(
+    (one, other) => rankOf(one.own) - rankOf(other.own),
+  )) {
     const [first] = own;
     if (first === undefined) continue;
     const places = first.origin === null ? [first.place.file, ...placesOf(first)] : placesOf(first);
@@ -69,7 +71,8 @@ export function sharesOf(logs: readonly Pick<LogFile, "drafts" | "etcds">[]): Sh
 function withoutTornId(drafts: readonly KeptLine[]): readonly KeptLine[] {
   const [first, ...others] = drafts;
   const torn = first?.place.line === 1 ? first.owner : null;
-  const isTorn = torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
+  const isTorn =
+    torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
   return isTorn ? others : drafts;
 }
 

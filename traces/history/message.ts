@@ -34,7 +34,8 @@ export interface Message {
 export const isKnown = ({ said, events, hashicorp }: Message): boolean =>
   said !== null || events.length > 0 || hashicorp !== null;
 /** An error in unknown words may be the first half of a known line. */
-export const isSure = (message: Message): boolean => isKnown(message) && message.events[0]?.kind !== "complaint";
+export const isSure = (message: Message): boolean =>
+  isKnown(message) && message.events[0]?.kind !== "complaint";
 
 /** Objects in strings in objects: no shipper nests more deeply. */
 const depthMax = 12;
@@ -51,7 +52,11 @@ function searchText(text: string, around: Around, found: Message[], depth: numbe
   const count = found.length;
   let from = 0;
   let at = depth > depthMax ? -1 : objectStart(text, 0);
-  for (let failed = 0; at !== -1 && failed < failedMax; at = objectStart(text, Math.max(from, at + 1))) {
+  for (
+    let failed = 0;
+    at !== -1 && failed < failedMax;
+    at = objectStart(text, Math.max(from, at + 1))
+  ) {
     const object = objectAt(text, at);
     if (object === null) {
       // Objects of Ruby and Python are not JSON, but may contain some.
@@ -119,7 +124,11 @@ function searchWords(text: string, around: Around, found: Message[]): boolean {
     return true;
   };
   if (raft?.said != null) return raftMessage();
-  return eventsIn(text, around, fields, found) || raftMessage() || complaining(text, around, fields, found);
+  return (
+    eventsIn(text, around, fields, found) ||
+    raftMessage() ||
+    complaining(text, around, fields, found)
+  );
 }
 
 /** Lines of the server. */
@@ -146,7 +155,12 @@ function eventsIn(text: string, around: Around, fields: Fields | null, found: Me
   return true;
 }
 
-function complaining(text: string, around: Around, fields: Fields | null, found: Message[]): boolean {
+function complaining(
+  text: string,
+  around: Around,
+  fields: Fields | null,
+  found: Message[],
+): boolean {
   const complaint = complaintIn(text, fields);
   if (complaint === null) return false;
   const { at, says } = complaint;
@@ -313,7 +327,8 @@ export function scan(state: Scan, text: string, from: number): number {
   return -1;
 }
 
-const pairs = /(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?[=:] ?(?:"((?:[^"\\]|\\.)*)"?|([^\s,\]}"{[][^\s,\]}"]*))/g;
+const pairs =
+  /(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?[=:] ?(?:"((?:[^"\\]|\\.)*)"?|([^\s,\]}"{[][^\s,\]}"]*))/g;
 const bracketed = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
 
 export interface Pairs {

@@ -37,7 +37,10 @@ export function momentsOf(history: History): Moments {
   const causes = causesOf(history);
   const clocks = clocksOf(history, causes);
   const sentBy = new Map(causes.flatMap((cause) => senderOf(cause, clocks)));
-  const all = merged(history.members.map((member) => queueOf(member, clocks)), sentBy);
+  const all = merged(
+    history.members.map((member) => queueOf(member, clocks)),
+    sentBy,
+  );
   const own = new Map<string, Moment[]>(history.members.map(({ id }) => [id, []]));
   for (const moment of all) own.get(moment.member.id)?.push(moment);
   return { all, own, clocks, sentBy };
@@ -91,7 +94,10 @@ function merged(
       if (best === null || isBefore(candidate, best)) best = candidate;
     }
     if (best === null) return all;
-    const { queue, head: { member, line, ms } } = best;
+    const {
+      queue,
+      head: { member, line, ms },
+    } = best;
     heads[queue] = (heads[queue] ?? 0) + 1;
     done.add(line);
     all.push({ member, line, ms, position: all.length });
@@ -220,8 +226,14 @@ export const namesLeader = (type: string): boolean =>
 
 /** Lines about what a peer has of the leader's log, and about a transfer. */
 export const onlyLeadersSay: ReadonlySet<RaftLine["said"]["kind"]> = new Set([
-  "transferStarted", "sentSnapshot", "snapshotFailed", "snapshotSucceeded", "pausedForSnapshot",
-  "recoveredFromSnapshot", "decreasedProgress", "receivedAppendRejection",
+  "transferStarted",
+  "sentSnapshot",
+  "snapshotFailed",
+  "snapshotSucceeded",
+  "pausedForSnapshot",
+  "recoveredFromSnapshot",
+  "decreasedProgress",
+  "receivedAppendRejection",
 ]);
 
 /* Clocks: the bounds that messages prove for their differences, and the best guess within them. */
@@ -253,7 +265,10 @@ export function clocksOf(history: History, causes: readonly Cause[] = causesOf(h
   const bases = new Map(members.map((member) => [member.id, basisOf(member)]));
   const delays = causes.flatMap((cause) => delayOf(cause, bases));
   const atMost = boundsOf(reference, delays);
-  const atLeast = boundsOf(reference, delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })));
+  const atLeast = boundsOf(
+    reference,
+    delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })),
+  );
   const differences = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockDifference => {

@@ -45,7 +45,8 @@ export function originOf(around: Around): Origin {
 }
 
 /** For a container, journald names the program that runs it, not etcd. */
-const runners = /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
+const runners =
+  /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
 function pidBefore(text: string): number | null {
   // The nearest one to the message, as people paste two lines into one.
@@ -100,7 +101,10 @@ const logger = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
 function nameBefore(text: string): string | null {
   if (!/[a-z\d]/i.test(text) || text.length > textMax || isSentence(text)) return null;
-  const words = text.replace(logger, "").replace(/\b[AP]M(?=\w)/g, " ").split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
+  const words = text
+    .replace(logger, "")
+    .replace(/\b[AP]M(?=\w)/g, " ")
+    .split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
   const names = words.map(nameOfPlace).filter((name) => name !== null);
   const ofEtcd = names.filter((name) => name.includes("etcd"));
   // A service has one name on all hosts; the names of members and hosts have numbers.
@@ -127,11 +131,15 @@ const common = new RegExp(
 /** The last part of a pod, host or path that is not a common word; null: none. */
 export function nameOfPlace(place: string): string | null {
   const [file = "", ...folders] = place.split("/").toReversed();
-  const parts = [file.replace(endings, ""), ...folders.map((folder) => folder.replace(archives, ""))];
+  const parts = [
+    file.replace(endings, ""),
+    ...folders.map((folder) => folder.replace(archives, "")),
+  ];
   return parts.map(podIn).find((part) => !common.test(part)) ?? null;
 }
 
-const endings = /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
+const endings =
+  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|gz|tgz|tar|zip|\d+|\d{8}-\d{6})|-\d{8})+$/;
 const archives = /(?:\.(?:gz|tgz|tar|zip))+$/;
 
 /**

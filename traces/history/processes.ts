@@ -88,7 +88,9 @@ export function isNewestFirst(drafts: readonly KeptLine[]): boolean {
   if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
   return drafts.every(({ stamp }, at) => {
     const before = drafts[at - 1]?.stamp ?? stamp;
-    return stamp !== null && before !== null && stamp.ms < before.ms + Math.max(1, before.resolutionMs);
+    return (
+      stamp !== null && before !== null && stamp.ms < before.ms + Math.max(1, before.resolutionMs)
+    );
   });
 }
 
@@ -124,7 +126,10 @@ function numbered(drafts: readonly KeptLine[]): Omit<Ordered, "warnings"> {
     const begins = beginnings.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
     const isNew =
-      current === undefined || current.end === "reboot" || hasOtherPid || (begins && (pid === null || current.pid === null));
+      current === undefined ||
+      current.end === "reboot" ||
+      hasOtherPid ||
+      (begins && (pid === null || current.pid === null));
     const fresh = { number: processes.length, pid, first: place, begins, end: null };
     if (isNew) processes.push(fresh);
     const process = processes.at(-1) ?? fresh;
@@ -150,7 +155,8 @@ function beginningsIn(drafts: readonly KeptLine[]): ReadonlySet<number> {
   for (const [at, { stage, said, event }] of drafts.entries()) {
     if (stage !== null) {
       if (at === first) found.add(0);
-      else if (stage <= reached) found.add(said?.kind === "newRaft" ? firstOfStart(drafts, at) : at);
+      else if (stage <= reached)
+        found.add(said?.kind === "newRaft" ? firstOfStart(drafts, at) : at);
       reached = stage;
     } else if ((said !== null && !startKinds.has(said.kind)) || event?.kind === "peerActive") {
       reached = Infinity;
@@ -163,7 +169,9 @@ function beginningsIn(drafts: readonly KeptLine[]): ReadonlySet<number> {
 const isBeforeStages = ({ event, stage }: KeptLine): boolean =>
   stage === null &&
   event !== null &&
-  (event.kind === "failure" ? event.of === "stopped" : ["name", "setting", "memberMap"].includes(event.kind));
+  (event.kind === "failure"
+    ? event.of === "stopped"
+    : ["name", "setting", "memberMap"].includes(event.kind));
 
 const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
 

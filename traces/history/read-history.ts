@@ -46,7 +46,9 @@ export async function readHistory(
         files.push({ name: path, pieces: piecesOf(path, onPiece) });
       }
     } catch (error) {
-      return refused(`${source}: cannot be read (${reasonOf(error)}). Give the path of a log that you may read.`);
+      return refused(
+        `${source}: cannot be read (${reasonOf(error)}). Give the path of a log that you may read.`,
+      );
     }
   }
   return readLogs(files, options);
@@ -80,8 +82,13 @@ function linkedFile(link: string): string | null {
 }
 
 /** Files are opened one after another, as a bundle has thousands. */
-async function* piecesOf(path: string, onPiece: (bytes: number) => void): AsyncGenerator<Uint8Array> {
-  for await (const piece of createReadStream(path, { highWaterMark: 1 << 16 }) as AsyncIterable<Uint8Array>) {
+async function* piecesOf(
+  path: string,
+  onPiece: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of createReadStream(path, {
+    highWaterMark: 1 << 16,
+  }) as AsyncIterable<Uint8Array>) {
     onPiece(piece.length);
     yield piece;
   }

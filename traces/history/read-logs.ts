@@ -56,7 +56,8 @@ export async function readLogs(
     const bytes = unpacking(name, found);
     try {
       for await (const piece of pieces) {
-        if (!bytes.write(typeof piece === "string" ? new TextEncoder().encode(piece) : piece)) break;
+        if (!bytes.write(typeof piece === "string" ? new TextEncoder().encode(piece) : piece))
+          break;
       }
     } catch (error) {
       found.broken(name, error instanceof Error ? error.message : String(error));
@@ -69,19 +70,29 @@ export async function readLogs(
   const product = productOf(own);
   const read = historyOf(ofOneGroup(inEtcdsWords(own)), product, odd, options);
   const history =
-    leftOut === null ? read : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
-  if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0)) return { ok: true, value: history };
+    leftOut === null
+      ? read
+      : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
+  if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0))
+    return { ok: true, value: history };
   return refused(refusalOf(logs, odd));
 }
 
 /** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
-function ofOneLibrary(logs: readonly LogFile[]): { own: readonly LogFile[]; leftOut: string | null } {
+function ofOneLibrary(logs: readonly LogFile[]): {
+  own: readonly LogFile[];
+  leftOut: string | null;
+} {
   const all = logs.flatMap(({ drafts }) => drafts);
-  const ofEtcd = all.filter(({ said, event }) => said !== null || (event !== null && "peer" in event)).length;
-  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null)) return { own: logs, leftOut: null };
+  const ofEtcd = all.filter(
+    ({ said, event }) => said !== null || (event !== null && "peer" in event),
+  ).length;
+  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null))
+    return { own: logs, leftOut: null };
   const isEtcd = ofEtcd > all.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
   const own = logs.map((log) => ({
-    ...log, drafts: log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
+    ...log,
+    drafts: log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
   }));
   return { own, leftOut: isEtcd ? (productOf(logs) ?? "hashicorp/raft") : "etcd" };
 }
@@ -126,7 +137,8 @@ function refusalOf(logs: readonly LogFile[], odd: ReadonlyMap<string, string>): 
         "Give a log of etcd.",
     );
   }
-  if (broken !== undefined) return `${broken[0]}: cannot be read (${broken[1]}). Give a whole file.`;
+  if (broken !== undefined)
+    return `${broken[0]}: cannot be read (${broken[1]}). Give a whole file.`;
   const noText = logs.find(({ report }) => report.warnings.length > 0)?.report.warnings[0];
   if (noText !== undefined && lines === 0) return about(`${noText}. Give a log of etcd.`);
   if (lines === 0) return about("is empty. Give a log of etcd.");
@@ -149,7 +161,10 @@ function historyOf(
   const names = namesOf(shares, [...listedIn(orphans), ...(options.members ?? [])]);
   const warnings = new Map<string, string[]>();
   const left = all.find(({ id }) => !ids.has(id));
-  if (left !== undefined) warnings.set(left.file, [`more than ${membersMax} members; told are those with the most lines`]);
+  if (left !== undefined)
+    warnings.set(left.file, [
+      `more than ${membersMax} members; told are those with the most lines`,
+    ]);
   const members = [...ids].map((id) => {
     const own = shares.filter((share) => share.id === id);
     const { raft, server, processes, warnings: about } = orderedLines(own);
@@ -193,7 +208,9 @@ function largestOf(shares: readonly Share[]): ReadonlySet<string> {
   const ids = [...counts.keys()];
   if (ids.length <= membersMax) return new Set(ids);
   const largest = new Set(
-    ids.toSorted((one, other) => (counts.get(other) ?? 0) - (counts.get(one) ?? 0)).slice(0, membersMax),
+    ids
+      .toSorted((one, other) => (counts.get(other) ?? 0) - (counts.get(one) ?? 0))
+      .slice(0, membersMax),
   );
   return new Set(ids.filter((id) => largest.has(id)));
 }
@@ -230,7 +247,10 @@ function identityOf(
  * Members that name each other, or the same peers, belong to one cluster; the cluster with the most lines
  * comes first. A member whose lines name no other belongs to any.
  */
-function clustersOf(members: readonly Member[], isMember: IsMember): readonly (readonly Member[])[] {
+function clustersOf(
+  members: readonly Member[],
+  isMember: IsMember,
+): readonly (readonly Member[])[] {
   const clusters: { ids: ReadonlySet<string>; members: readonly Member[] }[] = [];
   const silent = members.filter((member) => namedBy(member, isMember).size < 2);
   for (const member of members.filter((one) => !silent.includes(one))) {
@@ -242,12 +262,14 @@ function clustersOf(members: readonly Member[], isMember: IsMember): readonly (r
     }
     clusters.push(joined);
   }
-  const linesOf = (all: readonly Member[]): number => all.reduce((sum, { raft }) => sum + raft.length, 0);
+  const linesOf = (all: readonly Member[]): number =>
+    all.reduce((sum, { raft }) => sum + raft.length, 0);
   // Two pairs may well be of one cluster, unless each has its leader.
   const hasLeader = ({ raft }: Member): boolean =>
     raft.some(({ said }) => /^(?:elected|changed)Leader/.test(said.kind));
   const parts = clusters.filter(
-    (cluster) => cluster.ids.size < 3 && sizeOf(cluster.members) === null && !cluster.members.some(hasLeader),
+    (cluster) =>
+      cluster.ids.size < 3 && sizeOf(cluster.members) === null && !cluster.members.some(hasLeader),
   );
   const [largest = [], ...others] = clusters
     .filter((cluster) => !parts.includes(cluster))

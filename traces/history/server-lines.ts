@@ -22,8 +22,16 @@ type Values = Readonly<Partial<Record<Value, string>>>;
 /** The field names that zap's lines use for each value. */
 const fieldsOf = {
   peer: [
-    "remote-peer-id", "peer-id", "remote-member-id", "remote-peer", "remote-peer-id-from",
-    "removed-remote-peer-id", "added-peer-id", "recovered-remote-peer-id", "remote-peer-server-name", "from",
+    "remote-peer-id",
+    "peer-id",
+    "remote-member-id",
+    "remote-peer",
+    "remote-peer-id-from",
+    "removed-remote-peer-id",
+    "added-peer-id",
+    "recovered-remote-peer-id",
+    "remote-peer-server-name",
+    "from",
   ],
   error: ["error"],
   took: ["took", "exceeded-duration", "time spent"],
@@ -63,7 +71,8 @@ const lostPeer =
   ({ peer, error = null }) => {
     // The peer was reached, and these are its answers.
     if (error?.includes("permanently removed")) return failure("removed")({ why: error });
-    if (error?.includes("cluster ID mismatch")) return otherCluster(peer === undefined ? {} : { peer });
+    if (error?.includes("cluster ID mismatch"))
+      return otherCluster(peer === undefined ? {} : { peer });
     return { kind, peer: peer ?? dialled(error ?? ""), error: error === "<nil>" ? null : error };
   };
 
@@ -72,7 +81,10 @@ const unnamed = "a peer";
 const dialled = (error: string): string =>
   (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unnamed;
 const otherCluster: EventOf = ({ peer = null, theirs = null, ours = null }) => ({
-  kind: "clusterIdMismatch", peer, theirs, ours,
+  kind: "clusterIdMismatch",
+  peer,
+  theirs,
+  ours,
 });
 const transfer =
   (kind: "transferStarted" | "transferFinished"): EventOf =>
@@ -82,10 +94,20 @@ const started =
   () => ({ kind: "started", how });
 const advance =
   (skipped: boolean): EventOf =>
-  ({ ticks }) => ({ kind: "tickAdvance", ticks: ticks === undefined ? null : Number(ticks), skipped });
+  ({ ticks }) => ({
+    kind: "tickAdvance",
+    ticks: ticks === undefined ? null : Number(ticks),
+    skipped,
+  });
 const memberUrls: EventOf = ({ peer, urls = "" }) => ({
   kind: "memberMap",
-  names: peer === undefined ? [] : urls.replace(/^\[|\]$/g, "").split(" ").map((name) => ({ id: peer, name })),
+  names:
+    peer === undefined
+      ? []
+      : urls
+          .replace(/^\[|\]$/g, "")
+          .split(" ")
+          .map((name) => ({ id: peer, name })),
 });
 const failure =
   (of: Failure): EventOf =>
@@ -97,7 +119,8 @@ const applied: EventOf = (values) => {
   const ms = tookMs(values);
   if (failureIn(error) === "noSpace") return failure("noSpace")({ why: values.why ?? "" });
   // A client that has waited so long gives up; others only change their mind.
-  const isGivenUp = /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= patienceMs;
+  const isGivenUp =
+    /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= patienceMs;
   if (isGivenUp || requestFailures.test(error)) return { kind: "requestFailed" };
   return { kind: "applySlow", tookMs: ms, isOwn: !(values.prefix ?? "").startsWith("read-only") };
 };
@@ -114,10 +137,15 @@ const id = "(?<peer>[0-9a-f]{1,16})";
  * 3.6); a pattern is for capnslog's (3.0 to 3.4).
  */
 const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] = [
-  [ofPeer("peerActive"), "peer became active", pattern`^(?:peer|the connection with) ${id} became active`],
+  [
+    ofPeer("peerActive"),
+    "peer became active",
+    pattern`^(?:peer|the connection with) ${id} became active`,
+  ],
   [
     lostPeer("peerInactive"),
-    "peer became inactive (message send to peer failed)", "peer became inactive",
+    "peer became inactive (message send to peer failed)",
+    "peer became inactive",
     "failed to send database snapshot",
     pattern`^(?:peer|the connection with) ${id} became inactive`,
     pattern`^failed to (?:dial|read|write|send|find) ${id} on .*? \((?<error>.*)\)$`,
@@ -136,7 +164,9 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [
     lostPeer("peerUnhealthy"),
-    "prober detected unhealthy status", "failed to reach the peer URL", "failed to get version",
+    "prober detected unhealthy status",
+    "failed to reach the peer URL",
+    "failed to get version",
     pattern`^the connection to peer ${id} is unhealthy`,
     pattern`^health check for peer ${id} (?:could not connect|failed)(?:: (?<error>.*?)(?: \(prober .*)?$)?`,
     pattern`^failed to reach the peerURL\(.*?\) of member ${id} \((?<error>.*)\)$`,
@@ -148,7 +178,8 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [
     ({ host, error = null }) => ({ kind: "peerUnhealthy", peer: hostOf(host), error }),
-    "failed to resolve URL Host", "failed to get cluster response",
+    "failed to resolve URL Host",
+    "failed to get cluster response",
     /^could not get cluster response from (?<host>\S+): (?<error>.*)/,
     /^roundtripping error: error roundtripping to (?<host>\S+): (?<error>.*)/,
     // A proxy's line.
@@ -158,7 +189,11 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /grpc: addrConn\.\w+ failed [^{]*\{(?:Addr: ")?(?<host>[^\s",]+).*Err ?: ?(?<error>.*)(?<!canceled")$/,
   ],
   [
-    ({ host }) => ({ kind: "peerUnhealthy", peer: hostOf(host), error: `lookup ${hostOf(host)}: no such host` }),
+    ({ host }) => ({
+      kind: "peerUnhealthy",
+      peer: hostOf(host),
+      error: `lookup ${hostOf(host)}: no such host`,
+    }),
     /^could not resolve host (?<host>\S+)/,
   ],
   [
@@ -168,7 +203,9 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [
     ofPeer("peerRemoved"),
-    "removed remote peer", "stopped remote peer", "removed member",
+    "removed remote peer",
+    "stopped remote peer",
+    "removed member",
     pattern`^(?:removed|stopped) peer ${id}`,
     pattern`^removed member ${id} from cluster`,
   ],
@@ -186,16 +223,21 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [
     ({ host, error = "" }) => ({
-      kind: "connectionRejected", from: hostOf(host), error: error.replaceAll(`\\"`, `"`),
+      kind: "connectionRejected",
+      from: hostOf(host),
+      error: error.replaceAll(`\\"`, `"`),
     }),
-    "rejected connection", "rejected connection on peer endpoint",
+    "rejected connection",
+    "rejected connection on peer endpoint",
     /^rejected connection from "(?<host>[^"]*)" \((?:error ")?(?<error>.*?)(?:", ServerName .*|\))?$/,
   ],
   [
     otherCluster,
     "request sent was ignored by remote peer due to cluster ID mismatch",
-    "request sent was ignored due to cluster ID mismatch", "cluster ID mismatch",
-    "request cluster ID mismatch", "ignored streaming request due to cluster ID mismatch",
+    "request sent was ignored due to cluster ID mismatch",
+    "cluster ID mismatch",
+    "request cluster ID mismatch",
+    "ignored streaming request due to cluster ID mismatch",
     pattern`^request (?:sent )?was ignored \(cluster ID mismatch(?:: (?:peer|remote)\[${id}\]=(?<theirs>\w+), local=(?<ours>\w+))?`,
     /cluster ID mismatch \(?got (?<theirs>\w+),? want (?<ours>\w+)/,
   ],
@@ -213,7 +255,8 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   [alarm, "alarm raised", pattern`^(?<why>alarm (?<alarm>NOSPACE|CORRUPT) raised by peer ${id})`],
   [
     (values) => failure("removed")({ peer: unnamed, ...values }),
-    "rejected stream from remote peer because it was removed", "rejected Raft message from removed member",
+    "rejected stream from remote peer because it was removed",
+    "rejected Raft message from removed member",
     pattern`^(?<why>rejected the stream from peer ${id} since it was removed)`,
     pattern`^(?<why>reject message from removed member ${id})`,
   ],
@@ -224,7 +267,8 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   ],
   [
     ({ why = "" }) => failure("replaced")({ why }),
-    "ignored streaming request; ID mismatch", "rejected Raft message to mismatch member",
+    "ignored streaming request; ID mismatch",
+    "rejected Raft message to mismatch member",
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
   // Nobody knows which of the two is right.
@@ -233,8 +277,11 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   [
     () => ({ kind: "requestFailed" }),
     requestFailures,
-    "serving /health false; no leader", "serving /health false; QGET fails", "serving /health false; Range fails",
-    "timed out sending read state", "failed to get read index from Raft",
+    "serving /health false; no leader",
+    "serving /health false; QGET fails",
+    "serving /health false; Range fails",
+    "timed out sending read state",
+    "failed to get read index from Raft",
     /^\/health error; (?:no leader|QGET)|^serving \/health false; Range|^timed out sending read state/,
   ],
   [(values) => ({ kind: "applySlow", tookMs: tookMs(values), isOwn: false }), "request stats"],
@@ -253,12 +300,23 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   [({ name = "" }) => ({ kind: "name", name }), /^(?:name = |published \{Name:)(?<name>\S+)/],
   [
     memberUrls,
-    "added member", "added remote peer", "recovered/added member from store",
+    "added member",
+    "added remote peer",
+    "recovered/added member from store",
     pattern`^added member ${id} \[(?<urls>[^\]]*)\] to cluster`,
   ],
-  [({ list = "" }) => ({ kind: "memberMap", names: listedMembers(list) }), /^initial cluster = (?<list>.*)/],
-  [(values) => ({ kind: "setting", settings: { heartbeatMs: tookMs(values) } }), /^heartbeat = (?<took>\S+)/],
-  [(values) => ({ kind: "setting", settings: { electionMs: tookMs(values) } }), /^election = (?<took>\S+)/],
+  [
+    ({ list = "" }) => ({ kind: "memberMap", names: listedMembers(list) }),
+    /^initial cluster = (?<list>.*)/,
+  ],
+  [
+    (values) => ({ kind: "setting", settings: { heartbeatMs: tookMs(values) } }),
+    /^heartbeat = (?<took>\S+)/,
+  ],
+  [
+    (values) => ({ kind: "setting", settings: { electionMs: tookMs(values) } }),
+    /^election = (?<took>\S+)/,
+  ],
   [started("new"), "starting local member", /^starting member /],
   [started("restart"), "restarting local member", /^restarting member /],
   [started("forced"), "forcing restart member"],
@@ -291,9 +349,16 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     "configuring peer listeners",
     /^recognized (?:and used )?environment variable ETCD_NAME|^Starting (?:k3s|rke2) v\d/,
   ],
-  [() => ({ kind: "transferFailed" }), "leadership transfer failed", /failed to transfer leadership/],
+  [
+    () => ({ kind: "transferFailed" }),
+    "leadership transfer failed",
+    /failed to transfer leadership/,
+  ],
   [() => ({ kind: "rebooted" }), /^-- (?:Reboot|Boot [0-9a-f]{32}) --$/],
-  [() => ({ kind: "outOfMemory" }), /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/],
+  [
+    () => ({ kind: "outOfMemory" }),
+    /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/,
+  ],
   [
     ({ why = "" }) => ({ kind: "panic", of: "stopped", why }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
@@ -318,7 +383,11 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
     /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
   ],
-  [() => ({ kind: "stopping" }), "received signal; shutting down", /^received \w+ signal, shutting down|^aborting publish because server is stopped/],
+  [
+    () => ({ kind: "stopping" }),
+    "received signal; shutting down",
+    /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
+  ],
   [
     ({ why = "" }) => ({ kind: "panic", of: failureIn(why) ?? "crash", why }),
     /^(?:panic|fatal error): (?<why>.*)/,
@@ -359,10 +428,12 @@ export function serverEventsOf(
   fields: Fields | null,
   isFatal = false,
 ): readonly ServerEvent[] {
-  if (isFatal && !isPortTaken(text)) return [{ kind: "panic", of: failureIn(text) ?? "stopped", why: text }];
+  if (isFatal && !isPortTaken(text))
+    return [{ kind: "panic", of: failureIn(text) ?? "stopped", why: text }];
   const own = fields === null ? null : eventOfFields(text, fields);
   const event = own ?? (mayTell(text) ? eventOfText(text) : null);
-  const isLeading = ofLeaders.test(text) || /^Msg(?:App|Heartbeat)$/.test(textOf(fields?.["message-type"]) ?? "");
+  const isLeading =
+    ofLeaders.test(text) || /^Msg(?:App|Heartbeat)$/.test(textOf(fields?.["message-type"]) ?? "");
   return [
     ...(event === null ? [] : [event]),
     ...(isLeading ? [{ kind: "leading" } as const] : []),
@@ -384,7 +455,8 @@ function eventOfText(text: string): ServerEvent | null {
     }
     // What people write above logs: `mn-0: 4bc7141c11bf71da`.
     const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
-    if (name !== undefined && hex !== undefined) return { kind: "memberMap", names: [{ name, id: hex }] };
+    if (name !== undefined && hex !== undefined)
+      return { kind: "memberMap", names: [{ name, id: hex }] };
   }
   const of = failureIn(text);
   return of === null ? null : { kind: "failure", of, why: text, member: null };
@@ -443,7 +515,8 @@ function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
   if (!isRunning && message !== "starting an etcd server") return [];
   const get = isRunning
     ? argumentIn((fields["args"] as readonly unknown[]).map(String))
-    : (option: string): string | null => (fields[option] === undefined ? null : String(fields[option]));
+    : (option: string): string | null =>
+        fields[option] === undefined ? null : String(fields[option]);
   const version = get("etcd-version");
   const name = get("name");
   const names = listedMembers(get("initial-cluster") ?? "");

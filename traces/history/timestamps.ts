@@ -48,9 +48,12 @@ const stampsMax = 3;
 
 /** The time in an object's field: text in any layout, or a number since 1970; null: neither. */
 export function fieldStamp(value: unknown): Stamp | null {
-  const isCount = typeof value === "number" || (typeof value === "string" && /^\d{10,19}$/.test(value));
+  const isCount =
+    typeof value === "number" || (typeof value === "string" && /^\d{10,19}$/.test(value));
   if (isCount) return [epochStamp(String(value))].find(isTime) ?? null;
-  return typeof value === "string" && value.length < 60 ? (stampsIn(value).stamps[0] ?? null) : null;
+  return typeof value === "string" && value.length < 60
+    ? (stampsIn(value).stamps[0] ?? null)
+    : null;
 }
 
 function stampOf(groups: Readonly<Record<string, string | undefined>>): Stamp | null {
@@ -64,9 +67,14 @@ function stampOf(groups: Readonly<Record<string, string | undefined>>): Stamp | 
   const { monthName } = groups;
   const month = monthName === undefined ? Number(groups["month"] ?? "1") : monthOf(monthName);
   if (month === null) return null;
-  const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0);
+  const hours =
+    half === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0);
   const part = fraction === "" ? 0 : Number(`0.${fraction}`) * 1000;
-  const date = [year === undefined ? anyYear : Number(year), month - 1, Number(day ?? "1")] as const;
+  const date = [
+    year === undefined ? anyYear : Number(year),
+    month - 1,
+    Number(day ?? "1"),
+  ] as const;
   const ms = Date.UTC(...date, hours, Number(minute), Number(second)) + part;
   const where = groups["zone"]?.trim() ?? "";
   const dated = year === undefined ? "localWithoutYear" : where === "" ? "local" : "instant";
@@ -104,7 +112,9 @@ function zoneMs(text: string): number {
 
 /** Languages in which machines run; if two disagree, the first one counts. */
 const languages =
-  "en de fr es pt it ru uk pl nl cs sv da nb tr fi hu ro sk hr sl bg el et lv lt vi id ca".split(" ");
+  "en de fr es pt it ru uk pl nl cs sv da nb tr fi hu ro sk hr sl bg el et lv lt vi id ca".split(
+    " ",
+  );
 let monthNames: Map<string, number> | null = null;
 
 /** journalctl and others write months in the system's language; null: not a month. */
@@ -119,7 +129,11 @@ function monthOf(name: string): number | null {
 function namesOfMonths(): Map<string, number> {
   const names = new Map<string, number>();
   for (const language of languages) {
-    for (const form of [{ month: "short" }, { month: "long" }, { month: "long", day: "numeric" }] as const) {
+    for (const form of [
+      { month: "short" },
+      { month: "long" },
+      { month: "long", day: "numeric" },
+    ] as const) {
       const format = new Intl.DateTimeFormat(language, { ...form, timeZone: "UTC" });
       for (let month = 0; month < 12; month += 1) {
         const parts = format.formatToParts(Date.UTC(anyYear, month, 1));
@@ -145,8 +159,14 @@ export function durationMs(text: string): number | null {
 }
 
 const unitMs: Readonly<Record<string, number>> = {
-  h: 3_600_000, m: 60_000, s: 1000, ms: 1,
-  us: 0.001, µs: 0.001, μs: 0.001, ns: 0.000001,
+  h: 3_600_000,
+  m: 60_000,
+  s: 1000,
+  ms: 1,
+  us: 0.001,
+  µs: 0.001,
+  μs: 0.001,
+  ns: 0.000001,
 };
 
 /** The time of day where the line was written, in whole seconds; null: it has none. */

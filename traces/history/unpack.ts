@@ -289,7 +289,9 @@ export function linesFrom({ take, end }: LineTaker): Bytes {
       if (rest.length > 0) give(rest);
       end([
         ...(isText ? [] : [foreign ?? "it is no text"]),
-        ...(longLines === 0 ? [] : [`${longLines} lines are longer than any of etcd, and were cut`]),
+        ...(longLines === 0
+          ? []
+          : [`${longLines} lines are longer than any of etcd, and were cut`]),
       ]);
     },
   };
@@ -297,16 +299,23 @@ export function linesFrom({ take, end }: LineTaker): Bytes {
 
 /** Compressions that cannot be read; null: none of them. */
 function packedWith(piece: Uint8Array): string | null {
-  const magic = [...piece.subarray(0, 4)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+  const magic = [...piece.subarray(0, 4)]
+    .map((byte) => byte.toString(16).padStart(2, "0"))
+    .join("");
   if (magic === "28b52ffd") return "it is compressed with zstd: unpack it first (zstd -d)";
   if (magic === "fd377a58") return "it is compressed with xz: unpack it first (xz -d)";
-  return magic.startsWith("425a68") ? "it is compressed with bzip2: unpack it first (bzip2 -d)" : null;
+  return magic.startsWith("425a68")
+    ? "it is compressed with bzip2: unpack it first (bzip2 -d)"
+    : null;
 }
 
 /** A log may have zeros where its machine lost power; a database is full of them. */
 function looksLikeText(piece: Uint8Array): boolean {
   const head = piece.subarray(0, 4096);
-  const odd = head.reduce((count, byte) => count + (byte < 9 || (byte > 13 && byte < 27) ? 1 : 0), 0);
+  const odd = head.reduce(
+    (count, byte) => count + (byte < 9 || (byte > 13 && byte < 27) ? 1 : 0),
+    0,
+  );
   return odd * 3 <= head.length;
 }
 

@@ -68,9 +68,11 @@ const allowed = (ms: number | null | undefined): number | null =>
 
 /** The ticks that leases had left, as voters log them; none has more than the election timeout. */
 export const leasesLeft = (members: readonly Pick<Member, "raft">[]): readonly number[] =>
-  members.flatMap(({ raft }) =>
-    raft.flatMap(({ said }) => (said.kind === "leaseNotExpired" ? [said.fields.remaining] : [])),
-  ).filter((ticks) => ticks <= electionMsMax);
+  members
+    .flatMap(({ raft }) =>
+      raft.flatMap(({ said }) => (said.kind === "leaseNotExpired" ? [said.fields.remaining] : [])),
+    )
+    .filter((ticks) => ticks <= electionMsMax);
 
 /** The version as one number, 3.10 as 310; null: unknown. */
 export function minorOf(version: string | null): number | null {

@@ -100,11 +100,15 @@ export function storyOf(history: History): LogStory {
   const moments = momentsOf(history);
   const led = new Set(
     history.members.flatMap(({ id, raft }) =>
-      raft.flatMap(({ said }) => (said.kind === "becameLeader" ? [`${said.fields.term} ${id}`] : [])),
+      raft.flatMap(({ said }) =>
+        said.kind === "becameLeader" ? [`${said.fields.term} ${id}`] : [],
+      ),
     ),
   );
   const readings = new Map<Moment["line"], Reading & { readonly was: Fields }>();
-  const views = history.members.map((member) => viewOf(member, { history, moments }, led, readings));
+  const views = history.members.map((member) =>
+    viewOf(member, { history, moments }, led, readings),
+  );
   const facts = views
     .flatMap((view) => view.facts)
     .toSorted((one, other) => one.moment.position - other.moment.position);
@@ -158,9 +162,24 @@ function viewOf(
 ): View {
   const own = moments.own.get(member.id) ?? [];
   const walk: MemberSoFar = {
-    id: member.id, lines: own.filter(isOfRaft).map(({ line }) => line.said), at: 0, led, readings,
-    facts: [], gaps: [], contacts: [], delays: [], failures: [], upMs: new Map(),
-    is: {}, process: -1, isVoter: true, isJoining: false, hasEnded: false, heard: null, startTerm: -1,
+    id: member.id,
+    lines: own.filter(isOfRaft).map(({ line }) => line.said),
+    at: 0,
+    led,
+    readings,
+    facts: [],
+    gaps: [],
+    contacts: [],
+    delays: [],
+    failures: [],
+    upMs: new Map(),
+    is: {},
+    process: -1,
+    isVoter: true,
+    isJoining: false,
+    hasEnded: false,
+    heard: null,
+    startTerm: -1,
   };
   for (const moment of own) {
     const { line } = moment;
@@ -178,7 +197,15 @@ function viewOf(
   // A false lead leads nobody.
   const lead = openGap(walk) !== null && is.lead !== member.id ? null : is.lead;
   return {
-    member, facts, gaps, contacts, delays, failures, isVoter, hasEnded, last,
+    member,
+    facts,
+    gaps,
+    contacts,
+    delays,
+    failures,
+    isVoter,
+    hasEnded,
+    last,
     lead: isSilent ? undefined : lead,
     term: is.term ?? null,
   };
@@ -186,8 +213,17 @@ function viewOf(
 
 /** A log may end between the deciding vote and the line that says who has won. */
 function countVotes(walk: MemberSoFar, voters: number): void {
-  const { id, heard, is: { role, term = 0, votes = [] } } = walk;
-  if (heard === null || role !== "candidate" || votes.filter(({ granted }) => granted).length < quorumOf(voters)) return;
+  const {
+    id,
+    heard,
+    is: { role, term = 0, votes = [] },
+  } = walk;
+  if (
+    heard === null ||
+    role !== "candidate" ||
+    votes.filter(({ granted }) => granted).length < quorumOf(voters)
+  )
+    return;
   follow(walk, heard, id, term, null);
   leads(walk);
 }
@@ -225,10 +261,14 @@ function begin(walk: MemberSoFar, member: Member, moment: Moment): void {
 
 /** The state of a member that has run before its log begins, as far as its first lines show it. */
 function stateAtStart({ lines, id }: MemberSoFar): Fields {
-  const change = lines.findIndex(({ source, kind }) => source === "node" || /^became|^newRaft$/.test(kind));
+  const change = lines.findIndex(
+    ({ source, kind }) => source === "node" || /^became|^newRaft$/.test(kind),
+  );
   const first = change === -1 ? lines : lines.slice(0, change);
   // raft.node may tell later whom it followed.
-  const told = lines.find(({ source, kind }) => source === "node" || kind === "newRaft" || kind === "becameLeader");
+  const told = lines.find(
+    ({ source, kind }) => source === "node" || kind === "newRaft" || kind === "becameLeader",
+  );
   return [...first, ...(told === undefined ? [] : [told])].reduceRight<Fields>(
     (known, line) => ({ ...known, ...stateBefore(line, id) }),
     {},
@@ -245,7 +285,8 @@ function comeBack(walk: MemberSoFar, moment: Moment, isLink: boolean): void {
   if (gap === null) return;
   const { returns, campaigns, isLinked } = gap;
   const hasCampaigned = (campaigns.at(-1)?.position ?? -1) > (returns?.position ?? -1);
-  const isSoon = returns !== null && (moment.ms ?? 0) - (returns.ms ?? 0) <= (isLinked ? linksMs : startMs);
+  const isSoon =
+    returns !== null && (moment.ms ?? 0) - (returns.ms ?? 0) <= (isLinked ? linksMs : startMs);
   if (hasCampaigned && !isSoon) Object.assign(gap, { returns: moment, isLinked: isLink });
   else gap.isLinked ||= isLink;
 }
@@ -264,13 +305,28 @@ function lose(walk: MemberSoFar, moment: Moment, whom: string | null, isStart = 
   }
   const { lead, term = 0 } = walk.is;
   walk.gaps.push({
-    member: walk.id, from: moment, to: null, lost: whom ?? lead ?? null, next: null, isStart,
-    termBefore: term, termAfter: term, campaigns: [], returns: null, isLinked: false,
+    member: walk.id,
+    from: moment,
+    to: null,
+    lost: whom ?? lead ?? null,
+    next: null,
+    isStart,
+    termBefore: term,
+    termAfter: term,
+    campaigns: [],
+    returns: null,
+    isLinked: false,
   });
 }
 
 /** `before`: the leader that it replaces, if the line names one. */
-function follow(walk: MemberSoFar, moment: Moment, lead: string, term: number, before: string | null): void {
+function follow(
+  walk: MemberSoFar,
+  moment: Moment,
+  lead: string,
+  term: number,
+  before: string | null,
+): void {
   const open = openGap(walk);
   const last = walk.gaps.at(-1);
   const old = before ?? walk.is.lead ?? lead;
@@ -302,8 +358,10 @@ function hear(walk: MemberSoFar, moment: Moment, said: RaftLine["said"]): void {
   const { fact, news } = reading;
   if (fact !== null) record(walk, moment, fact);
   const lost = stateBefore(said, id).lead ?? null;
-  if (news.lead === null || fact?.kind === "falseLead") lose(walk, moment, lost, said.kind === "newRaft");
-  else if (news.lead !== undefined) follow(walk, moment, news.lead, news.term ?? was.term ?? 0, lost);
+  if (news.lead === null || fact?.kind === "falseLead")
+    lose(walk, moment, lost, said.kind === "newRaft");
+  else if (news.lead !== undefined)
+    follow(walk, moment, news.lead, news.term ?? was.term ?? 0, lost);
   walk.is = { ...was, ...news };
   switch (said.kind) {
     case "startingElection":
@@ -324,7 +382,10 @@ function hear(walk: MemberSoFar, moment: Moment, said: RaftLine["said"]): void {
       miss(walk, moment, said.fields.peer, null);
       break;
     case "commitOutOfRange":
-      walk.failures.push({ moment, event: { kind: "panic", of: "logLost", why: moment.line.text } });
+      walk.failures.push({
+        moment,
+        event: { kind: "panic", of: "logLost", why: moment.line.text },
+      });
       walk.hasEnded = true;
       break;
     default:
@@ -346,7 +407,10 @@ function record(walk: MemberSoFar, moment: Moment, fact: RaftFact): void {
     walk.facts.push({ kind: "elected", member: lead, term, voters: null, ...about });
 }
 
-type Configuration = Extract<RaftLine["said"], { readonly kind: "switchedConfiguration" }>["fields"];
+type Configuration = Extract<
+  RaftLine["said"],
+  { readonly kind: "switchedConfiguration" }
+>["fields"];
 
 /** A removed member no longer counts as unreachable. */
 function configure(walk: MemberSoFar, moment: Moment, { voters, learners }: Configuration): void {
@@ -365,7 +429,12 @@ function note(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
       break;
     case "peerRemoved":
       if (event.peer === walk.id && /^removed member/.test(moment.line.text))
-        noteOwn(walk, moment, { kind: "failure", of: "removed", why: moment.line.text, member: null });
+        noteOwn(walk, moment, {
+          kind: "failure",
+          of: "removed",
+          why: moment.line.text,
+          member: null,
+        });
       for (const contact of walk.contacts) if (contact.peer === event.peer) contact.to ??= moment;
       break;
     case "peerInactive":
@@ -390,11 +459,21 @@ function note(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
 function noteOwn(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
   switch (event.kind) {
     case "diskSlow":
-      walk.delays.push({ of: "disk", tookMs: event.tookMs, moment, wasLeader: walk.is.lead === walk.id });
+      walk.delays.push({
+        of: "disk",
+        tookMs: event.tookMs,
+        moment,
+        wasLeader: walk.is.lead === walk.id,
+      });
       break;
     case "applySlow":
       if (event.isOwn && (event.tookMs ?? 0) >= slowApplyMs)
-        walk.delays.push({ of: "apply", tookMs: event.tookMs, moment, wasLeader: walk.is.lead === walk.id });
+        walk.delays.push({
+          of: "apply",
+          tookMs: event.tookMs,
+          moment,
+          wasLeader: walk.is.lead === walk.id,
+        });
       break;
     case "heartbeatLate":
       // Only a leader sends heartbeats.
@@ -403,7 +482,8 @@ function noteOwn(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
       break;
     case "configured":
       walk.isJoining =
-        event.servers.length > 0 && !event.servers.some(({ id, isVoter }) => isVoter && id === walk.id);
+        event.servers.length > 0 &&
+        !event.servers.some(({ id, isVoter }) => isVoter && id === walk.id);
       break;
     case "leading":
       if (walk.is.lead === undefined) leads(walk);
@@ -418,7 +498,8 @@ function noteOwn(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
       // While it applies old changes of membership again, it does not find itself.
       if (event.kind === "failure" && event.of === "stranger" && event.member === walk.id) break;
       walk.failures.push({ event, moment });
-      if (event.kind === "panic" || (event.of === "removed" && event.member === null)) walk.hasEnded = true;
+      if (event.kind === "panic" || (event.of === "removed" && event.member === null))
+        walk.hasEnded = true;
       break;
     default:
   }
@@ -436,7 +517,8 @@ export const silentTimeouts = 10;
 
 /** A probe that failed before the streams were established is reported a few seconds later. */
 const isOldNews = (walk: MemberSoFar, { ms }: Moment, peer: string): boolean =>
-  openContact(walk, peer) === undefined && (ms ?? Infinity) - (walk.upMs.get(peer) ?? -Infinity) <= probeMs;
+  openContact(walk, peer) === undefined &&
+  (ms ?? Infinity) - (walk.upMs.get(peer) ?? -Infinity) <= probeMs;
 const probeMs = 5000;
 
 const openContact = ({ contacts }: MemberSoFar, peer: string): LostContact | undefined =>
@@ -456,7 +538,9 @@ function miss(walk: MemberSoFar, moment: Moment, peer: string, error: string | n
 
 /** An unreachable peer that connects itself is up: what it is refused for keeps the two apart. */
 function refuse({ contacts }: MemberSoFar, moment: Moment, from: string, error: string): void {
-  const contact = contacts.find((one) => one.to === null && one.errors.at(-1)?.includes(` ${from}:`));
+  const contact = contacts.find(
+    (one) => one.to === null && one.errors.at(-1)?.includes(` ${from}:`),
+  );
   contact?.errors.push(error);
   contact?.lines.push(moment);
 }

@@ -53,7 +53,10 @@ const maxLookahead = 8;
  * Orders steps so that every message is sent before it is received. Each member's own order and the
  * links in `sentBy` are preserved; otherwise a step moves only to wait for its message.
  */
-export function orderSteps(groups: readonly LineGroup[], sentBy: Moments["sentBy"]): readonly OrderedStep[] {
+export function orderSteps(
+  groups: readonly LineGroup[],
+  sentBy: Moments["sentBy"],
+): readonly OrderedStep[] {
   // Each member's remaining steps, with the next one last.
   const stacks = new Map<string, PendingStep[]>();
   const stepByLine = new Map<Moment["line"] | undefined, PendingStep>();
@@ -73,14 +76,22 @@ export function orderSteps(groups: readonly LineGroup[], sentBy: Moments["sentBy
     if (step.receipt === null) return undefined;
     const { from, type } = step.receipt;
     const key = `${type} ${step.member}`;
-    const distanceMs = ({ group }: PendingStep): number => Math.abs((group[0].ms ?? 0) - (step.group[0].ms ?? 0));
+    const distanceMs = ({ group }: PendingStep): number =>
+      Math.abs((group[0].ms ?? 0) - (step.group[0].ms ?? 0));
     const cause = findCause(step);
     if (cause?.sends.includes(key)) return cause;
     if (cause?.sends.includes(`${type} *`) && distanceMs(cause) <= pairingWindowMs) return cause;
-    const upcoming = stacks.get(from)?.slice(-maxLookahead).findLast(({ sends }) => sends.includes(key));
+    const upcoming = stacks
+      .get(from)
+      ?.slice(-maxLookahead)
+      .findLast(({ sends }) => sends.includes(key));
     return [inFlight.get(`${from} ${key}`), upcoming]
       .filter((sender) => sender !== undefined)
-      .filter((sender) => distanceMs(sender) <= pairingWindowMs && (sender.index ?? Infinity) >= (cause?.index ?? 0))
+      .filter(
+        (sender) =>
+          distanceMs(sender) <= pairingWindowMs &&
+          (sender.index ?? Infinity) >= (cause?.index ?? 0),
+      )
       .toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
   };
 
@@ -97,14 +108,22 @@ export function orderSteps(groups: readonly LineGroup[], sentBy: Moments["sentBy
     if (step.receipt !== null) {
       const { from, type, term, isIgnored } = step.receipt;
       const sentIn = findSender(step)?.index ?? null;
-      received = { from, type, term, isIgnored, sentIn, isSendInferred: sentIn === null || !type.includes("Vote") };
+      received = {
+        from,
+        type,
+        term,
+        isIgnored,
+        sentIn,
+        isSendInferred: sentIn === null || !type.includes("Vote"),
+      };
       inFlight.delete(`${from} ${type} ${step.member}`);
     }
     for (const key of step.sends) {
       inFlight.set(`${step.member} ${key}`, step);
       // A response that was sent earlier cannot answer this request.
       const [type, to] = key.split(" ");
-      for (const peer of to === "*" ? stacks.keys() : [to]) inFlight.delete(`${peer} ${type}Resp ${step.member}`);
+      for (const peer of to === "*" ? stacks.keys() : [to])
+        inFlight.delete(`${peer} ${type}Resp ${step.member}`);
     }
     stacks.get(step.member)?.pop();
     step.index = ordered.length;
@@ -152,7 +171,12 @@ function parseReceipt({ kind, fields }: ParsedLine): LoggedMessage | null {
     case "receivedVote":
     case "receivedVoteRejection":
       // For a pre-vote, the line has the receiver's term rather than the message's.
-      return { from: fields.from, type: fields.type, term: fields.type.includes("Pre") ? null : fields.term, isIgnored: false };
+      return {
+        from: fields.from,
+        type: fields.type,
+        term: fields.type.includes("Pre") ? null : fields.term,
+        isIgnored: false,
+      };
     case "startedElectionForTransfer":
       return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
     // The line does not name the message, but a new leader's first message is a MsgApp.

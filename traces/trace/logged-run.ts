@@ -47,24 +47,36 @@ export function loggedRun(analysis: LogStory, moments: readonly Moment[]): Logge
   const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.moments.sentBy);
   const ends = findProcessEnds(moments);
   const known = inferInitialStates(moments, analysis);
-  const initial = Object.fromEntries([...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]));
+  const initial = Object.fromEntries(
+    [...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]),
+  );
   let atMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
-    const [{ member: { id }, ms }] = group;
+    const [
+      {
+        member: { id },
+        ms,
+      },
+    ] = group;
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
     const ownDelta = fieldsAfter(group, analysis, ends);
     const raftEvents = group.flatMap(({ line }) => analysis.readings.get(line)?.fact ?? []);
     const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
-    for (const [memberId, fields] of stateDeltas) known.set(memberId, { ...known.get(memberId), ...fields });
+    for (const [memberId, fields] of stateDeltas)
+      known.set(memberId, { ...known.get(memberId), ...fields });
     const facts = [
       ...extractServerEvents(group, known.get(id)?.term, nameOf),
       ...raftEvents.filter((fact) => !isStartupConfiguration(fact, group)),
     ];
     return {
-      member: nameOf(id), atMs, received: received && { ...received, from: nameOf(received.from) },
+      member: nameOf(id),
+      atMs,
+      received: received && { ...received, from: nameOf(received.from) },
       facts: named(facts, nameOf),
-      fields: Object.fromEntries(stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)])),
+      fields: Object.fromEntries(
+        stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)]),
+      ),
       lines: group.map(({ line: { text, place, stamp } }) => ({
         text,
         place: { ...place, stamp: stampText(stamp) },
@@ -75,7 +87,11 @@ export function loggedRun(analysis: LogStory, moments: readonly Moment[]): Logge
 }
 
 /** Returns the events logged by the server rather than by the Raft library. */
-function extractServerEvents(group: LineGroup, term: number | undefined, nameOf: NameOf): readonly Fact[] {
+function extractServerEvents(
+  group: LineGroup,
+  term: number | undefined,
+  nameOf: NameOf,
+): readonly Fact[] {
   const member = group[0].member.id;
   const verb = group[0].line.process > 0 ? "restarts" : "starts";
   const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
@@ -133,7 +149,11 @@ const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
   becameCandidate: ["startingElection", "startedElectionForTransfer", "tally", "receivedVote"],
   becameLeader: ["tally", "receivedVote", "becameCandidate"],
   becameFollower: [
-    "higherTerm", "quorumNotActive", "newRaft", "tally", "switchedConfiguration",
+    "higherTerm",
+    "quorumNotActive",
+    "newRaft",
+    "tally",
+    "switchedConfiguration",
     "becameFollower",
   ] as const,
   newRaft: ["becameFollower", "switchedConfiguration"],
@@ -193,7 +213,9 @@ function fieldsAfter(group: LineGroup, { readings }: LogStory, ends: ReadonlySet
 }
 
 const leaderFields = (lead: string, term: number | undefined): Fields => ({
-  role: "leader", lead, ...(term === undefined ? {} : { term }),
+  role: "leader",
+  lead,
+  ...(term === undefined ? {} : { term }),
 });
 
 /** Infers a leader's state from its followers' lines, because its own log may be missing. */
@@ -208,10 +230,16 @@ const inferLeaders = (
   });
 
 /** Infers each member's state before its first line, keyed by member ID. */
-function inferInitialStates(moments: readonly Moment[], { readings }: LogStory): Map<string, Fields> {
+function inferInitialStates(
+  moments: readonly Moment[],
+  { readings }: LogStory,
+): Map<string, Fields> {
   const initial = new Map<string, Fields>();
   for (const moment of moments) {
-    const { member: { id }, line } = moment;
+    const {
+      member: { id },
+      line,
+    } = moment;
     const stateBefore = isStart([moment]) ? {} : readings.get(line)?.was;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
@@ -221,7 +249,8 @@ function inferInitialStates(moments: readonly Moment[], { readings }: LogStory):
 }
 
 const hasNote = (line: Line): boolean =>
-  "event" in line && (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
+  "event" in line &&
+  (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
 /** Describes a server event as a predicate, or returns null if the event is not shown. */
 function describeServerEvent(event: ServerEvent, name: NameOf): string | null {

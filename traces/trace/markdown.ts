@@ -18,7 +18,12 @@ export function exportMarkdown(trace: Trace): string {
     if (kind === "quiet") return [...heading, escapeMarkdown(says)];
     number += 1;
     const after = moments[to]?.after ?? recorded;
-    const event = formatEvent(timeline, passage, `**${number}.**${formatTime(trace, timeline, at)}`, formatStateChanges(recorded, after));
+    const event = formatEvent(
+      timeline,
+      passage,
+      `**${number}.**${formatTime(trace, timeline, at)}`,
+      formatStateChanges(recorded, after),
+    );
     recorded = after;
     return [...heading, ...event];
   });

@@ -27,7 +27,8 @@ export function narrate(timeline: Story): readonly Passage[] {
       const at = last === undefined ? start : last.to + 1;
       const says = quietText(timeline, at, to);
       if (says === "" && last !== undefined) passages[passages.length - 1] = { ...last, to };
-      else if (at <= to) passages.push({ kind: "quiet", at, to, says: says || "No election events." });
+      else if (at <= to)
+        passages.push({ kind: "quiet", at, to, says: says || "No election events." });
     };
     for (const { at, to, facts } of groupEvents(
       moments.slice(start, end),
@@ -62,7 +63,11 @@ function groupEvents(moments: readonly StoryMoment[], pauseMs: number): readonly
     const current = events.at(-1);
     const atMs = moment.atMs ?? 0;
     // A message that was delayed by more than a tick starts an event of its own.
-    if (current === undefined || atMs > current.endsMs + pauseMs || startsNewGroup(facts, current.facts)) {
+    if (
+      current === undefined ||
+      atMs > current.endsMs + pauseMs ||
+      startsNewGroup(facts, current.facts)
+    ) {
       events.push({ at, to: at, endsMs: atMs, facts: [...facts] });
     } else {
       current.to = at;
@@ -75,9 +80,22 @@ function groupEvents(moments: readonly StoryMoment[], pauseMs: number): readonly
 
 /** Event kinds that always start a new passage. */
 const triggerKinds: ReadonlySet<FactKind> = new Set<FactKind>([
-  "campaign", "preCampaign", "deposed", "lostQuorum", "panicked", "restarted",
-  "asked", "crash", "cut", "heal", "peersConnect", "stall", "resume",
-  "starts", "stops", "read",
+  "campaign",
+  "preCampaign",
+  "deposed",
+  "lostQuorum",
+  "panicked",
+  "restarted",
+  "asked",
+  "crash",
+  "cut",
+  "heal",
+  "peersConnect",
+  "stall",
+  "resume",
+  "starts",
+  "stops",
+  "read",
 ]);
 
 /** Returns true if a step's events start a new passage instead of continuing the current one. */
@@ -201,7 +219,10 @@ function describeEvent(fact: Fact, members: readonly string[]): string {
   }
 }
 
-function describeMembership({ voters, learners }: Extract<Fact, { readonly kind: "reconfigured" }>): string {
+function describeMembership({
+  voters,
+  learners,
+}: Extract<Fact, { readonly kind: "reconfigured" }>): string {
   return `voters ${voters.join(", ")}${learners.length === 0 ? "" : `; learners ${learners.join(", ")}`}`;
 }
 
@@ -211,7 +232,10 @@ const campaignPhrases = {
   transfer: "receives MsgTimeoutNow and starts an",
 } as const;
 
-function describeLinkChange({ kind, to }: Extract<Fact, { readonly kind: "cut" | "heal" }>): string {
+function describeLinkChange({
+  kind,
+  to,
+}: Extract<Fact, { readonly kind: "cut" | "heal" }>): string {
   if (to === null) return kind === "cut" ? "is partitioned" : "is reconnected";
   return `${kind === "cut" ? "loses" : "regains"} its link to ${to}`;
 }
@@ -226,14 +250,21 @@ const faultPhrases = {
 const describeTickAdvance = (ticks: number): string =>
   `and its server advances its election timer by ${times(ticks, "tick")}`;
 
-function describeStepDownCause({ by, term, newTerm }: Extract<Fact, { readonly kind: "deposed" }>): string {
+function describeStepDownCause({
+  by,
+  term,
+  newTerm,
+}: Extract<Fact, { readonly kind: "deposed" }>): string {
   if (by !== null) return `, because of ${by.from}'s ${by.type} of term ${newTerm}`;
   return newTerm === term ? "" : `: the term is now ${newTerm}`;
 }
 
 type VoteResponse = Extract<Fact, { readonly candidate: string }>;
 
-function describeVoteResponse({ kind, candidate, term, isBehind, isPreVote }: VoteResponse, isSingular: boolean): string {
+function describeVoteResponse(
+  { kind, candidate, term, isBehind, isPreVote }: VoteResponse,
+  isSingular: boolean,
+): string {
   const s = isSingular ? "s" : "";
   const request = `${candidate}'s ${isPreVote ? "pre-vote" : "vote"} request${term === null ? "" : ` for term ${term}`}`;
   switch (kind) {
@@ -252,7 +283,9 @@ function describeVoteResponse({ kind, candidate, term, isBehind, isPreVote }: Vo
 export function listed(items: readonly string[]): string {
   const omitted = items.length - maxListedNames;
   const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+  return names.length < 2
+    ? names.join("")
+    : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
 /** Enough to name every member of a large cluster. */
@@ -297,8 +330,10 @@ export function actionText(
 }
 
 /** Detects a message from a stale leader. The response deposes that leader but is not logged. */
-const isFromStaleLeader = ({ type, term }: Pick<Message, "type" | "term">, state: Fields): boolean =>
-  (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
+const isFromStaleLeader = (
+  { type, term }: Pick<Message, "type" | "term">,
+  state: Fields,
+): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
 
 /** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
 export function quietText({ moments }: Story, at: number, to: number): string {
@@ -340,7 +375,10 @@ const messageNouns: Readonly<Record<string, string>> = {
 };
 
 /** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
-function describeTicks(quiet: readonly StoryMoment[], all: readonly StoryMoment[]): readonly string[] {
+function describeTicks(
+  quiet: readonly StoryMoment[],
+  all: readonly StoryMoment[],
+): readonly string[] {
   const ticks = quiet.filter(({ step }) => step?.action.kind === "tick");
   const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>
     fields.up === true ? [name] : [],
@@ -353,6 +391,8 @@ function describeTicks(quiet: readonly StoryMoment[], all: readonly StoryMoment[
   return [...new Set(counts)].flatMap((count) => {
     const names = up.filter((_, at) => counts[at] === count);
     const repetitions = count === 1 ? "" : ` ${count} times`;
-    return count === 0 ? [] : [`${listed(names)} tick${names.length === 1 ? "s" : ""}${repetitions}`];
+    return count === 0
+      ? []
+      : [`${listed(names)} tick${names.length === 1 ? "s" : ""}${repetitions}`];
   });
 }

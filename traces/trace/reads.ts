@@ -21,7 +21,10 @@ export function readFact(
 ): Fact | null {
   const wasWaiting = action.kind === "read" || (before.reading?.waiting.length ?? 0) > 0;
   const isAnswered = wasWaiting && after.reading?.waiting.length === 0;
-  const suffix = isAnswered && before.lead === after.lead ? `${describeSend(sent)}, and responds to the client` : describeSend(sent);
+  const suffix =
+    isAnswered && before.lead === after.lead
+      ? `${describeSend(sent)}, and responds to the client`
+      : describeSend(sent);
   const toEvent = (says: string): Fact => ({ kind: "read", member, says: says + suffix });
   if (action.kind === "read" || action.kind === "readAgain") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
@@ -31,7 +34,9 @@ export function readFact(
   }
   if (action.kind !== "deliver" || action.message.context === "") return null;
   const { type, from, context } = action.message;
-  const request = requests.has(context) ? `request ${requests.get(context) ?? ""}` : "its pending reads";
+  const request = requests.has(context)
+    ? `request ${requests.get(context) ?? ""}`
+    : "its pending reads";
   const sender = nameOf(from);
   switch (type) {
     case "MsgReadIndex":
@@ -49,7 +54,9 @@ export function readFact(
 
 /** Describes the read message that the step sends, as a trailing clause, or returns "". */
 function describeSend(sent: TraceStep["sent"]): string {
-  const [first] = sent.filter(({ type, context }) => context !== undefined || type === "MsgReadIndex");
+  const [first] = sent.filter(
+    ({ type, context }) => context !== undefined || type === "MsgReadIndex",
+  );
   switch (first?.type) {
     case "MsgReadIndex":
       return `, and forwards it to leader ${first.to}`;

@@ -13,7 +13,14 @@ import type { Message } from "../../model/raft/message.ts";
 import type { Log, NodeId, Progress, EntryRun } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { logLine } from "../etcd-lines/log-lines.ts";
-import type { Changed, Changes, InitialState, Trace, TraceKind, TraceStep } from "../formats/document.ts";
+import type {
+  Changed,
+  Changes,
+  InitialState,
+  Trace,
+  TraceKind,
+  TraceStep,
+} from "../formats/document.ts";
 import type { EnvironmentFields, MemberFields, SentMessage } from "../formats/model-schema.ts";
 import { differenceOf, same } from "../formats/parse-json.ts";
 
@@ -238,7 +245,11 @@ function invalidStart(
   { scenario, scenarioSettings: { name, own }, members, initial }: Trace,
   machine: Machine,
 ): string | null {
-  const computed = { scenario: own ?? name, members: machine.members, initial: recordInitial(machine) };
+  const computed = {
+    scenario: own ?? name,
+    members: machine.members,
+    initial: recordInitial(machine),
+  };
   return differsFrom({ scenario, members, initial }, computed)?.slice(1) ?? null;
 }
 
@@ -277,7 +288,10 @@ function invalidCycle(
   }
   const length = (steps.length - loop) / loopIterations;
   if (length <= 0 || !Number.isInteger(length)) {
-    return { step: -1, why: `loop: the steps from it on are not ${loopIterations} laps of one length.` };
+    return {
+      step: -1,
+      why: `loop: the steps from it on are not ${loopIterations} laps of one length.`,
+    };
   }
   const keyAt = (at: number): string => machine.canonicalKey(states[at] ?? machine.initial);
   for (let lap = 1; lap <= loopIterations; lap += 1) {
@@ -307,7 +321,9 @@ function withoutTick(
 ): string | null {
   const lap = steps.slice(from, to);
   const ticked = new Set(
-    lap.filter(({ action: { kind } }) => kind === "tick" || kind === "stall").map(({ action }) => action.member),
+    lap
+      .filter(({ action: { kind } }) => kind === "tick" || kind === "stall")
+      .map(({ action }) => action.member),
   );
   const up = start.parts.filter((part) => part.up).map(({ node }) => node.id);
   const idle = up.find((id) => !ticked.has(id));
@@ -339,7 +355,8 @@ function notEnabled(
   const ofSameKind = own.filter(({ kind }) => kind === action.kind);
   const message = messageOf(action);
   const why =
-    message !== null && !ofSameKind.some((other) => differenceOf(messageOf(other), message) === null)
+    message !== null &&
+    !ofSameKind.some((other) => differenceOf(messageOf(other), message) === null)
       ? `${member} has no such ${message.type} to ${action.kind}`
       : `${member} cannot ${action.kind} here`;
   const nearest = nearestTo(action, ofSameKind);

@@ -81,19 +81,20 @@ export interface Arrow {
 /** An event that is relevant to leader election. */
 export type Fact =
   | RaftFact
-  | ({ readonly member: string } & (
-    /** These events occur only in traces, because servers do not log them. */
-    | { readonly kind: "panicked"; readonly text: string }
-    | { readonly kind: "restarted"; readonly advance: number }
-    | { readonly kind: "crash" | "peersConnect" | "stall" | "resume" }
-    /** `to` is the peer of a single link, or null for all links of the member. */
-    | { readonly kind: "cut" | "heal"; readonly to: string | null }
-    /** Marks the violating step of a counterexample. */
-    | { readonly kind: "violated"; readonly property: string }
-    /** Progress of a client read. The text is a predicate whose subject is the member. */
-    | { readonly kind: "read"; readonly says: string }
-    /** Occurs only in logs. The text is a predicate whose subject is the member. */
-    | { readonly kind: "starts" | "stops"; readonly says: string }
-  ));
+  | ({ readonly member: string } &
+      /** These events occur only in traces, because servers do not log them. */
+      (
+        | { readonly kind: "panicked"; readonly text: string }
+        | { readonly kind: "restarted"; readonly advance: number }
+        | { readonly kind: "crash" | "peersConnect" | "stall" | "resume" }
+        /** `to` is the peer of a single link, or null for all links of the member. */
+        | { readonly kind: "cut" | "heal"; readonly to: string | null }
+        /** Marks the violating step of a counterexample. */
+        | { readonly kind: "violated"; readonly property: string }
+        /** Progress of a client read. The text is a predicate whose subject is the member. */
+        | { readonly kind: "read"; readonly says: string }
+        /** Occurs only in logs. The text is a predicate whose subject is the member. */
+        | { readonly kind: "starts" | "stops"; readonly says: string }
+      ));
 
 export type FactKind = Fact["kind"];

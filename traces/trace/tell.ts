@@ -22,7 +22,9 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
       after.set(name, { ...after.get(name), ...fields });
     }
     const says =
-      facts.length > 0 ? headline(facts) : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
+      facts.length > 0
+        ? headline(facts)
+        : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
     const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
     before = after;
     return moment;
@@ -46,7 +48,10 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
 const replaceIdsWithNames = (text: string, members: Story["members"]): string =>
-  text.replaceAll(/\b[0-9a-f]{4,16}\b/g, (id) => members.find((member) => member.id === id)?.name ?? id);
+  text.replaceAll(
+    /\b[0-9a-f]{4,16}\b/g,
+    (id) => members.find((member) => member.id === id)?.name ?? id,
+  );
 
 /**
  * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
@@ -89,7 +94,13 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
     return moment;
   });
   return {
-    members, electionTick, tickMs, initial, moments, led: knownLeaders, hasLeases: rules.checkQuorum,
+    members,
+    electionTick,
+    tickMs,
+    initial,
+    moments,
+    led: knownLeaders,
+    hasLeases: rules.checkQuorum,
     arrows: buildArrows(moments, nameOf),
     loop: loop === undefined ? null : { from: loop, lap: (steps.length - loop) / 2 },
   };
@@ -128,7 +139,8 @@ function deriveEvents(
   current: Fields,
   knownLeaders: ReadonlySet<string>,
 ): readonly Fact[] {
-  if (current.panic != null && previous.panic === null) return [{ kind: "panicked", member, text: current.panic }];
+  if (current.panic != null && previous.panic === null)
+    return [{ kind: "panicked", member, text: current.panic }];
   switch (action.kind) {
     case "crash":
     case "resume":
@@ -148,13 +160,23 @@ function deriveEvents(
       const { kind, member: target } = action.change;
       const name = namesIn(members)(target);
       const added = kind === "addVoter" ? `make ${name} a voter` : `add ${name} as a learner`;
-      return [{ kind: "note", member, says: `is asked to ${kind === "remove" ? `remove ${name}` : added}` }];
+      return [
+        {
+          kind: "note",
+          member,
+          says: `is asked to ${kind === "remove" ? `remove ${name}` : added}`,
+        },
+      ];
     }
     case "transfer":
       return [{ kind: "asked", member, to: namesIn(members)(action.to) }];
     default: {
-      const nameOf = (id: string): string => members.find((identity) => identity.id === id)?.name ?? id;
-      const lines = named(log.flatMap((line) => parseLogLine(line) ?? []), nameOf);
+      const nameOf = (id: string): string =>
+        members.find((identity) => identity.id === id)?.name ?? id;
+      const lines = named(
+        log.flatMap((line) => parseLogLine(line) ?? []),
+        nameOf,
+      );
       let before = previous;
       return lines.flatMap((_, at) => {
         const { fact, news } = readingOf({ member, lines, at, was: before, led: knownLeaders });
@@ -201,7 +223,10 @@ function buildArrows(
       inFlight = inFlight.filter((other) => other !== entry);
       if (step.action.kind === "duplicate")
         inFlight = [send(message, entry.arrow.sentAt), ...inFlight];
-      Object.assign(entry.arrow, classifyDelivery(entry.arrow, moment, step.action.kind === "lose"));
+      Object.assign(
+        entry.arrow,
+        classifyDelivery(entry.arrow, moment, step.action.kind === "lose"),
+      );
     }
     // A message to a member that is down, or over a broken link, never reaches the inbox.
     for (const message of step?.sent ?? []) {
@@ -231,7 +256,10 @@ function classifyDelivery(
   const isStale = term !== 0 && term < (previous?.term ?? 0);
   const isAnswered = step?.sent.some((response) => response.to === from) === true;
   const isIgnored = !isAnswered && (isStale || type === "MsgVote" || type === "MsgPreVote");
-  const changesState = previous?.term !== current?.term || previous?.role !== current?.role || previous?.lead !== current?.lead;
+  const changesState =
+    previous?.term !== current?.term ||
+    previous?.role !== current?.role ||
+    previous?.lead !== current?.lead;
   return {
     endsAt: at,
     fate: isIgnored ? "ignored" : "delivered",
@@ -241,12 +269,15 @@ function classifyDelivery(
 
 /** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
 export function titleOf({ kind, property, variant, steps, loop, history }: Trace): string {
-  if (history !== undefined) return `Execution of ${variant} that matches ${times(history.matchedLines, "log line")}`;
+  if (history !== undefined)
+    return `Execution of ${variant} that matches ${times(history.matchedLines, "log line")}`;
   switch (kind) {
     case "counterexample":
       return `Counterexample: ${variant} violates ${property}`;
     case "lasso": {
-      const hasElections = steps.slice(loop).some(({ sent }) => sent.some(({ type }) => /^Msg(Pre)?Vote$/.test(type)));
+      const hasElections = steps
+        .slice(loop)
+        .some(({ sent }) => sent.some(({ type }) => /^Msg(Pre)?Vote$/.test(type)));
       return `Counterexample: ${hasElections ? "election livelock" : "no progress"} in ${variant} (${property})`;
     }
     case "witness":
@@ -263,7 +294,8 @@ export function describeModel({ variant, scenario, scenarioSettings, network }: 
     typeof delay === "number"
       ? `bounded delay (${times(delay, "tick")})`
       : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
-  const formatLimit = (limit: number, noun: string): string => (limit === 0 ? "none" : `up to ${times(limit, noun)}`);
+  const formatLimit = (limit: number, noun: string): string =>
+    limit === 0 ? "none" : `up to ${times(limit, noun)}`;
   return {
     variant,
     scenario,

@@ -5,7 +5,14 @@
  */
 
 import type {
-  Ballot, Index, Membership, NodeId, NodeState, Progress, Role, Term,
+  Ballot,
+  Index,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+  Role,
+  Term,
 } from "../../model/raft/node.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { beforeChange, withMembership } from "./lines.ts";
@@ -33,12 +40,26 @@ export const unknownMember = (
   { electionTick }: Rules,
   membership: Membership | undefined,
 ): Standing => ({
-  node: withMembership({
-    id, term: 0 as Term, vote: nobody, lead: nobody, role: "follower",
-    electionElapsed: electionTick, heartbeatElapsed: 0, timeout: electionTick, timeoutOpen: true,
-    votes: [], leadTransferee: nobody, pendingConfIndex: 0 as Index, commit: 0 as Index,
-    log: logUpTo({ term: 0, index: 0 }, 0), progress: [],
-  }, membership),
+  node: withMembership(
+    {
+      id,
+      term: 0 as Term,
+      vote: nobody,
+      lead: nobody,
+      role: "follower",
+      electionElapsed: electionTick,
+      heartbeatElapsed: 0,
+      timeout: electionTick,
+      timeoutOpen: true,
+      votes: [],
+      leadTransferee: nobody,
+      pendingConfIndex: 0 as Index,
+      commit: 0 as Index,
+      log: logUpTo({ term: 0, index: 0 }, 0),
+      progress: [],
+    },
+    membership,
+  ),
   known: "begins",
   missing: 0,
 });
@@ -86,7 +107,14 @@ function termBefore({ node, known }: Standing, { term, termBelow }: Before): num
 /** It reached this term by missing lines; a log that begins here lacks none. */
 function inLaterTerm({ node, known, missing }: Standing, term: number): Standing {
   const isFirst = known === "begins" && node.term === 0;
-  const later = { ...node, term: term as Term, vote: nobody, lead: nobody, votes: [], progress: [] };
+  const later = {
+    ...node,
+    term: term as Term,
+    vote: nobody,
+    lead: nobody,
+    votes: [],
+    progress: [],
+  };
   return {
     node: { ...later, role: "follower" },
     known: isFirst ? "begins" : "missing",
@@ -137,9 +165,11 @@ type Printed = { readonly node: NodeState; readonly changed: boolean };
 /** Role, vote, lead and answers: each would have printed a line if it had changed. */
 function printedBefore({ node, known }: Standing, before: Before, rules: Rules): Printed | string {
   const role = roleBefore(node, known, before);
-  if (role === null) return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
+  if (role === null)
+    return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
   const vote = role === "candidate" || role === "leader" ? node.id : (before.vote ?? node.vote);
-  if (node.vote !== nobody && vote !== node.vote) return `its vote of term ${node.term} is given already`;
+  if (node.vote !== nobody && vote !== node.vote)
+    return `its vote of term ${node.term} is given already`;
   // Before 3.3 a member may follow a false leader until it hears from the real one.
   const isSure = known === "all" && rules.higherTermLead === "leadersOnly";
   const lead = leadBefore({ ...node, role, vote }, isSure, before);
@@ -197,10 +227,12 @@ function votesBefore(
   const counted = told ?? (isNearlyWon === true ? nearlyWon : undefined);
   // A repeated answer is not counted again.
   if (counted === undefined || own.some(({ from }) => from === answering)) return own;
-  const count = (isGranted: boolean): number => own.filter(({ granted }) => granted === isGranted).length;
+  const count = (isGranted: boolean): number =>
+    own.filter(({ granted }) => granted === isGranted).length;
   const [granted, rejected] = [counted.granted - count(true), counted.rejected - count(false)];
   if (granted < 0 || rejected < 0 || granted + rejected === 0) return own;
-  const isFree = (from: NodeId): boolean => from !== answering && own.every((one) => one.from !== from);
+  const isFree = (from: NodeId): boolean =>
+    from !== answering && own.every((one) => one.from !== from);
   const added = voters.filter(isFree).slice(0, granted + rejected);
   const ballots = added.map((from, at) => ({ from, granted: at < granted }));
   return [...own, ...ballots].toSorted((a, b) => a.from - b.from);
@@ -215,11 +247,13 @@ function withTimers(node: NodeState, before: Before, { electionTick, members }: 
     return { ...timed, electionElapsed: elapsed ?? electionTick, progress: [] };
   }
   const { index } = endOf(node);
-  const progress = [...voters, ...learners].toSorted((a, b) => a - b).map((id): Progress => {
-    const match = index as Index;
-    const next = (match + 1) as Index;
-    const recentActive = id === node.id || isAlone !== true;
-    return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
-  });
+  const progress = [...voters, ...learners]
+    .toSorted((a, b) => a - b)
+    .map((id): Progress => {
+      const match = index as Index;
+      const next = (match + 1) as Index;
+      const recentActive = id === node.id || isAlone !== true;
+      return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
+    });
   return { ...timed, electionElapsed: elapsed ?? 0, progress };
 }

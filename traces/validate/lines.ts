@@ -29,12 +29,30 @@ export interface Watched {
  * leader transfers, or are printed only for debugging.
  */
 export const followed: ReadonlySet<string> = new Set([
-  "becameFollower", "becamePreCandidate", "becameCandidate", "becameLeader", "newRaft",
-  "startingElection", "sentVoteRequest", "receivedVote", "receivedVoteRejection", "tally",
-  "higherTerm", "lowerTerm", "leaseNotExpired", "castVote", "rejectedVote",
-  "quorumNotActive", "startedElectionForTransfer",
-  "electedLeader", "changedLeader", "lostLeader",
-  "switchedConfiguration", "restoringSnapshot", "restoredSnapshot", "tookSnapshot",
+  "becameFollower",
+  "becamePreCandidate",
+  "becameCandidate",
+  "becameLeader",
+  "newRaft",
+  "startingElection",
+  "sentVoteRequest",
+  "receivedVote",
+  "receivedVoteRejection",
+  "tally",
+  "higherTerm",
+  "lowerTerm",
+  "leaseNotExpired",
+  "castVote",
+  "rejectedVote",
+  "quorumNotActive",
+  "startedElectionForTransfer",
+  "electedLeader",
+  "changedLeader",
+  "lostLeader",
+  "switchedConfiguration",
+  "restoringSnapshot",
+  "restoredSnapshot",
+  "tookSnapshot",
   "changeNotApplied",
 ]);
 
@@ -43,7 +61,9 @@ export function watchedMembers(
   history: Pick<History, "members" | "absent"> & Partial<Pick<History, "clusterSize">>,
 ): readonly Watched[] {
   // A member whose lines name no id has no line of raft.
-  const named = [...history.members, ...history.absent].filter(({ id }) => /^[0-9a-f]{1,16}$/.test(id));
+  const named = [...history.members, ...history.absent].filter(({ id }) =>
+    /^[0-9a-f]{1,16}$/.test(id),
+  );
   const configured = history.members.flatMap(({ raft }) => raft.flatMap(configuredIn));
   const others = [...new Set(configured)].filter((id) => named.every((member) => member.id !== id));
   const known: readonly (Pick<Member, "name" | "id" | "raft"> | AbsentMember)[] = [
@@ -103,10 +123,7 @@ export const textIn = ({ fields }: Pick<Awaited, "fields">, name: string): strin
  */
 
 /** The members in a line about a configuration. */
-export function configurationIn(
-  { fields }: Awaited,
-  nodeOf: (id: string) => NodeId,
-): Membership {
+export function configurationIn({ fields }: Awaited, nodeOf: (id: string) => NodeId): Membership {
   const nodesIn = (name: string): readonly NodeId[] =>
     ((fields[name] ?? []) as readonly string[]).map(nodeOf).toSorted((a, b) => a - b);
   return { voters: nodesIn("voters"), learners: nodesIn("learners") };
@@ -135,7 +152,9 @@ export function votersAtFirst(
   const possible = [
     ...(asked.size === 1 ? [] : [{ voters: [...asked].toSorted((a, b) => a - b), learners: [] }]),
     ...settled.map((line) => configurationIn(line, nodeOf)),
-  ].filter(({ voters }) => voters.length < members.length && [...asked].every((id) => voters.includes(id)));
+  ].filter(
+    ({ voters }) => voters.length < members.length && [...asked].every((id) => voters.includes(id)),
+  );
   const distinct = new Map(possible.map((one) => [one.voters.join(), one]));
   return [undefined, ...distinct.values()];
 }
@@ -159,7 +178,8 @@ export function votersAsked(
 
 const campaigning = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
 
-const isConfiguration = (line: Awaited | undefined): boolean => line?.kind === "switchedConfiguration";
+const isConfiguration = (line: Awaited | undefined): boolean =>
+  line?.kind === "switchedConfiguration";
 
 /** A member with this membership and nothing left to apply. */
 export function withMembership(node: NodeState, membership: Membership | undefined): NodeState {
@@ -173,7 +193,10 @@ export function withMembership(node: NodeState, membership: Membership | undefin
  * A member that has committed a change to this membership but not applied it. `isKnown` is false if one
  * change does not lead there: earlier ones are then not in the log.
  */
-export function beforeChange(node: NodeState, to: Membership): { node: NodeState; isKnown: boolean } {
+export function beforeChange(
+  node: NodeState,
+  to: Membership,
+): { node: NodeState; isKnown: boolean } {
   const from = node.log.base.membership;
   const direct = from === undefined ? null : changeBetween(from, to);
   const change = direct ?? { kind: "addVoter", member: to.voters[0] ?? node.id };
@@ -182,7 +205,10 @@ export function beforeChange(node: NodeState, to: Membership): { node: NodeState
   const [applied, commit] = [(at - 1) as Index, at as Index];
   const membership = direct === null || from === undefined ? to : from;
   const log = { base: { term, last: applied, membership }, runs: [{ term, last: commit, change }] };
-  return { node: { ...node, applied, commit, log }, isKnown: from === undefined || direct !== null };
+  return {
+    node: { ...node, applied, commit, log },
+    isKnown: from === undefined || direct !== null,
+  };
 }
 
 /** One member at a time; null if that is not enough. To change nothing, it adds a voter again. */

@@ -111,7 +111,13 @@ export function follow(member: Watched, setting: Setting): Followed {
     }
     if (reached.size === 0) {
       const last = here[0]?.taken ?? null;
-      return { outcome: "unexplained", reached: nearest[0]?.to ?? at, last, refused: nearest, steps };
+      return {
+        outcome: "unexplained",
+        reached: nearest[0]?.to ?? at,
+        last,
+        refused: nearest,
+        steps,
+      };
     }
   }
   const last = reached.get(lines.length)?.[0]?.taken ?? null;
@@ -157,7 +163,10 @@ function unsaved({ standing, taken }: Reached): readonly Reached[] {
 }
 
 /** The line of a membership change may be missing; a campaign then shows who votes. */
-function unheard({ standing, taken }: Reached, asked: readonly NodeId[] | null): readonly Reached[] {
+function unheard(
+  { standing, taken }: Reached,
+  asked: readonly NodeId[] | null,
+): readonly Reached[] {
   const { node, missing } = standing;
   const known = node.log.base.membership;
   if (asked === null || known === undefined || known.voters.join() === asked.join()) return [];
@@ -166,7 +175,11 @@ function unheard({ standing, taken }: Reached, asked: readonly NodeId[] | null):
 }
 
 /** A new member enters term 1 by itself, without an input (node.go `StartNode`). */
-function begunAnew({ standing, taken }: Reached, lines: readonly Awaited[], at: number): Taken | null {
+function begunAnew(
+  { standing, taken }: Reached,
+  lines: readonly Awaited[],
+  at: number,
+): Taken | null {
   const [before, line] = [lines[at - 1], lines[at]];
   const starts = before?.kind === "newRaft" || before?.kind === "becameFollower";
   if (!starts || numberIn(before, "term") !== 0) return null;
@@ -203,7 +216,14 @@ function taking(
   const done = step(node, whole, rules, before.holdsChange);
   if (done.panic !== null) return { ...refusal, why: `the library panics: ${done.panic}` };
   const fit = fitOf(done.events, lines, at, members);
-  const refused = { input: whole, node, from: at, to: fit.agreesTo, why: null, instead: fit.instead };
+  const refused = {
+    input: whole,
+    node,
+    from: at,
+    to: fit.agreesTo,
+    why: null,
+    instead: fit.instead,
+  };
   if (fit.missing > missingOfStepMax || fit.to === at) return refused;
   const isKnown = done.node.term !== node.term || isRestart;
   const membership = before.changesTo ?? done.node.log.base.membership;
@@ -289,7 +309,11 @@ const ids = new Set(["node", "from", "to", "lead", "vote"]);
 export const ofServer: ReadonlySet<string> = new Set(["peers", "applied", "offset", "count"]);
 
 /** Tests whether an event of the model prints exactly this log line. */
-export function matchesLine(event: Event, { kind, fields }: Awaited, members: readonly Watched[]): boolean {
+export function matchesLine(
+  event: Event,
+  { kind, fields }: Awaited,
+  members: readonly Watched[],
+): boolean {
   if (event.kind !== kind) return false;
   const idOf = (node: number): string => members[node - 1]?.id ?? "0";
   return Object.entries(fields).every(

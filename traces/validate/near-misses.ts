@@ -89,7 +89,9 @@ function fieldsThatDiffer(
   if (line?.kind !== event.kind) return null;
   const told = Object.entries(line.fields).flatMap(([name, read]) => {
     const [value, want] = [valueIn(event, name, idOf), readAs(read)];
-    return value === want || ofServer.has(name) ? [] : [`${name} is ${String(value)}, not ${String(want)}`];
+    return value === want || ofServer.has(name)
+      ? []
+      : [`${name} is ${String(value)}, not ${String(want)}`];
   });
   return told.length === 0 ? null : told.join(", ");
 }
@@ -146,7 +148,9 @@ export function contradictionsIn(members: readonly Watched[]): readonly Contradi
     const isMessage = line.kind === "higherTerm" && namesLeader(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
     const led = isMessage ? numberIn(line, "messageTerm") : term;
-    const other = [...(leaders.get(led) ?? [])].find(([leader]) => leader !== (isMessage ? from : id));
+    const other = [...(leaders.get(led) ?? [])].find(
+      ([leader]) => leader !== (isMessage ? from : id),
+    );
     // If two members became leader of one term, the later line is the contradiction.
     if (other === undefined || (!isMessage && msOf(other[1]) > msOf(line))) return null;
     return `${nameOf(other[0])} leads term ${led} (${placeOf(other[1])})`;

@@ -45,8 +45,11 @@ export function validate(
   const members = watchedMembers(history);
   const rules: Rules = {
     ...variant.rules,
-    members: members.map(({ node }) => node), electionTick,
-    heartbeatTick: 1, maxInflight: 256, oneEntryPerAppend: false,
+    members: members.map(({ node }) => node),
+    electionTick,
+    heartbeatTick: 1,
+    maxInflight: 256,
+    oneEntryPerAppend: false,
   };
   const outcomes = outcomesOf(members, { rules, members, step, isTimeUp });
   const clocks = clocksOf(history);
@@ -126,7 +129,9 @@ function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
     const place = first === null ? undefined : member.lines?.[first.from]?.line.place;
     if (count === 0 || place === undefined) return [];
     const lines = count === 1 ? "a line is" : `${count} lines are`;
-    return [`${lines} missing from the log of ${member.name}, the first near ${place.file}:${place.line}`];
+    return [
+      `${lines} missing from the log of ${member.name}, the first near ${place.file}:${place.line}`,
+    ];
   });
 }
 
@@ -165,7 +170,8 @@ export function variantNamesOf({ members }: Pick<History, "members">): readonly 
     preVote: preVoteOf(members),
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
   };
-  const isSaid = ({ versionFrom }: Member): boolean => versionFrom !== null && versionFrom !== "wording";
+  const isSaid = ({ versionFrom }: Member): boolean =>
+    versionFrom !== null && versionFrom !== "wording";
   const said = members.find(isSaid)?.version ?? null;
   const worded = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
@@ -185,6 +191,8 @@ function preVoteOf(members: readonly Member[]): boolean | null {
     raft.some(({ said }) => said.kind === "castVote" && said.fields.type === "MsgPreVote"),
   );
   if (asksPreVotes || set.includes(true)) return true;
-  const campaigns = members.some(({ raft }) => raft.some(({ said }) => said.kind === "startingElection"));
+  const campaigns = members.some(({ raft }) =>
+    raft.some(({ said }) => said.kind === "startingElection"),
+  );
   return campaigns || set.includes(false) ? false : null;
 }

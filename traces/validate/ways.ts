@@ -72,11 +72,19 @@ export function waysToPrint(lines: readonly Awaited[], at: number, reader: Reade
   const term = termAt(lines, at);
   const untold = term === undefined && !termless.has(line.kind) ? { term } : {};
   const ways = waysOf(line, term ?? 0, told, reader);
-  return ways.map(({ before, input }) => ({ before: { ...told.before, ...before, ...untold }, input }));
+  return ways.map(({ before, input }) => ({
+    before: { ...told.before, ...before, ...untold },
+    input,
+  }));
 }
 
 /** Lines about members and snapshots do not have the member's term. */
-const termless = new Set(["switchedConfiguration", "restoringSnapshot", "restoredSnapshot", "tookSnapshot"]);
+const termless = new Set([
+  "switchedConfiguration",
+  "restoringSnapshot",
+  "restoredSnapshot",
+  "tookSnapshot",
+]);
 
 /** The term at a line; if the line has none, that of the next line with one. */
 function termAt(lines: readonly Awaited[], at: number): number | undefined {
@@ -91,8 +99,15 @@ function termAt(lines: readonly Awaited[], at: number): number | undefined {
 /** Lines that can begin a step; others may continue one. */
 const beginnings = new Set([
   "restoringSnapshot",
-  "startingElection", "startedElectionForTransfer", "higherTerm", "lowerTerm", "newRaft",
-  "leaseNotExpired", "quorumNotActive", "receivedVoteRejection", "changeNotApplied",
+  "startingElection",
+  "startedElectionForTransfer",
+  "higherTerm",
+  "lowerTerm",
+  "newRaft",
+  "leaseNotExpired",
+  "quorumNotActive",
+  "receivedVoteRejection",
+  "changeNotApplied",
 ]);
 
 const leads = new Set(["electedLeader", "changedLeader", "lostLeader"]);
@@ -106,7 +121,8 @@ function stepFrom(lines: readonly Awaited[], at: number): readonly Awaited[] {
     if (before === undefined) return false;
     if (line.kind === "newRaft" && before.kind === "becameFollower") return false;
     if (line.kind === "switchedConfiguration") return before.kind !== "restoringSnapshot";
-    if (before.kind === "switchedConfiguration" && !before.beginsProcess) return line.kind !== "restoredSnapshot";
+    if (before.kind === "switchedConfiguration" && !before.beginsProcess)
+      return line.kind !== "restoredSnapshot";
     // node.go compares the lead only after the step.
     return line.beginsProcess || leads.has(before.kind) || isAnswer || beginnings.has(line.kind);
   });
@@ -166,7 +182,12 @@ function waysOf(line: Awaited, term: number, told: Told, reader: Reader): readon
     case "becamePreCandidate":
       return [campaign(term, reader)];
     case "changeNotApplied":
-      return [{ ...campaign(term, reader), before: { ...campaign(term, reader).before, holdsChange: true } }];
+      return [
+        {
+          ...campaign(term, reader),
+          before: { ...campaign(term, reader).before, holdsChange: true },
+        },
+      ];
     case "becameCandidate":
       return candidacy(term, reader);
     case "sentVoteRequest":
@@ -201,7 +222,12 @@ function waysOf(line: Awaited, term: number, told: Told, reader: Reader): readon
     case "lostLeader":
       return ofLead(line, told, reader);
     case "startedElectionForTransfer":
-      return [{ before: { term, roles: ["follower"] }, input: deliver(reader, "MsgTimeoutNow", from, term) }];
+      return [
+        {
+          before: { term, roles: ["follower"] },
+          input: deliver(reader, "MsgTimeoutNow", from, term),
+        },
+      ];
     default:
       return [];
   }
@@ -266,9 +292,13 @@ function counts(
   return rules.members
     .filter((from) => from !== self)
     .flatMap((from) =>
-      [true, false].flatMap((isGranted) => answered(from, isGranted, tally, term, isPreVote, reader)),
+      [true, false].flatMap((isGranted) =>
+        answered(from, isGranted, tally, term, isPreVote, reader),
+      ),
     )
-    .filter(({ before }) => (before.counted?.granted ?? 1) >= 1 && (before.counted?.rejected ?? 0) >= 0)
+    .filter(
+      ({ before }) => (before.counted?.granted ?? 1) >= 1 && (before.counted?.rejected ?? 0) >= 0,
+    )
     .map(({ before, input }) => ({ before: { isNearlyWon: true, ...before }, input }));
 }
 
@@ -280,7 +310,8 @@ function ofOtherTerm(line: Awaited, { answer }: Told, reader: Reader): readonly 
   const before = { term: numberIn(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote does not show a higher term.
-  const asked = isRequest && answer !== undefined ? request(answer) : { reject: type === "MsgPreVoteResp" };
+  const asked =
+    isRequest && answer !== undefined ? request(answer) : { reject: type === "MsgPreVoteResp" };
   const ways = [{ before, input: deliver(reader, type, from, at, asked) }];
   if (type !== "MsgVote") return ways;
   // A leader transfer is accepted even during a lease.
@@ -319,15 +350,24 @@ function configured(line: Awaited, told: Told, reader: Reader): readonly Way[] {
   if (membership === undefined) return [];
   if (restart !== undefined) return [restarted(restart, told, reader)];
   const term = follower === undefined ? {} : { term: numberIn(follower, "term") };
-  const start: Way = { before: { membership, ...term }, input: restarted(line, told, reader).input };
-  const change: Way = { before: { changesTo: membership }, input: { kind: "tick", fires: false, draws: "open" } };
+  const start: Way = {
+    before: { membership, ...term },
+    input: restarted(line, told, reader).input,
+  };
+  const change: Way = {
+    before: { changesTo: membership },
+    input: { kind: "tick", fires: false, draws: "open" },
+  };
   return [change, restored(line, told, reader), ...(line.beginsProcess ? [start] : [])];
 }
 
 /** Its leader sends a snapshot; the term in the line is that of the snapshot's last entry. */
 function restored(line: Awaited, told: Told, reader: Reader): Way {
   const { configuration, snapshot = line, lead } = told;
-  const [index, logTerm] = [numberIn(snapshot, "index") as Index, numberIn(snapshot, "term") as Term];
+  const [index, logTerm] = [
+    numberIn(snapshot, "index") as Index,
+    numberIn(snapshot, "term") as Term,
+  ];
   const { self, rules, nodeOf } = reader;
   const [peer = nobody] = rules.members.filter((id) => id !== self);
   const sender = lead === undefined ? peer : nodeOf(textIn(lead, "lead"));
@@ -358,7 +398,8 @@ function followed(line: Awaited, told: Told, reader: Reader): readonly Way[] {
   const { restart, lead, answer } = told;
   if (restart !== undefined) return [restarted(restart, told, reader)];
   const { self, rules, nodeOf } = reader;
-  const leader = lead?.kind === "lostLeader" ? nobody : nodeOf(lead === undefined ? "" : textIn(lead, "lead"));
+  const leader =
+    lead?.kind === "lostLeader" ? nobody : nodeOf(lead === undefined ? "" : textIn(lead, "lead"));
   const [peer = nobody] = rules.members.filter((id) => id !== self);
   const asker = answer === undefined ? peer : nodeOf(textIn(answer, "from"));
   const asked = answer === undefined ? {} : request(answer);
@@ -367,7 +408,9 @@ function followed(line: Awaited, told: Told, reader: Reader): readonly Way[] {
   const outbid = [heard, deliver(reader, "MsgVote", asker, term, asked), refusal];
   const lost = { term, roles: ["candidate"], counted: { granted: 1, rejected: 1 } } as const;
   return [
-    ...(line.beginsProcess ? [{ before: { term }, input: restarted(line, told, reader).input }] : []),
+    ...(line.beginsProcess
+      ? [{ before: { term }, input: restarted(line, told, reader).input }]
+      : []),
     { before: { term, roles: campaigners }, input: heard },
     { before: { ...lost, answering: peer }, input: refusal },
     alone(term, reader),
@@ -388,7 +431,10 @@ function ofLead(line: Awaited, told: Told, reader: Reader): readonly Way[] {
   }
   if (lead === self) return counts(told.tally, term, false, reader);
   const input = deliver(reader, "MsgHeartbeat", lead, term);
-  return [{ before: { term, roles: notLeading }, input }, { before: { termBelow: term }, input }];
+  return [
+    { before: { term, roles: notLeading }, input },
+    { before: { termBelow: term }, input },
+  ];
 }
 
 const deliver = (
@@ -401,8 +447,17 @@ const deliver = (
   kind: "deliver",
   draws: "open",
   message: {
-    type, from, to: self, term: term as Term, logTerm: 0 as Term, index: 0 as Index,
-    commit: 0 as Index, reject: false, rejectHint: 0 as Index, entries: [], context: "",
+    type,
+    from,
+    to: self,
+    term: term as Term,
+    logTerm: 0 as Term,
+    index: 0 as Index,
+    commit: 0 as Index,
+    reject: false,
+    rejectHint: 0 as Index,
+    entries: [],
+    context: "",
     ...fields,
   },
 });

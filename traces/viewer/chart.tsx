@@ -27,7 +27,9 @@ export function Chart({ timeline, isNarrow, selected, leadershipPeriods, onSelec
   const strips = useMemo(
     () => (
       <>
-        {leadershipPeriods.length > 0 && <LeaderStrip {...{ timeline, scale, leadershipPeriods }} />}
+        {leadershipPeriods.length > 0 && (
+          <LeaderStrip {...{ timeline, scale, leadershipPeriods }} />
+        )}
         <MemberStrips {...{ timeline, scale }} iconSpacing={isNarrow ? 0.045 : 0.022} />
         <CycleStrip {...{ timeline, scale }} />
       </>
@@ -37,7 +39,9 @@ export function Chart({ timeline, isNarrow, selected, leadershipPeriods, onSelec
   const selectNearest = ({ currentTarget, clientX }: MouseEvent): void => {
     if (!(currentTarget instanceof HTMLElement)) return;
     const { left, width } = currentTarget.getBoundingClientRect();
-    const distances = scale.positions.map((position) => Math.abs(position - (clientX - left) / width));
+    const distances = scale.positions.map((position) =>
+      Math.abs(position - (clientX - left) / width),
+    );
     onSelect(distances.indexOf(Math.min(...distances)));
   };
   return (
@@ -112,14 +116,21 @@ interface StripProps {
 }
 
 /** Shows which member led, and in red how long none did. */
-function LeaderStrip({ timeline, scale, leadershipPeriods }: StripProps & Pick<ChartProps, "leadershipPeriods">) {
-  const starts = leadershipPeriods.map(({ file, line }) => scale.positions[stepAt(timeline, file, line)] ?? 0);
+function LeaderStrip({
+  timeline,
+  scale,
+  leadershipPeriods,
+}: StripProps & Pick<ChartProps, "leadershipPeriods">) {
+  const starts = leadershipPeriods.map(
+    ({ file, line }) => scale.positions[stepAt(timeline, file, line)] ?? 0,
+  );
   const longestMs = Math.max(...leadershipPeriods.map(({ durationMs }) => durationMs ?? 0));
   return (
     <div class="strip leaders">
       {leadershipPeriods.map(({ leader, term, durationMs }, i) => {
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
-        if (leader !== null) return <Bar key={i} kind={`leader ${termClass(term)}`} label={leader} {...extent} />;
+        if (leader !== null)
+          return <Bar key={i} kind={`leader ${termClass(term)}`} label={leader} {...extent} />;
         if (durationMs === null) return null;
         const kind = durationMs === longestMs ? "outage longest" : "outage";
         return <Bar key={i} kind={kind} label={duration(durationMs)} {...extent} obstacles={[]} />;
@@ -153,22 +164,40 @@ interface MemberStripsProps extends StripProps {
 /** Draws one strip per member. Steps at negative positions only determine the state at the left edge. */
 export function MemberStrips(props: MemberStripsProps) {
   const { timeline, scale, end = 1 } = props;
-  const positionOf = (step: number): number => (step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end));
+  const positionOf = (step: number): number =>
+    step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end);
   return timeline.members.map(({ name }) => {
     const intervals = runsOf(timeline, name, ({ term, role, up }) => {
       if (up === false) return { kind: "stopped", label: "" };
-      return { kind: `${role === "leader" ? "leader" : "running"} ${termClass(term)}`, label: String(term ?? "") };
+      return {
+        kind: `${role === "leader" ? "leader" : "running"} ${termClass(term)}`,
+        label: String(term ?? ""),
+      };
     });
     const icons = placeIcons(props, name);
-    const obstacles = [...scale.breaks, ...icons.map(({ position }) => ({ from: position, to: position }))];
+    const obstacles = [
+      ...scale.breaks,
+      ...icons.map(({ position }) => ({ from: position, to: position })),
+    ];
     obstacles.sort((a, b) => a.from - b.from);
     return (
       <div key={name} class="strip member">
         {intervals.map(({ from, to, value }) => (
-          <Bar key={from} {...value} from={positionOf(from)} to={positionOf(to)} obstacles={obstacles} />
+          <Bar
+            key={from}
+            {...value}
+            from={positionOf(from)}
+            to={positionOf(to)}
+            obstacles={obstacles}
+          />
         ))}
         {icons.map(({ kinds, position }) => (
-          <span key={position} class="icons" title={kinds.map(wordOf).join(", ")} style={{ left: toPercent(position) }}>
+          <span
+            key={position}
+            class="icons"
+            title={kinds.map(wordOf).join(", ")}
+            style={{ left: toPercent(position) }}
+          >
             {kinds.map((kind) => (
               <SignIcon key={kind} kind={kind} />
             ))}
@@ -183,18 +212,27 @@ export function MemberStrips(props: MemberStripsProps) {
  * Chooses a member's icons, most important kind first, omitting those that would overlap. An election
  * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
  */
-function placeIcons({ timeline, scale, iconSpacing, markedKinds = signKinds }: MemberStripsProps, member: string) {
-  const groups: { readonly kinds: FactKind[]; readonly position: number; readonly step: number }[] = [];
+function placeIcons(
+  { timeline, scale, iconSpacing, markedKinds = signKinds }: MemberStripsProps,
+  member: string,
+) {
+  const groups: { readonly kinds: FactKind[]; readonly position: number; readonly step: number }[] =
+    [];
   const steps = timeline.moments.filter((step) => step.member === member);
   for (const kind of markedKinds) {
     for (const { at: step, facts } of steps) {
       const position = scale.positions[step] ?? -1;
       if (position < 0 || !facts.some((fact) => fact.kind === kind)) continue;
       const neighbour = groups.find(
-        (group) => Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,
+        (group) =>
+          Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,
       );
       if (neighbour === undefined) groups.push({ kinds: [kind], position, step });
-      else if (pairedKinds.has(kind) && neighbour.kinds.length === 1 && neighbour.kinds[0] !== kind) {
+      else if (
+        pairedKinds.has(kind) &&
+        neighbour.kinds.length === 1 &&
+        neighbour.kinds[0] !== kind
+      ) {
         neighbour.kinds.splice(step <= neighbour.step ? 0 : 1, 0, kind);
       }
     }

@@ -101,7 +101,10 @@ export function Drawing(props: DrawingProps) {
 
 /** The fill pattern of candidates and pre-candidates. */
 const stripes = {
-  width: 7, height: 7, patternUnits: "userSpaceOnUse", patternTransform: "rotate(45)",
+  width: 7,
+  height: 7,
+  patternUnits: "userSpaceOnUse",
+  patternTransform: "rotate(45)",
 } as const;
 
 /** Draws a labelled horizontal line wherever the time changes. */
@@ -173,7 +176,11 @@ function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<
 
 /** The fraction of the distance to the receiver that an arrow covers. */
 const reachByOutcome: Readonly<Record<Arrow["fate"], number>> = {
-  delivered: 1, ignored: 1, lost: 0.62, gone: 0.4, underWay: 0.4,
+  delivered: 1,
+  ignored: 1,
+  lost: 0.62,
+  gone: 0.4,
+  underWay: 0.4,
 };
 
 /** A message with its end points, in pixels. */
@@ -187,7 +194,10 @@ interface ArrowRoute {
 }
 
 /** Computes the end points of a message, or returns null if it does not connect two lanes. */
-function routeArrow(arrow: Arrow, { lanes, geometry, selected, y }: DrawingProps): ArrowRoute | null {
+function routeArrow(
+  arrow: Arrow,
+  { lanes, geometry, selected, y }: DrawingProps,
+): ArrowRoute | null {
   const { fate, sentAt, endsAt } = arrow;
   const from = lanes.findIndex(({ name }) => name === arrow.from);
   const to = lanes.findIndex(({ name }) => name === arrow.to);
@@ -195,7 +205,8 @@ function routeArrow(arrow: Arrow, { lanes, geometry, selected, y }: DrawingProps
   const side = Math.sign(to - from) * (geometry.band / 2);
   const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
   const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[fate];
-  const y2 = y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * reachByOutcome[fate]);
+  const y2 =
+    y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * reachByOutcome[fate]);
   return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
 }
 
@@ -211,7 +222,9 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
       <path d={`M${x1} ${y1}L${x2} ${y2}`} />
       <path class="tip" d={tip} transform={`translate(${x2} ${y2}) rotate(${degrees})`} />
       {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
-      <title>{visible(`${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`)}</title>
+      <title>
+        {visible(`${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`)}
+      </title>
     </g>
   );
 }
@@ -242,7 +255,8 @@ function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): r
       // A label would hide a short arrow, so it goes above it.
       const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
       const gapCentres: number[] = [];
-      for (let offset = (lane - band) / 2; offset < width; offset += lane) gapCentres.unshift(offset);
+      for (let offset = (lane - band) / 2; offset < width; offset += lane)
+        gapCentres.unshift(offset);
       const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
         gapCentres.map((offset) => {
           const fraction = (offset + shift) / width;

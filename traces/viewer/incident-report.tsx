@@ -27,7 +27,11 @@ export interface IncidentReport {
   readonly fix: string;
   readonly verdicts: VerdictTable;
   /** The bounds of the verdicts, and what was not checked, with the command that would check it. */
-  readonly bounds: readonly { readonly label: string; readonly text: string; readonly command?: string }[];
+  readonly bounds: readonly {
+    readonly label: string;
+    readonly text: string;
+    readonly command?: string;
+  }[];
   /** The execution that produces the log, or null if none was found. */
   readonly matching: ReportTrace | null;
   /** The worst case with PreVote, or null if the search was incomplete. */
@@ -79,7 +83,8 @@ export function IncidentReportView({ report }: { readonly report: IncidentReport
           <Verdicts {...report.verdicts} />
           {report.bounds.map(({ label, text, command }) => (
             <p key={text} class="bounds">
-              <b>{`${visible(label)}:`}</b> {visible(text)} {command !== undefined && <code>{visible(command)}</code>}
+              <b>{`${visible(label)}:`}</b> {visible(text)}{" "}
+              {command !== undefined && <code>{visible(command)}</code>}
             </p>
           ))}
         </section>
@@ -104,7 +109,9 @@ function Verdicts({ caption, columns, rows }: VerdictTable) {
       <thead>
         <tr>
           {[caption, ...columns].map((heading) => (
-            <th key={heading} scope="col">{visible(heading)}</th>
+            <th key={heading} scope="col">
+              {visible(heading)}
+            </th>
           ))}
         </tr>
       </thead>
@@ -113,7 +120,9 @@ function Verdicts({ caption, columns, rows }: VerdictTable) {
           <tr key={label}>
             <th scope="row">{visible(label)}</th>
             {cells.map(({ text, status }, i) => (
-              <td key={i} class={status}>{visible(text)}</td>
+              <td key={i} class={status}>
+                {visible(text)}
+              </td>
             ))}
           </tr>
         ))}
@@ -130,7 +139,9 @@ const linkToTrace = (name: string): readonly PageLink[] => [
 const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
   <span class="links">
     {links.map(({ text, href }) => (
-      <a key={href} href={href}>{text}</a>
+      <a key={href} href={href}>
+        {text}
+      </a>
     ))}
   </span>
 );
@@ -147,7 +158,12 @@ interface Track {
 }
 
 /** The log is aligned at the start of the outage, and each trace at its initial state. */
-function buildTracks({ history, explanation, matching, preVote }: IncidentReport): readonly Track[] {
+function buildTracks({
+  history,
+  explanation,
+  matching,
+  preVote,
+}: IncidentReport): readonly Track[] {
   const log = storyOfLog(explainedRun(history, explanation).run);
   const { finding } = explanation;
   const firstStep = finding === null ? 0 : stepAt(log, finding.file, finding.line);
@@ -162,7 +178,13 @@ function buildTracks({ history, explanation, matching, preVote }: IncidentReport
     },
   ];
   for (const { name, title, trace } of [matching, preVote].filter((entry) => entry !== null)) {
-    tracks.push({ title, timeline: storyOfTrace(trace), firstStep: 0, originMs: 0, links: linkToTrace(name) });
+    tracks.push({
+      title,
+      timeline: storyOfTrace(trace),
+      firstStep: 0,
+      originMs: 0,
+      links: linkToTrace(name),
+    });
   }
   return tracks;
 }
@@ -172,8 +194,12 @@ const markedKinds: readonly FactKind[] = ["deposed", "elected", "campaign", "pre
 /** Draws all tracks on one linear time axis. */
 function Comparison({ report }: { readonly report: IncidentReport }) {
   const tracks = buildTracks(report);
-  const resolutionMs = Math.max(...report.history.members.map(({ raft }) => raft[0]?.stamp?.resolutionMs ?? 0));
-  const lengthsMs = tracks.map(({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs);
+  const resolutionMs = Math.max(
+    ...report.history.members.map(({ raft }) => raft[0]?.stamp?.resolutionMs ?? 0),
+  );
+  const lengthsMs = tracks.map(
+    ({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs,
+  );
   const longestMs = Math.max(1000, ...lengthsMs);
   // The margins show the state before the outage and after the last election.
   const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
@@ -205,8 +231,11 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
           <li>Numbers and colours are terms.</li>
         </ul>
         <p>
-          {"Time counts from the start of the outage in the log, and from the restart in the traces. "}
-          {resolutionMs > 0 && `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
+          {
+            "Time counts from the start of the outage in the log, and from the restart in the traces. "
+          }
+          {resolutionMs > 0 &&
+            `The log's timestamps have a resolution of ${resolutionMs / 1000} s. `}
           {report.preVote !== null &&
             "The PreVote trace also starts after the term was raised, so it shows recovery, not prevention."}
         </p>
@@ -221,9 +250,14 @@ interface TrackProps {
   readonly positionOf: (msSinceOrigin: number) => number;
 }
 
-function TrackView({ track: { title, timeline, firstStep, originMs, links }, marks, positionOf }: TrackProps) {
+function TrackView({
+  track: { title, timeline, firstStep, originMs, links },
+  marks,
+  positionOf,
+}: TrackProps) {
   const steps = timeline.moments.slice(firstStep);
-  const stepsWith = (kind: FactKind) => steps.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
+  const stepsWith = (kind: FactKind) =>
+    steps.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
   const positions = timeline.moments.map(({ at, atMs }) =>
     at < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
   );
@@ -231,13 +265,15 @@ function TrackView({ track: { title, timeline, firstStep, originMs, links }, mar
   const end = Math.min(1, (positions.at(-1) ?? 0) + 0.07);
   const election = stepsWith("elected").at(-1);
   const winner = election && steps.at(-1)?.after.get(election.member);
-  const hasRecovered = election !== undefined && winner?.role === "leader" && timeline.loop === null;
+  const hasRecovered =
+    election !== undefined && winner?.role === "leader" && timeline.loop === null;
   const outageMs = (election?.atMs ?? originMs) - originMs;
   const summary = [
     times(stepsWith("campaign").length, "election round"),
     times(stepsWith("deposed").length, "step-down"),
   ];
-  if (hasRecovered) summary.push(`${election.member} leads term ${winner.term} after ${duration(outageMs)}`);
+  if (hasRecovered)
+    summary.push(`${election.member} leads term ${winner.term} after ${duration(outageMs)}`);
   return (
     <section class="track">
       <div class="track-head">
@@ -258,11 +294,21 @@ function TrackView({ track: { title, timeline, firstStep, originMs, links }, mar
           ))}
           {hasRecovered && (
             <div class="strip leaders">
-              <Bar kind="outage" from={positionOf(0)} to={positionOf(outageMs)} label={duration(outageMs)} />
+              <Bar
+                kind="outage"
+                from={positionOf(0)}
+                to={positionOf(outageMs)}
+                label={duration(outageMs)}
+              />
               <Bar kind="recovered" from={positionOf(outageMs)} to={1} label={election.member} />
             </div>
           )}
-          <MemberStrips timeline={timeline} scale={{ positions, marks, breaks: [] }} iconSpacing={0.04} {...{ markedKinds, end }} />
+          <MemberStrips
+            timeline={timeline}
+            scale={{ positions, marks, breaks: [] }}
+            iconSpacing={0.04}
+            {...{ markedKinds, end }}
+          />
         </div>
       </div>
     </section>

@@ -19,9 +19,15 @@ export function CopyTool({ explanation }: { readonly explanation: Explanation })
   const [label, setLabel] = useState("Copy as Markdown");
   const copy = (): void => {
     const showResult = (result: string) => () => setLabel(result);
-    navigator.clipboard.writeText(formatBugReport(explanation)).then(showResult("Copied"), showResult("Clipboard access denied"));
+    navigator.clipboard
+      .writeText(formatBugReport(explanation))
+      .then(showResult("Copied"), showResult("Clipboard access denied"));
   };
-  return <Tool title="Copy the summary for a bug report" onClick={copy}>{label}</Tool>;
+  return (
+    <Tool title="Copy the summary for a bug report" onClick={copy}>
+      {label}
+    </Tool>
+  );
 }
 
 /** Makes the browser save `content` as a file. */
@@ -37,7 +43,11 @@ export function SaveTool({ data }: { readonly data: RunData }) {
   const save = async (): Promise<void> => {
     download("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
   };
-  return <Tool title="Save as a standalone HTML report" onClick={() => void save()}>Save</Tool>;
+  return (
+    <Tool title="Save as a standalone HTML report" onClick={() => void save()}>
+      Save
+    </Tool>
+  );
 }
 
 /** Returns a copy of this page that shows `data` instead of the file picker. */

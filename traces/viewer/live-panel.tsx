@@ -51,7 +51,10 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
       <h2>Explore</h2>
       <p>{`${times(taken.length, "step")} taken since ${since}.`}</p>
       <div class="buttons">
-        <Tool disabled={taken.length === 0} onClick={() => send({ ...request, chosen: chosen.slice(0, -1) })}>
+        <Tool
+          disabled={taken.length === 0}
+          onClick={() => send({ ...request, chosen: chosen.slice(0, -1) })}
+        >
           Undo
         </Tool>
         <Tool onClick={end}>Back to the trace</Tool>
@@ -60,7 +63,11 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
       <ol class="choices">
         {choices.map((choice, i) => (
           <li key={choice.hash}>
-            <button type="button" class="choice" onClick={() => send({ ...request, chosen: [...chosen, i] })}>
+            <button
+              type="button"
+              class="choice"
+              onClick={() => send({ ...request, chosen: [...chosen, i] })}
+            >
               {visible(describeStep(choice))}
               <span class="follows">{visible(describeEffects(choice))}</span>
             </button>
@@ -105,7 +112,10 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
         Allow message loss, crashes, partitions and client writes
       </label>
       <div class="buttons">
-        <Tool class="tool strong" onClick={branchAfter(selected + 1)}>{`Branch after step ${numberOf(selected)}`}</Tool>
+        <Tool
+          class="tool strong"
+          onClick={branchAfter(selected + 1)}
+        >{`Branch after step ${numberOf(selected)}`}</Tool>
         <Tool onClick={branchAfter(0)}>Branch from the initial state</Tool>
       </div>
       <p role="status">{visible(live.failure)}</p>
@@ -152,7 +162,10 @@ export function useLive(): Live {
 }
 
 /** Returns the trace up to the branch, followed by the steps that the user chose. */
-export const livedTrace = (trace: Trace, { request, taken }: NonNullable<Live["state"]>): Trace => ({
+export const livedTrace = (
+  trace: Trace,
+  { request, taken }: NonNullable<Live["state"]>,
+): Trace => ({
   ...withoutLoop(trace),
   steps: [...trace.steps.slice(0, request.after), ...taken],
 });

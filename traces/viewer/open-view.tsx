@@ -66,7 +66,10 @@ function OpenView({ example: { name, text } }: OpenData) {
         </div>
         <h2>Collecting logs</h2>
         <Facts facts={logLocations} />
-        <p>One log is enough, but logs from all members give the best result. You can also open a trace file.</p>
+        <p>
+          One log is enough, but logs from all members give the best result. You can also open a
+          trace file.
+        </p>
       </main>
     </Shell>
   );

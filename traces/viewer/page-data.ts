@@ -15,7 +15,12 @@ import { describeModel, titleOf } from "../trace/tell.ts";
 
 export type RunData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: Frame }
-  | { readonly kind: "logs"; readonly explanation: Explanation; readonly run: LoggedRun; readonly frame?: Frame };
+  | {
+      readonly kind: "logs";
+      readonly explanation: Explanation;
+      readonly run: LoggedRun;
+      readonly frame?: Frame;
+    };
 
 /** Optional context for a page that is part of a larger report. */
 export interface Frame {
@@ -32,7 +37,10 @@ export interface PageLink {
 }
 
 /** Builds the page data for logs: their diagnosis and their steps. */
-export function explainedRun(history: History, explanation: Explanation): Extract<RunData, { kind: "logs" }> {
+export function explainedRun(
+  history: History,
+  explanation: Explanation,
+): Extract<RunData, { kind: "logs" }> {
   const analysis = storyOf(history);
   return { kind: "logs", explanation, run: loggedRun(analysis, selectLines(analysis)) };
 }
@@ -76,7 +84,9 @@ export interface Head {
 }
 
 export const headOf = (data: RunData): Head =>
-  data.kind === "trace" ? buildTraceHeader(data.trace, data.frame) : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
+  data.kind === "trace"
+    ? buildTraceHeader(data.trace, data.frame)
+    : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
 
 function buildLogHeader(explanation: Explanation): Head {
   const { members } = explanation;

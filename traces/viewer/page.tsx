@@ -37,10 +37,15 @@ export const explanationPage = (history: History, explanation: Explanation): Pro
  *
  * @returns The path of index.html, or the error of the first file that could not be written.
  */
-export async function writeIncidentReport(folder: string, report: IncidentReport): Promise<Read<string>> {
+export async function writeIncidentReport(
+  folder: string,
+  report: IncidentReport,
+): Promise<Read<string>> {
   const links = [{ text: "← Incident report", href: "index.html" }];
   const files = new Map<string, string>();
-  const traces = [report.matching, report.preVote, ...report.otherTraces].filter((entry) => entry !== null);
+  const traces = [report.matching, report.preVote, ...report.otherTraces].filter(
+    (entry) => entry !== null,
+  );
   for (const { name, trace } of traces) {
     const jsonName = `${name}.trace.json`;
     files.set(jsonName, documentText(trace));
@@ -65,11 +70,21 @@ export const openPage = (example: {
 /**
  * Renders an interactive page. Its content is pre-rendered, so it is readable without JavaScript.
  */
-async function renderInteractivePage(data: PageData, workers: readonly WorkerName[]): Promise<string> {
+async function renderInteractivePage(
+  data: PageData,
+  workers: readonly WorkerName[],
+): Promise<string> {
   const { title } = data.kind === "open" ? opening : headOf(data);
-  const embedded = await Promise.all(workers.map(async (name) => embedBlock(name, await loadBundle(name))));
+  const embedded = await Promise.all(
+    workers.map(async (name) => embedBlock(name, await loadBundle(name))),
+  );
   const blocks = [noScript, embedBlock("data", JSON.stringify(data)), ...embedded];
-  return await renderDocument(title, renderToString(<PageView data={data} />), await loadBundle("page"), blocks);
+  return await renderDocument(
+    title,
+    renderToString(<PageView data={data} />),
+    await loadBundle("page"),
+    blocks,
+  );
 }
 
 const noScript =
@@ -147,27 +162,30 @@ const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
   <main class="known-bugs">
     <h1>Known Raft bugs</h1>
     <p>
-      Published bugs in Raft and its implementations. Each counterexample links to an interactive trace.
+      Published bugs in Raft and its implementations. Each counterexample links to an interactive
+      trace.
     </p>
     {missing.length === 0 ? null : (
       <p class="warning">{`Stopped early. Not checked: ${missing.join(", ")}.`}</p>
     )}
-    {exhibits.map(({ name, title, says, source, rules, found, isFound, cured, cureSays, link, cureLink }) => (
-      <section key={name} id={name}>
-        <h2>{title}</h2>
-        <p>{says}</p>
-        <p class={isFound ? "bad" : "good"}>
-          {`${rules}: `}
-          {link === null ? found : <a href={link}>{found}</a>}.
-        </p>
-        <p class="good">
-          {cured === null ? "Fix: " : "With the fix: "}
-          {cureLink === null ? cured : <a href={cureLink}>{cured}</a>}
-          {`${cured === null ? "" : ". "}${cureSays}`}
-        </p>
-        <p class="subtitle">{source}</p>
-      </section>
-    ))}
+    {exhibits.map(
+      ({ name, title, says, source, rules, found, isFound, cured, cureSays, link, cureLink }) => (
+        <section key={name} id={name}>
+          <h2>{title}</h2>
+          <p>{says}</p>
+          <p class={isFound ? "bad" : "good"}>
+            {`${rules}: `}
+            {link === null ? found : <a href={link}>{found}</a>}.
+          </p>
+          <p class="good">
+            {cured === null ? "Fix: " : "With the fix: "}
+            {cureLink === null ? cured : <a href={cureLink}>{cured}</a>}
+            {`${cured === null ? "" : ". "}${cureSays}`}
+          </p>
+          <p class="subtitle">{source}</p>
+        </section>
+      ),
+    )}
   </main>
 );
 
@@ -194,7 +212,8 @@ const bundleCache = new Map<BundleName, Promise<string>>();
 /** Returns a bundle: prebuilt in the published package, otherwise built on first use. */
 function loadBundle(name: BundleName): Promise<string> {
   const prebuilt = join(here, "bundles", `${name}.txt`);
-  const text = bundleCache.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
+  const text =
+    bundleCache.get(name) ?? (existsSync(prebuilt) ? readFile(prebuilt, "utf8") : build(name));
   bundleCache.set(name, text);
   return text;
 }
@@ -215,8 +234,15 @@ async function build(name: BundleName): Promise<string> {
     absWorkingDir: root,
     bundle: true,
     write: false,
-    minify: true, format: "iife", platform: "browser", target: "es2022", charset: "ascii",
-    jsx: "automatic", jsxImportSource: "preact", legalComments: "none", logLevel: "silent",
+    minify: true,
+    format: "iife",
+    platform: "browser",
+    target: "es2022",
+    charset: "ascii",
+    jsx: "automatic",
+    jsxImportSource: "preact",
+    legalComments: "none",
+    logLevel: "silent",
     plugins: name === "style" ? [] : [browserPlugin],
   });
   const [file] = outputFiles;

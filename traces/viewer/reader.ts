@@ -28,7 +28,10 @@ async function read(files: readonly NamedFile[]): Promise<Read<RunData>> {
   return { ok: true, value: explainedRun(history.value, explain(history.value, { ask: null })) };
 }
 
-async function* streamChunks(file: File, onBytes: (count: number) => void): AsyncGenerator<Uint8Array> {
+async function* streamChunks(
+  file: File,
+  onBytes: (count: number) => void,
+): AsyncGenerator<Uint8Array> {
   const reader = file.stream().getReader();
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
     onBytes(next.value.length);
@@ -48,7 +51,9 @@ async function parseTrace({ name, file }: NamedFile): Promise<Read<RunData>> {
     storyOfTrace(trace);
     return { ok: true, value: { kind: "trace", trace } };
   } catch {
-    return refused(`${name}: invalid or truncated trace. Run "quorate replay ${name}" for details.`);
+    return refused(
+      `${name}: invalid or truncated trace. Run "quorate replay ${name}" for details.`,
+    );
   }
 }
 

@@ -40,13 +40,23 @@ export function RunView({ data, tools }: ViewProps) {
     if (tab === "Step") return <StepPanel timeline={timeline} at={row.at} to={row.to} />;
     if (data.kind === "logs")
       return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
-    if (tab === "Summary") return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />;
+    if (tab === "Summary")
+      return <TracePanel jsonPath={data.frame?.jsonPath} trace={data.trace} timeline={timeline} />;
     return <LivePanel live={live} trace={data.trace} timeline={timeline} selected={selected} />;
   };
   return (
-    <Shell {...headOf(data)} tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]} isFitted>
+    <Shell
+      {...headOf(data)}
+      tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]}
+      isFitted
+    >
       <main class="stage">
-        <Chart timeline={timeline} {...{ isNarrow, selected }} leadershipPeriods={explanation?.leadershipPeriods ?? []} onSelect={showStep} />
+        <Chart
+          timeline={timeline}
+          {...{ isNarrow, selected }}
+          leadershipPeriods={explanation?.leadershipPeriods ?? []}
+          onSelect={showStep}
+        />
         <div class="split">
           <section class="steps">
             <Toolbar navigation={navigation} />
@@ -70,7 +80,10 @@ type Navigation = ReturnType<typeof useNavigation>;
 /** Holds the selected step, the active tab and the search. Logs open at their main finding. */
 function useNavigation(timeline: Story, finding: Explanation["finding"]) {
   const last = timeline.moments.length - 1;
-  const first = useMemo(() => (finding === null ? 0 : stepAt(timeline, finding.file, finding.line)), [timeline]);
+  const first = useMemo(
+    () => (finding === null ? 0 : stepAt(timeline, finding.file, finding.line)),
+    [timeline],
+  );
   const [selected, select] = useStepAddress(last + 1, first);
   const [tab, setTab] = useState<Tab>("Summary");
   const [showsEveryStep, setShowsEveryStep] = useState(false);
@@ -91,13 +104,34 @@ function useNavigation(timeline: Story, finding: Explanation["finding"]) {
     if (addressedStep() !== null) setTab("Step");
   }, []);
   useKeys({
-    j: selectNext, ArrowRight: selectNext, ArrowDown: selectNext, k: selectPrevious, ArrowLeft: selectPrevious, ArrowUp: selectPrevious, e: toggleEveryStep,
-    Home: () => showStep(0), End: () => showStep(last), "/": () => searchBox.current?.focus(),
+    j: selectNext,
+    ArrowRight: selectNext,
+    ArrowDown: selectNext,
+    k: selectPrevious,
+    ArrowLeft: selectPrevious,
+    ArrowUp: selectPrevious,
+    e: toggleEveryStep,
+    Home: () => showStep(0),
+    End: () => showStep(last),
+    "/": () => searchBox.current?.focus(),
   });
   const row = rows[current] ?? { at: 0, to: -1 };
   return {
-    rows, row, selected, select, showStep, selectPrevious, selectNext, showsEveryStep, toggleEveryStep, tab, setTab,
-    query, setQuery, found, searchBox,
+    rows,
+    row,
+    selected,
+    select,
+    showStep,
+    selectPrevious,
+    selectNext,
+    showsEveryStep,
+    toggleEveryStep,
+    tab,
+    setTab,
+    query,
+    setQuery,
+    found,
+    searchBox,
   };
 }
 
@@ -117,9 +151,23 @@ export function momentsWith({ moments }: Story, text: string): readonly number[]
 }
 
 function Toolbar({ navigation }: { readonly navigation: Navigation }) {
-  const { selectPrevious, selectNext, showsEveryStep, toggleEveryStep, query, setQuery, found, selected, showStep, searchBox } = navigation;
+  const {
+    selectPrevious,
+    selectNext,
+    showsEveryStep,
+    toggleEveryStep,
+    query,
+    setQuery,
+    found,
+    selected,
+    showStep,
+    searchBox,
+  } = navigation;
   const matchNumber = found.indexOf(selected) + 1;
-  const count = found.length === 0 ? "no match" : `${matchNumber === 0 ? "" : `${matchNumber} of `}${found.length}`;
+  const count =
+    found.length === 0
+      ? "no match"
+      : `${matchNumber === 0 ? "" : `${matchNumber} of `}${found.length}`;
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
     const next = shiftKey
@@ -129,9 +177,15 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
   };
   return (
     <div class="toolbar" role="toolbar" aria-label="Step navigation">
-      <Tool title="Previous (k)" aria-label="Previous" onClick={selectPrevious}>←</Tool>
-      <Tool title="Next (j)" aria-label="Next" onClick={selectNext}>→</Tool>
-      <Tool title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>Every step</Tool>
+      <Tool title="Previous (k)" aria-label="Previous" onClick={selectPrevious}>
+        ←
+      </Tool>
+      <Tool title="Next (j)" aria-label="Next" onClick={selectNext}>
+        →
+      </Tool>
+      <Tool title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>
+        Every step
+      </Tool>
       <input
         ref={searchBox}
         type="search"

@@ -14,7 +14,15 @@ interface ShellProps extends Head {
   readonly isFitted?: boolean;
 }
 
-export function Shell({ title, paragraphs, subtitle, links = [], tools, children, isFitted = false }: ShellProps) {
+export function Shell({
+  title,
+  paragraphs,
+  subtitle,
+  links = [],
+  tools,
+  children,
+  isFitted = false,
+}: ShellProps) {
   return (
     <div class={isFitted ? "shell fitted" : "shell"}>
       <header class="head">
@@ -22,7 +30,9 @@ export function Shell({ title, paragraphs, subtitle, links = [], tools, children
           {links.length === 0 ? null : (
             <nav>
               {links.map(({ text, href }) => (
-                <a key={href} href={href}>{visible(text)}</a>
+                <a key={href} href={href}>
+                  {visible(text)}
+                </a>
               ))}
             </nav>
           )}
@@ -42,7 +52,9 @@ export function Shell({ title, paragraphs, subtitle, links = [], tools, children
   );
 }
 
-export const Tool = (props: ComponentProps<"button">) => <button type="button" class="tool" {...props} />;
+export const Tool = (props: ComponentProps<"button">) => (
+  <button type="button" class="tool" {...props} />
+);
 
 /** Renders name-value pairs as a definition list. */
 export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (

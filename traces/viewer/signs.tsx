@@ -114,7 +114,10 @@ export function TermChip({
 }
 
 const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
-  ["follower (the colour and number give the term)", <rect class="band" x="9" width="14" height="18" />],
+  [
+    "follower (the colour and number give the term)",
+    <rect class="band" x="9" width="14" height="18" />,
+  ],
   ["leader", <rect class="band leader" x="9" width="14" height="18" />],
   ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
   ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],

@@ -27,7 +27,10 @@ export function StepPanel({ timeline, at, to }: StepProps) {
   const [first, last] = [moments[0], moments.at(-1)];
   if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
   const { tick, atMs } = first;
-  const when = timeline.tickMs === null || atMs === null ? "" : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
+  const when =
+    timeline.tickMs === null || atMs === null
+      ? ""
+      : ` tick ${tick} (${(atMs / 1000).toFixed(1)} s)`;
   return (
     <div class="step-panel">
       <h2>
@@ -37,7 +40,9 @@ export function StepPanel({ timeline, at, to }: StepProps) {
       {moments.slice(0, maxDescribedSteps).map((moment) => (
         <StepDescription key={moment.at} moment={moment} />
       ))}
-      {moments.length > maxDescribedSteps ? <p>{`… and ${moments.length - maxDescribedSteps} more steps.`}</p> : null}
+      {moments.length > maxDescribedSteps ? (
+        <p>{`… and ${moments.length - maxDescribedSteps} more steps.`}</p>
+      ) : null}
       <Messages timeline={timeline} first={at} last={Math.min(to, at + maxDescribedSteps - 1)} />
       <h3>Resulting state</h3>
       <StateTable timeline={timeline} before={first.before} after={last.after} />
@@ -55,7 +60,8 @@ function StepDescription({ moment: { says, lines } }: { readonly moment: StoryMo
         <div class="log-lines">
           {lines.map(({ text, place }, at) => (
             <p key={at}>
-              <span class="place">{place?.stamp}</span> <PlaceText place={place} /> <code>{visible(text)}</code>
+              <span class="place">{place?.stamp}</span> <PlaceText place={place} />{" "}
+              <code>{visible(text)}</code>
             </p>
           ))}
         </div>
@@ -73,9 +79,20 @@ const outcomeLabels: Readonly<Record<Arrow["fate"], string>> = {
 };
 
 /** Lists the messages that are sent or received in an inclusive range of steps. */
-function Messages({ timeline, first, last }: { readonly timeline: Story; readonly first: number; readonly last: number }) {
-  const isInRange = (step: number | null): boolean => step !== null && first <= step && step <= last;
-  const arrows = timeline.arrows.filter(({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt));
+function Messages({
+  timeline,
+  first,
+  last,
+}: {
+  readonly timeline: Story;
+  readonly first: number;
+  readonly last: number;
+}) {
+  const isInRange = (step: number | null): boolean =>
+    step !== null && first <= step && step <= last;
+  const arrows = timeline.arrows.filter(
+    ({ sentAt, endsAt }) => isInRange(sentAt) || isInRange(endsAt),
+  );
   if (arrows.length === 0) return null;
   return (
     <details open={first === last}>
@@ -85,7 +102,9 @@ function Messages({ timeline, first, last }: { readonly timeline: Story; readonl
           const { from, to, type, term, reject, endsAt, fate } = arrow;
           return (
             <li key={i}>
-              {visible(`${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `)}
+              {visible(
+                `${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `,
+              )}
               <SendTime {...arrow} />
               {`, ${outcomeLabels[fate]} `}
               {endsAt === null || fate === "gone" ? null : <StepLink at={endsAt} />}
@@ -192,7 +211,10 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
               <th scope="row">{name}</th>
               {timeline.members.map((member) => {
                 const state = after.get(member.name) ?? {};
-                const [oldValue, newValue] = [format(before.get(member.name) ?? {}, timeline), format(state, timeline)];
+                const [oldValue, newValue] = [
+                  format(before.get(member.name) ?? {}, timeline),
+                  format(state, timeline),
+                ];
                 const shown = name === "term" ? <TermChip term={state.term} /> : visible(newValue);
                 if (oldValue === newValue) return <td key={member.name}>{shown}</td>;
                 return (
@@ -210,7 +232,11 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
 }
 
 /** Summarizes a trace: its events, initial state, model configuration and replay command. */
-export function TracePanel({ trace, timeline, jsonPath }: ReplayProps & { readonly timeline: Story }) {
+export function TracePanel({
+  trace,
+  timeline,
+  jsonPath,
+}: ReplayProps & { readonly timeline: Story }) {
   return (
     <>
       <h2>Events</h2>
@@ -246,7 +272,8 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   const fileName = `${trace.variant}.${trace.property}.trace.json`.replaceAll(/^\W|[^\w.+-]/g, "_");
   const path = jsonPath ?? fileName;
   const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-  const save = (): void => download(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
+  const save = (): void =>
+    download(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
   return (
     <>
       <h3>Replay</h3>
@@ -269,11 +296,14 @@ function Cycle({ timeline: { loop } }: { readonly timeline: Story }) {
 
 /** Counts each kind of event and links to its first occurrence. */
 function Events({ timeline }: { readonly timeline: Story }) {
-  if (timeline.moments.every(({ facts }) => facts.length === 0)) return <p>No election or fault occurs in this trace.</p>;
+  if (timeline.moments.every(({ facts }) => facts.length === 0))
+    return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
       {signKinds.map((kind) => {
-        const occurrences = timeline.moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
+        const occurrences = timeline.moments.filter(({ facts }) =>
+          facts.some((fact) => fact.kind === kind),
+        );
         const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>

@@ -35,7 +35,8 @@ export function timeScale(timeline: Story, maxMarks: number): TimeScale {
   if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
 
   const isIdle = (gapMs: number): boolean => gapMs > pauseMsOf(timeline);
-  const firstMs = timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
+  const firstMs =
+    timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
   const activeMs = gapsMs.reduce((sum, gapMs) => (isIdle(gapMs) ? sum : sum + gapMs), 0);
   const breakCount = gapsMs.filter(isIdle).length;
   const usableWidth = 1 - 2 * margin;
@@ -51,7 +52,11 @@ export function timeScale(timeline: Story, maxMarks: number): TimeScale {
     if (isIdle(gapMs)) {
       // The break covers the middle of the gap, which leaves the state on either side visible.
       const width = allBreaksWidth / breakCount;
-      breaks.push({ from: position + 0.15 * width, to: position + 0.85 * width, durationMs: gapMs });
+      breaks.push({
+        from: position + 0.15 * width,
+        to: position + 0.85 * width,
+        durationMs: gapMs,
+      });
       position += width;
       segment = { position, fromMs: segment.toMs + gapMs, toMs: segment.toMs + gapMs };
       segments.push(segment);
@@ -64,12 +69,17 @@ export function timeScale(timeline: Story, maxMarks: number): TimeScale {
 
   const minSpacing = 0.8 / maxMarks;
   const minIntervalMs = timeline.tickMs === null ? 1000 : 100;
-  const intervalMs = roundUpInterval(Math.max(minIntervalMs, activeMs === 0 ? 0 : minSpacing / widthPerMs));
+  const intervalMs = roundUpInterval(
+    Math.max(minIntervalMs, activeMs === 0 ? 0 : minSpacing / widthPerMs),
+  );
   const marks: AxisMark[] = [];
   for (const { position: start, fromMs, toMs } of segments) {
     const firstRoundMs = Math.ceil(fromMs / intervalMs) * intervalMs;
     for (let ms = firstRoundMs <= toMs ? firstRoundMs : fromMs; ms <= toMs; ms += intervalMs) {
-      const mark = { position: start + (ms - fromMs) * widthPerMs, label: formatTime(timeline, ms) };
+      const mark = {
+        position: start + (ms - fromMs) * widthPerMs,
+        label: formatTime(timeline, ms),
+      };
       const hasRoom = mark.position - (marks.at(-1)?.position ?? -1) >= 0.99 * minSpacing;
       if (hasRoom && mark.position <= 1 - minSpacing / 2) marks.push(mark);
     }

@@ -34,7 +34,9 @@ export function rowsOf(timeline: Story, showsEveryStep: boolean): readonly Row[]
     return {
       ...passage,
       // The sentence already names the campaign.
-      signs: signsOf(rowSteps.flatMap(({ facts }) => facts)).filter((kind) => kind !== "campaign" && kind !== "preCampaign"),
+      signs: signsOf(rowSteps.flatMap(({ facts }) => facts)).filter(
+        (kind) => kind !== "campaign" && kind !== "preCampaign",
+      ),
       place: rowSteps[0]?.lines[0]?.place ?? null,
       pauseMs: ms > pauseMsOf(timeline) ? ms : 0,
     };
@@ -89,9 +91,15 @@ export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }
           class="rows"
           style={{ marginLeft: `${lanesWidth(geometry, lanes.length)}px` }}
         >
-          {rows.length === 0 && <li class="initial-state">There are no steps. This is the initial state.</li>}
+          {rows.length === 0 && (
+            <li class="initial-state">There are no steps. This is the initial state.</li>
+          )}
           {shown.map((row) => (
-            <RowItem key={`${row.at} ${row.to}`} time={isNarrow ? timeText(timeline, row.at) : ""} {...{ row, selected, found, onSelect }} />
+            <RowItem
+              key={`${row.at} ${row.to}`}
+              time={isNarrow ? timeText(timeline, row.at) : ""}
+              {...{ row, selected, found, onSelect }}
+            />
           ))}
         </ol>
       </div>
@@ -109,14 +117,19 @@ function scrollToRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
   if (row === null || steps == null) return;
   if (addressedStep() !== null) row.scrollIntoView({ block: "nearest" });
-  else steps.scrollTop += row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headerHeight;
+  else
+    steps.scrollTop +=
+      row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headerHeight;
 }
 
 /** The height reserved for the sticky lane headers, in pixels. */
 const headerHeight = 60;
 
 /** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
-function useStepPositions(list: { readonly current: HTMLOListElement | null }, shown: readonly Row[]) {
+function useStepPositions(
+  list: { readonly current: HTMLOListElement | null },
+  shown: readonly Row[],
+) {
   const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
     ys: [],
     height: 0,
@@ -159,8 +172,10 @@ function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
   const { kind, at, to, says, signs, place, pauseMs } = row;
   const isCurrent = at <= selected && selected <= to;
   const isFound = found.some((match) => at <= match && match <= to);
-  const minHeight =
-    Math.min(kind === "quiet" ? maxQuietHeight : maxRowHeight, 2 * inset + (to - at) * stepHeight);
+  const minHeight = Math.min(
+    kind === "quiet" ? maxQuietHeight : maxRowHeight,
+    2 * inset + (to - at) * stepHeight,
+  );
   return (
     <li
       class={`row ${kind}${isFound ? " found" : ""}${signs.includes("violated") ? " wrong" : ""}`}

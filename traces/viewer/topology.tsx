@@ -14,7 +14,13 @@ function isBlocked(members: MembersAt, from: string, to: string): boolean {
 }
 
 /** Renders nothing if every link works. */
-export function Topology({ title, members }: { readonly title: string; readonly members: MembersAt }) {
+export function Topology({
+  title,
+  members,
+}: {
+  readonly title: string;
+  readonly members: MembersAt;
+}) {
   const nodes = [...members.keys()].map((name, i) => {
     const angle = (2 * Math.PI * i) / members.size;
     return { name, x: 115 * Math.sin(angle), y: -75 * Math.cos(angle) };
@@ -44,7 +50,9 @@ export function Topology({ title, members }: { readonly title: string; readonly 
           </g>
         ))}
       </svg>
-      <p class="soft">{visible(`Broken links (dashed): ${broken.map(({ name }) => name).join(", ")}.`)}</p>
+      <p class="soft">
+        {visible(`Broken links (dashed): ${broken.map(({ name }) => name).join(", ")}.`)}
+      </p>
     </section>
   );
 }

@@ -104,7 +104,9 @@ export class AnyOrder {
     const { unpack, pack, idleTicks, afterIdle } = this.#turns;
     const codes = this.#codes;
     const form = unpack(this.#states[this.#lengths.length] as number, codes);
-    const idle = Math.min(...this.#slots.map((slot) => idleTicks(form, slot, codes[slot] as number)));
+    const idle = Math.min(
+      ...this.#slots.map((slot) => idleTicks(form, slot, codes[slot] as number)),
+    );
     for (const slot of this.#slots) {
       for (let tick = 0; tick < idle; tick += 1) codes[slot] = afterIdle(codes[slot] as number);
     }
@@ -258,7 +260,9 @@ const packingOf = (slots: number, codesInAll: number): Pick<Turns, "pack" | "unp
 });
 
 /** Every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
-function codesOf(electionTick: number): Pick<Turns, "codeOf"> & { readonly timers: readonly Timer[] } {
+function codesOf(
+  electionTick: number,
+): Pick<Turns, "codeOf"> & { readonly timers: readonly Timer[] } {
   const timers: Timer[] = [];
   const codes = new Map<number, number>();
   const keyOf = ({ elapsed, timeout, isOpen }: Timer): number =>
@@ -308,7 +312,10 @@ function waysFrom(
     const key = (form * slots + slot) * 4 ** slots + standCode;
     const found = known.get(key);
     if (found !== undefined) return found;
-    const own = Array.from({ length: slots }, (_, at) => stands[(standCode >> (2 * at)) & 3] ?? "young");
+    const own = Array.from(
+      { length: slots },
+      (_, at) => stands[(standCode >> (2 * at)) & 3] ?? "young",
+    );
     const ways = forms.turnOf(form, slot, own).map((turned) => ({
       form: turned.form,
       probability: turned.probability,

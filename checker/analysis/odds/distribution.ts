@@ -1,7 +1,5 @@
 /** Distributions of ticks, and their chains: mean, quantiles and tails are exact, or null. */
 
-
-
 /** By ascending ticks, without those of probability 0; and the probabilities without ticks. */
 export interface Distribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
@@ -28,7 +26,11 @@ export function mixed(cases: readonly LastElection[]): LastElection {
   };
 }
 
-export const distributionOf = ({ distribution, neverStableProbability, truncatedProbability }: LastElection): Distribution => ({
+export const distributionOf = ({
+  distribution,
+  neverStableProbability,
+  truncatedProbability,
+}: LastElection): Distribution => ({
   pairs: distribution.flatMap((probability, ticks) =>
     probability > 0 ? [[ticks, probability]] : [],
   ),
@@ -37,7 +39,10 @@ export const distributionOf = ({ distribution, neverStableProbability, truncated
 });
 
 /** Was every execution followed to its end, and does each have one? */
-export const isWhole = ({ neverStableProbability, truncatedProbability }: Omit<Distribution, "pairs">): boolean =>
+export const isWhole = ({
+  neverStableProbability,
+  truncatedProbability,
+}: Omit<Distribution, "pairs">): boolean =>
   neverStableProbability <= exactness && truncatedProbability <= exactness;
 
 /** null if some executions never end, as the mean is then infinite, or if some were cut off. */
@@ -50,7 +55,10 @@ export const meanOf = (distribution: Distribution): number | null =>
  * The least ticks within which `share` of all executions end; null if fewer ever end, or if what was cut
  * off could change the answer.
  */
-export function quantileOf({ pairs, truncatedProbability }: Distribution, share: number): number | null {
+export function quantileOf(
+  { pairs, truncatedProbability }: Distribution,
+  share: number,
+): number | null {
   let [ended, latest, earliest] = [0, null as number | null, null as number | null];
   for (const [ticks, probability] of pairs) {
     ended += probability;
@@ -61,7 +69,10 @@ export function quantileOf({ pairs, truncatedProbability }: Distribution, share:
 }
 
 /** The probability of so many ticks or more, with executions that never end or were cut off. */
-export const atLeast = ({ pairs, neverStableProbability, truncatedProbability }: Distribution, least: number): number =>
+export const atLeast = (
+  { pairs, neverStableProbability, truncatedProbability }: Distribution,
+  least: number,
+): number =>
   Math.min(
     1,
     pairs.reduce((sum, [ticks, probability]) => (ticks >= least ? sum + probability : sum), 0) +
@@ -89,7 +100,10 @@ export function scaled(found: LastElection, from: number, to: number): LastElect
     return low + (high - low) * (at - whole);
   };
   const last = Math.ceil(((later.length + 1) * to) / from);
-  const distribution = Array.from({ length: last }, (_, ticks) => within(ticks + 1) - within(ticks));
+  const distribution = Array.from(
+    { length: last },
+    (_, ticks) => within(ticks + 1) - within(ticks),
+  );
   return { ...found, distribution: [atOnce, ...distribution] };
 }
 
@@ -198,7 +212,10 @@ export function lastElectionOf(chain: Chain): LastElection {
   const last = distribution.findLastIndex((share) => share > 0);
   return checked({
     distribution: distribution.slice(0, last + 1),
-    campaigns: until("campaigns"), stepDowns: until("stepDowns"), neverStableProbability, truncatedProbability,
+    campaigns: until("campaigns"),
+    stepDowns: until("stepDowns"),
+    neverStableProbability,
+    truncatedProbability,
   });
 }
 
@@ -213,7 +230,9 @@ interface Flat {
 function flattened({ transitions }: Chain): Flat {
   const all = transitions.flat();
   const first = new Int32Array(transitions.length + 1);
-  transitions.forEach((leaving, state) => (first[state + 1] = (first[state] ?? 0) + leaving.length));
+  transitions.forEach(
+    (leaving, state) => (first[state + 1] = (first[state] ?? 0) + leaving.length),
+  );
   return {
     first,
     to: Int32Array.from(all, ({ to }) => to),
@@ -223,7 +242,10 @@ function flattened({ transitions }: Chain): Flat {
 }
 
 /** By state: the probability of reaching a goal without an election on the way. */
-function calmOf({ transitions, isGoal }: Chain, { first, to, probability, isElection }: Flat): Float64Array {
+function calmOf(
+  { transitions, isGoal }: Chain,
+  { first, to, probability, isElection }: Flat,
+): Float64Array {
   const calm = Float64Array.from(isGoal, (goal) => (goal ? 1 : 0));
   // The least solution, from below, so that what has not converged counts as cut, not as stable.
   for (let pass = 0, change = 1; pass < mostRounds && change > negligible / 1000; pass += 1) {
@@ -233,7 +255,8 @@ function calmOf({ transitions, isGoal }: Chain, { first, to, probability, isElec
       if (isGoal[state] === true) continue;
       let value = 0;
       for (let at = first[state] as number; at < (first[state + 1] as number); at += 1) {
-        if (isElection[at] === 0) value += (probability[at] as number) * (calm[to[at] as number] as number);
+        if (isElection[at] === 0)
+          value += (probability[at] as number) * (calm[to[at] as number] as number);
       }
       change = Math.max(change, value - (calm[state] as number));
       calm[state] = value;

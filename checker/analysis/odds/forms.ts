@@ -72,11 +72,14 @@ export function formsOf(sized: Sized, first: readonly Member[]): Forms {
   const leadersIn = (form: number): readonly boolean[] =>
     (leaders[form] ??= states.membersOf(form).map(({ up, node }) => up && node.role === "leader"));
   return {
-    formOf, membersOf: states.membersOf,
+    formOf,
+    membersOf: states.membersOf,
     leads: (form, slot) => leadersIn(form)[slot] === true,
     renamings: renamingsOf(sized(standingTick, "members"), first, formOf, states.membersOf),
     turnOf: (form, slot, stands) => {
-      const begun = states.membersOf(form).map((member, at) => begunAs[stands[at] ?? "young"](member));
+      const begun = states
+        .membersOf(form)
+        .map((member, at) => begunAs[stands[at] ?? "young"](member));
       return turn(cluster, begun, slot).map(({ members, probability }) => ({
         form: states.hitOf(members.map(atRest)) === null ? formOf(members) : beyond,
         timers: members.map(({ node }) => timerOf(node)),
@@ -176,6 +179,7 @@ export function carriesTo(members: readonly Member[], from: number, to: number):
   const [sender, receiver] = [members[from], members[to]];
   if (sender === undefined || receiver === undefined || !sender.up || !receiver.up) return false;
   const isCut = sender.broken?.some((link) => link.to === receiver.node.id) === true;
-  const isDeaf = receiver.broken?.some((link) => link.to === sender.node.id && !link.oneWay) === true;
+  const isDeaf =
+    receiver.broken?.some((link) => link.to === sender.node.id && !link.oneWay) === true;
   return !isCut && !isDeaf;
 }

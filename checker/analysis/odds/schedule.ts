@@ -24,7 +24,11 @@ interface Branch extends TurnOutcome {
 }
 
 /** One member's tick and everything that follows from it; a member that is down does nothing. */
-export function turn(cluster: Cluster, members: readonly Member[], slot: number): readonly TurnOutcome[] {
+export function turn(
+  cluster: Cluster,
+  members: readonly Member[],
+  slot: number,
+): readonly TurnOutcome[] {
   const start = started(members);
   if (members[slot]?.up !== true) return [start];
   return ticked(cluster, start, slot).flatMap((branch) => delivered(cluster, branch));
@@ -56,7 +60,12 @@ export function connected(cluster: Cluster, members: readonly Member[]): readonl
 }
 
 const started = (members: readonly Member[]): Branch => ({
-  members, probability: 1, elections: 0, campaigns: 0, stepDowns: 0, queue: [],
+  members,
+  probability: 1,
+  elections: 0,
+  campaigns: 0,
+  stepDowns: 0,
+  queue: [],
 });
 
 /** Both outcomes if an open timeout may expire now, but need not. */
@@ -105,7 +114,10 @@ export function chanceOfRunning(timeout: number, electionTick: number): number {
     if (left >= electionTick) add(left, chance);
     else for (const run of runs) add(left + run, chance / electionTick);
   }
-  const later = [...chances].reduce((sum, [ticks, chance]) => (ticks >= timeout ? sum + chance : sum), 0);
+  const later = [...chances].reduce(
+    (sum, [ticks, chance]) => (ticks >= timeout ? sum + chance : sum),
+    0,
+  );
   return (chances.get(timeout) ?? 0) / later;
 }
 
@@ -128,7 +140,9 @@ function delivered(cluster: Cluster, branch: Branch): readonly TurnOutcome[] {
     const receiver = memberAt(next, slot);
     const isReached = receiver.up && cluster.carries(receiver, message.from, message.to);
     const rest = { ...next, queue };
-    open.push(...(isReached ? taken(cluster, rest, slot, { kind: "deliver", message }, 1) : [rest]));
+    open.push(
+      ...(isReached ? taken(cluster, rest, slot, { kind: "deliver", message }, 1) : [rest]),
+    );
   }
   throw new Error(`${cluster.name}: after a tick, ${mostDeliveries} deliveries have not ended`);
 }

@@ -32,21 +32,35 @@ export interface SettlingTimes {
 /** If there is no worst case, the search for a mean ends after so many states. */
 const statesForMean = 8_000;
 
-export function settlingTimes(sized: Sized, electionTick: number, statesMax: number): SettlingTimes {
+export function settlingTimes(
+  sized: Sized,
+  electionTick: number,
+  statesMax: number,
+): SettlingTimes {
   const cluster = sized(electionTick, "none");
   const [{ parts }] = cluster.initial;
   const members = withoutBystanders(parts);
   const up = [...members.keys()].filter((slot) => members[slot]?.up === true);
   const forms = formsOf(sized, members);
   const turns = turnsOf(forms, cluster.slots, cluster.rules);
-  const search = new AnyOrder(forms, turns, settledForms(forms.membersOf, turns.timerAt, cluster.rules), up);
+  const search = new AnyOrder(
+    forms,
+    turns,
+    settledForms(forms.membersOf, turns.timerAt, cluster.rules),
+    up,
+  );
   search.begin(forms.formOf(members), startsOf(cluster, electionTick));
   for (let count = Math.min(statesForMean, statesMax); ; count = Math.min(2 * count, statesMax)) {
     search.expand(count);
     const { rounds, isWhole } = search;
     const worst = worstOf(rounds);
     if (!isWhole && worst !== "unbounded" && count < statesMax) continue;
-    return { worst, ...timesOf(rounds), states: rounds.graph.states, isWhole: isClosed(rounds.graph) };
+    return {
+      worst,
+      ...timesOf(rounds),
+      states: rounds.graph.states,
+      isWhole: isClosed(rounds.graph),
+    };
   }
 }
 
@@ -55,7 +69,10 @@ export function settlingTimes(sized: Sized, electionTick: number, statesMax: num
  * heartbeat, and the leader has ticked several times since its last quorum check. Each case has its
  * probability.
  */
-function startsOf({ initial: [{ parts }], slots }: Cluster, electionTick: number): readonly OrderStart[] {
+function startsOf(
+  { initial: [{ parts }], slots }: Cluster,
+  electionTick: number,
+): readonly OrderStart[] {
   const timers = parts.map(({ node }) => timerOf(node));
   const leader = parts.findIndex(({ node }) => node.role === "leader");
   return Array.from({ length: electionTick << slots }, (_, at) => {
@@ -63,7 +80,8 @@ function startsOf({ initial: [{ parts }], slots }: Cluster, electionTick: number
     const isAfter = (slot: number): boolean => (after & (1 << slot)) !== 0;
     const later = timers.filter((_timer, slot) => isAfter(slot)).length;
     const orders = factorial(later) * factorial(slots - 1 - later);
-    const elapsedAt = (slot: number): number => (slot === leader ? sinceCount : isAfter(slot) ? 1 : 0);
+    const elapsedAt = (slot: number): number =>
+      slot === leader ? sinceCount : isAfter(slot) ? 1 : 0;
     return {
       timers: timers.map((timer, slot) => ({ ...timer, elapsed: elapsedAt(slot) })),
       probability: isAfter(leader) ? 0 : orders / factorial(slots) / electionTick,
@@ -125,8 +143,14 @@ function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution
       }
     }
   }
-  const pairs = ended.flatMap((part, ticks): readonly (readonly [number, number])[] => [[ticks, part]]);
-  return { pairs, neverStableProbability, truncatedProbability: truncatedProbability + Math.max(0, moving) };
+  const pairs = ended.flatMap((part, ticks): readonly (readonly [number, number])[] => [
+    [ticks, part],
+  ]);
+  return {
+    pairs,
+    neverStableProbability,
+    truncatedProbability: truncatedProbability + Math.max(0, moving),
+  };
 }
 
 /** 1 for each state from which a settled state, or an unfollowed one, can be reached. */
@@ -152,7 +176,9 @@ function whatMaySettle(graph: Rounds["graph"]): Uint8Array {
 
 /** The slots that are linked both ways with a majority, themselves included. */
 export const couldLead = (members: readonly Member[]): readonly number[] =>
-  members.flatMap((_, slot) => (groupOf(members, slot).length >= quorumOf(members.length) ? [slot] : []));
+  members.flatMap((_, slot) =>
+    groupOf(members, slot).length >= quorumOf(members.length) ? [slot] : [],
+  );
 
 /** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
 export function withoutBystanders(members: readonly Member[]): readonly Member[] {
@@ -196,11 +222,14 @@ export function settledForms(
     const timerOf = (slot: number): Timer => timerAt(codes[slot] as number);
     const hasTicked = (slot: number): number => (ticked >> slot) & 1;
     const isHeard = hasHeardQuorum || timerOf(leader).elapsed + 1 < electionTick;
-    return isHeard && followers.every((slot) => {
-      const { elapsed, timeout } = timerOf(slot);
-      const beforeHeartbeat = 1 - hasTicked(slot) + hasTicked(leader);
-      return elapsed + beforeHeartbeat < timeout;
-    });
+    return (
+      isHeard &&
+      followers.every((slot) => {
+        const { elapsed, timeout } = timerOf(slot);
+        const beforeHeartbeat = 1 - hasTicked(slot) + hasTicked(leader);
+        return elapsed + beforeHeartbeat < timeout;
+      })
+    );
   };
 }
 
@@ -221,7 +250,9 @@ function leadingOf(members: readonly Member[]): Leading | null {
       const other = members[slot]?.node;
       return other?.role === "follower" && other.lead === node.id && other.term === node.term;
     });
-    const isLatest = members.every((other) => other.node.role !== "leader" || other.node.term <= node.term);
+    const isLatest = members.every(
+      (other) => other.node.role !== "leader" || other.node.term <= node.term,
+    );
     if (group.length < quorum || !isFollowed || !isLatest) continue;
     const heard = node.progress.filter(({ id, recentActive }) => id === node.id || recentActive);
     return { leader, followers, hasHeardQuorum: heard.length >= quorum };
@@ -232,7 +263,8 @@ function leadingOf(members: readonly Member[]): Leading | null {
 /** The members that are linked with this slot both ways, itself included. */
 const groupOf = (members: readonly Member[], slot: number): readonly number[] =>
   [...members.keys()].filter(
-    (other) => other === slot || (carriesTo(members, slot, other) && carriesTo(members, other, slot)),
+    (other) =>
+      other === slot || (carriesTo(members, slot, other) && carriesTo(members, other, slot)),
   );
 
 const quorumOf = (members: number): number => Math.floor(members / 2) + 1;

@@ -20,18 +20,35 @@ const compiler = "assemblyscript@0.28.20";
 function compiled(words: number, folder: string): Buffer {
   const binary = join(folder, `${words}.wasm`);
   const options = [
-    "kernel.ts", "--baseDir", here, "--outFile", binary, "-O3", "--noAssert",
-    "--runtime", "stub", "--importMemory", "--use", `WORDS=${words}`,
-    "--sharedMemory", "--maximumMemory", String(2 ** 16), "--enable", "threads",
+    "kernel.ts",
+    "--baseDir",
+    here,
+    "--outFile",
+    binary,
+    "-O3",
+    "--noAssert",
+    "--runtime",
+    "stub",
+    "--importMemory",
+    "--use",
+    `WORDS=${words}`,
+    "--sharedMemory",
+    "--maximumMemory",
+    String(2 ** 16),
+    "--enable",
+    "threads",
   ];
-  execFileSync("npm", ["exec", "--yes", `--package=${compiler}`, "--", "asc", ...options], { stdio: "inherit" });
+  execFileSync("npm", ["exec", "--yes", `--package=${compiler}`, "--", "asc", ...options], {
+    stdio: "inherit",
+  });
   return readFileSync(binary);
 }
 
 /** The first line of `binaries.ts`: it names the sources by their hash, since to compile them takes long. */
 export function firstLine(): string {
   const hash = createHash("sha256");
-  for (const name of ["kernel.ts", "layout.ts", "build.ts"]) hash.update(readFileSync(join(here, name)));
+  for (const name of ["kernel.ts", "layout.ts", "build.ts"])
+    hash.update(readFileSync(join(here, name)));
   return `/** Made by \`npm run kernel\` of the sources ${hash.digest("hex").slice(0, 12)}: deflated, in base 64. */`;
 }
 

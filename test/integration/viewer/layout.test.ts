@@ -27,7 +27,8 @@ async function assertNoOverlap(page: Page, selector: string): Promise<void> {
   const boxes = await page.$$eval(selector, (elements) =>
     elements.flatMap((element) => {
       const { left, right, top, bottom } = element.getBoundingClientRect();
-      const isClipped = top >= (element.closest(".bar")?.getBoundingClientRect().bottom ?? Infinity);
+      const isClipped =
+        top >= (element.closest(".bar")?.getBoundingClientRect().bottom ?? Infinity);
       return isClipped ? [] : [{ name: element.textContent || "icon", left, right, top, bottom }];
     }),
   );
@@ -48,8 +49,17 @@ async function assertCausalArrows(page: Page): Promise<void> {
     elements.map((element) => {
       const [type = "", from, , to] = element.textContent.split(" ");
       const path = element.firstElementChild as SVGPathElement;
-      const [start, end] = [0, path.getTotalLength()].map((length) => Math.round(path.getPointAtLength(length).y));
-      return { type, from, to, start: Number(start), end: Number(end), isInferred: element.querySelector(".inferred") !== null };
+      const [start, end] = [0, path.getTotalLength()].map((length) =>
+        Math.round(path.getPointAtLength(length).y),
+      );
+      return {
+        type,
+        from,
+        to,
+        start: Number(start),
+        end: Number(end),
+        isInferred: element.querySelector(".inferred") !== null,
+      };
     }),
   );
   for (const arrow of arrows) assert.ok(arrow.start <= arrow.end, JSON.stringify(arrow));
@@ -57,12 +67,22 @@ async function assertCausalArrows(page: Page): Promise<void> {
   assert.ok(responses.length > 0);
   for (const response of responses) {
     // A member with a higher term answers a heartbeat with MsgAppResp.
-    const types = response.type === "MsgAppResp" ? ["MsgApp", "MsgHeartbeat"] : [response.type.replace("Resp", "")];
+    const types =
+      response.type === "MsgAppResp"
+        ? ["MsgApp", "MsgHeartbeat"]
+        : [response.type.replace("Resp", "")];
     const hasRequest = arrows.some(
-      ({ type, from, to, end }) => types.includes(type) && from === response.to && to === response.from && end === response.start,
+      ({ type, from, to, end }) =>
+        types.includes(type) &&
+        from === response.to &&
+        to === response.from &&
+        end === response.start,
     );
     // If the request was not logged, the response must start no earlier than it arrives.
-    assert.ok(hasRequest || (response.isInferred && response.start === response.end), JSON.stringify(response));
+    assert.ok(
+      hasRequest || (response.isInferred && response.start === response.end),
+      JSON.stringify(response),
+    );
   }
 }
 
@@ -80,7 +100,10 @@ describe("HTML report layout", () => {
       const bars = await page.$$eval(".track .outage", (elements) =>
         elements.map((element) => {
           const box = element.getBoundingClientRect();
-          return { left: box.left, pixelsPerSecond: box.width / Number.parseFloat(element.textContent) };
+          return {
+            left: box.left,
+            pixelsPerSecond: box.width / Number.parseFloat(element.textContent),
+          };
         }),
       );
       const [log] = bars;
@@ -130,7 +153,10 @@ describe("HTML report layout", () => {
       budgets: { crashes: 0, restarts: 0, proposals: 0 },
       broken: ["mn-0--mn-1", "mn-0--sn-2", "mn-1->sn-2"],
     };
-    const { traces } = await check({ variant: "etcd-3.5", scenario }, { properties: ["StableLeaderReachable"] });
+    const { traces } = await check(
+      { variant: "etcd-3.5", scenario },
+      { properties: ["StableLeaderReachable"] },
+    );
     const trace = traces["StableLeaderReachable"];
     assert.ok(trace !== undefined);
     const { page } = await opened(await tracePage(trace));
@@ -141,10 +167,14 @@ describe("HTML report layout", () => {
   });
 
   test("the outage has the same duration everywhere", async () => {
-    const places = { "index.html": ["h1", ".track .outage"], "logs.html": ["h1", ".longest", ".episode h2"] };
+    const places = {
+      "index.html": ["h1", ".track .outage"],
+      "logs.html": ["h1", ".longest", ".episode h2"],
+    };
     for (const [name, selectors] of Object.entries(places)) {
       const page = await openReport(name, 1366);
-      for (const selector of selectors) assert.match(await page.locator(selector).first().innerText(), /\b13(\.0)? s/);
+      for (const selector of selectors)
+        assert.match(await page.locator(selector).first().innerText(), /\b13(\.0)? s/);
       await page.close();
     }
   });

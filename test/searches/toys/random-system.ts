@@ -154,7 +154,10 @@ function movesOf(slot: number, part: Part, given: Tables): Moves<Part, string, M
     kind: cyclic(["a", "b", "c"], row.kind),
     part: { place: row.place % places, turn: (part.turn + row.turns) % turns },
     demand: row.demand,
-    messages: row.messages.map(({ to, text }) => ({ to: to % slots, message: { text, turn: part.turn } })),
+    messages: row.messages.map(({ to, text }) => ({
+      to: to % slots,
+      message: { text, turn: part.turn },
+    })),
     marks: row.marks,
   }));
   const mayBeAmple = moves.flatMap((move, at) => (move.demand === null ? [at] : []));
@@ -217,7 +220,8 @@ export const withSinglePosts = (system: RandomSystem): RandomSystem => ({
     const moves = offered.moves.map((move) => ({
       ...move,
       messages: move.messages.filter(
-        ({ to }, at) => to !== slot && move.messages.findIndex((message) => message.to === to) === at,
+        ({ to }, at) =>
+          to !== slot && move.messages.findIndex((message) => message.to === to) === at,
       ),
     }));
     return { ...offered, moves };

@@ -22,6 +22,8 @@ export type Parameters = keyof typeof knownCounts;
 export const knownParameters = Object.keys(knownCounts) as readonly Parameters[];
 
 export function boundsOf(parameters: Parameters): RejoinTBounds {
-  const [electionTick = 0, termMax = 0, capacity = 0, inFlightMax = 0] = parameters.split(" ").map(Number);
+  const [electionTick = 0, termMax = 0, capacity = 0, inFlightMax = 0] = parameters
+    .split(" ")
+    .map(Number);
   return { electionTick, termMax, capacity, inFlightMax };
 }

@@ -97,7 +97,10 @@ export function rejoinT(bounds: RejoinTBounds): RejoinT {
       const isDropped = isFull === 1 || channel.length >= bounds.capacity;
       if (isDropped) return { outcomes: [{ part, demand: null }], refusedBy: null };
       const inbox = part.inbox.with(message.from, [...channel, message]);
-      return { outcomes: [{ part: { ...part, inbox }, demand: { kind: "send" } }], refusedBy: null };
+      return {
+        outcomes: [{ part: { ...part, inbox }, demand: { kind: "send" } }],
+        refusedBy: null,
+      };
     },
     canonical: null,
     observe: (_slot, { node }) => ({ role: node.role, term: node.term }),
@@ -124,7 +127,17 @@ const types: readonly MessageType[] = ["vote", "voteResponse", "heartbeat", "hea
 function partName({ node, inbox }: Part): string {
   const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
   const answers = [granted, rejected];
-  const fields = [roles.indexOf(role), term, vote, lead, elapsed, timeout, ...answers, lastTerm, lastIndex];
+  const fields = [
+    roles.indexOf(role),
+    term,
+    vote,
+    lead,
+    elapsed,
+    timeout,
+    ...answers,
+    lastTerm,
+    lastIndex,
+  ];
   for (const channel of inbox) {
     fields.push(channel.length);
     for (const { type, term: sent, a, b } of channel) fields.push(types.indexOf(type), sent, a, b);
@@ -156,21 +169,30 @@ function guard({ ticked, inFlight }: Shared, demand: Demand): ReturnType<RejoinT
   }
 }
 
-function movesOf(self: number, part: Part, bounds: RejoinTBounds): Move<Part, Action, Message, Demand>[] {
-  const move = (kind: Action["kind"], demand: Demand, inbox: Part["inbox"]) => (outcome: Outcome) => ({
-    action: { kind, node: self },
-    kind,
-    part: { node: outcome.node, inbox },
-    demand,
-    messages: outcome.messages,
-    marks: 0,
-  });
-  const ticks = tick(self, part.node, bounds).map(move("tick", { kind: "tick", node: self }, part.inbox));
+function movesOf(
+  self: number,
+  part: Part,
+  bounds: RejoinTBounds,
+): Move<Part, Action, Message, Demand>[] {
+  const move =
+    (kind: Action["kind"], demand: Demand, inbox: Part["inbox"]) => (outcome: Outcome) => ({
+      action: { kind, node: self },
+      kind,
+      part: { node: outcome.node, inbox },
+      demand,
+      messages: outcome.messages,
+      marks: 0,
+    });
+  const ticks = tick(self, part.node, bounds).map(
+    move("tick", { kind: "tick", node: self }, part.inbox),
+  );
   const taken = part.inbox.flatMap((channel, from) => {
     const [head, ...rest] = channel;
     if (head === undefined) return [];
     const inbox = part.inbox.with(from, rest);
-    const delivered = deliver(self, part.node, head, bounds).map(move("deliver", { kind: "take" }, inbox));
+    const delivered = deliver(self, part.node, head, bounds).map(
+      move("deliver", { kind: "take" }, inbox),
+    );
     return [...delivered, move("drop", { kind: "take" }, inbox)({ node: part.node, messages: [] })];
   });
   return [...ticks, ...taken];
@@ -190,7 +212,12 @@ const reset = (node: Node, term: number, timeout: number): Node => ({
   rejected: 0,
 });
 
-const followers = (node: Node, term: number, lead: number, bounds: RejoinTBounds): readonly Node[] =>
+const followers = (
+  node: Node,
+  term: number,
+  lead: number,
+  bounds: RejoinTBounds,
+): readonly Node[] =>
   timeouts(bounds).map((timeout) => ({ ...reset(node, term, timeout), lead, role: "follower" }));
 
 const toPeers = (self: number, message: Omit<Message, "from">): readonly SentMessage<Message>[] =>
@@ -200,8 +227,10 @@ function tick(self: number, node: Node, bounds: RejoinTBounds): readonly Outcome
   const elapsed = node.elapsed + 1;
   const heartbeats = toPeers(self, { type: "heartbeat", term: node.term, a: 0, b: 0 });
   if (node.role === "leader") {
-    if (elapsed < bounds.electionTick) return [{ node: { ...node, elapsed }, messages: heartbeats }];
-    if (node.granted !== 0) return [{ node: { ...node, elapsed: 0, granted: 0 }, messages: heartbeats }];
+    if (elapsed < bounds.electionTick)
+      return [{ node: { ...node, elapsed }, messages: heartbeats }];
+    if (node.granted !== 0)
+      return [{ node: { ...node, elapsed: 0, granted: 0 }, messages: heartbeats }];
     return followers(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));
   }
   if (elapsed < node.timeout) return [{ node: { ...node, elapsed }, messages: [] }];
@@ -214,7 +243,12 @@ function tick(self: number, node: Node, bounds: RejoinTBounds): readonly Outcome
   }));
 }
 
-function deliver(self: number, node: Node, message: Message, bounds: RejoinTBounds): readonly Outcome[] {
+function deliver(
+  self: number,
+  node: Node,
+  message: Message,
+  bounds: RejoinTBounds,
+): readonly Outcome[] {
   const isVote = message.type === "vote";
   if (message.term > node.term) {
     const isLeased = isVote && node.lead !== 0 && node.elapsed < bounds.electionTick;
@@ -225,10 +259,17 @@ function deliver(self: number, node: Node, message: Message, bounds: RejoinTBoun
   }
   if (message.term === node.term) return sameTerm(self, node, message, bounds);
   const answer = { type: "heartbeatResponse", from: self, term: node.term, a: 0, b: 0 } as const;
-  return [{ node, messages: message.type === "heartbeat" ? [{ to: message.from, message: answer }] : [] }];
+  return [
+    { node, messages: message.type === "heartbeat" ? [{ to: message.from, message: answer }] : [] },
+  ];
 }
 
-function sameTerm(self: number, node: Node, message: Message, bounds: RejoinTBounds): readonly Outcome[] {
+function sameTerm(
+  self: number,
+  node: Node,
+  message: Message,
+  bounds: RejoinTBounds,
+): readonly Outcome[] {
   const { from } = message;
   const answer = (type: MessageType, a: number): SentMessage<Message> => ({
     to: from,
@@ -239,25 +280,37 @@ function sameTerm(self: number, node: Node, message: Message, bounds: RejoinTBou
     const isUpToDate =
       message.a > node.lastTerm || (message.a === node.lastTerm && message.b >= node.lastIndex);
     if (!isFree || !isUpToDate) return [{ node, messages: [answer("voteResponse", 1)] }];
-    return [{ node: { ...node, elapsed: 0, vote: from + 1 }, messages: [answer("voteResponse", 0)] }];
+    return [
+      { node: { ...node, elapsed: 0, vote: from + 1 }, messages: [answer("voteResponse", 0)] },
+    ];
   }
   const accepted = [answer("heartbeatResponse", 0)];
   if (node.role === "leader") {
     const isActive = message.type === "heartbeatResponse";
-    return [{ node: isActive ? { ...node, granted: node.granted | bit(from) } : node, messages: [] }];
+    return [
+      { node: isActive ? { ...node, granted: node.granted | bit(from) } : node, messages: [] },
+    ];
   }
   if (node.role === "follower") {
     if (message.type !== "heartbeat") return [{ node, messages: [] }];
     return [{ node: { ...node, elapsed: 0, lead: from + 1 }, messages: accepted }];
   }
   if (message.type === "heartbeat") {
-    return followers(node, node.term, from + 1, bounds).map((next) => ({ node: next, messages: accepted }));
+    return followers(node, node.term, from + 1, bounds).map((next) => ({
+      node: next,
+      messages: accepted,
+    }));
   }
   if (message.type === "heartbeatResponse") return [{ node, messages: [] }];
   return tally(self, node, message, bounds);
 }
 
-function tally(self: number, node: Node, { from, a }: Message, bounds: RejoinTBounds): readonly Outcome[] {
+function tally(
+  self: number,
+  node: Node,
+  { from, a }: Message,
+  bounds: RejoinTBounds,
+): readonly Outcome[] {
   const isNew = ((node.granted | node.rejected) & bit(from)) === 0;
   const granted = isNew && a === 0 ? node.granted | bit(from) : node.granted;
   const rejected = isNew && a === 1 ? node.rejected | bit(from) : node.rejected;
@@ -269,7 +322,9 @@ function tally(self: number, node: Node, { from, a }: Message, bounds: RejoinTBo
       lastTerm: node.term,
       lastIndex: node.lastIndex + 1,
     };
-    return [{ node: leader, messages: toPeers(self, { type: "heartbeat", term: node.term, a: 0, b: 0 }) }];
+    return [
+      { node: leader, messages: toPeers(self, { type: "heartbeat", term: node.term, a: 0, b: 0 }) },
+    ];
   }
   if (sizeOf(rejected) === 2) {
     return followers(node, node.term, 0, bounds).map((next) => ({ node: next, messages: [] }));

@@ -6,7 +6,13 @@
 
 import fc from "fast-check";
 
-import type { Canonical, Moves, Received, Relabelling, System } from "../../../checker/explore/system.ts";
+import type {
+  Canonical,
+  Moves,
+  Received,
+  Relabelling,
+  System,
+} from "../../../checker/explore/system.ts";
 
 interface Part {
   readonly self: number;
