@@ -11,7 +11,7 @@ import { build } from "esbuild";
 import type { Metafile } from "esbuild";
 
 import { versionOfSources } from "../checker/sweep/store.ts";
-import { schemas } from "../traces/formats/validate-document.ts";
+import { schemas } from "../traces/schema/read.ts";
 import { openPage, writeBundles } from "../traces/viewer/page.tsx";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -58,7 +58,7 @@ export async function bundle(outdir: string): Promise<Metafile> {
 /** What quorate.html shows to whoever has no logs at hand. */
 const example = (): { readonly name: string; readonly text: string } => ({
   name: "incident.txt",
-  text: readFileSync(join(root, "test", "logs", "samples", "incident.txt"), "utf8"),
+  text: readFileSync(join(root, "test", "traces", "logs", "samples", "incident.txt"), "utf8"),
 });
 
 /** Licences that ask for no more than to be passed on with the code. */

@@ -6,7 +6,7 @@
  */
 
 import { scenarios as namedScenarios } from "../model/cluster/scenarios.ts";
-import type { Explanation } from "../traces/explain/explanation.ts";
+import type { Explanation } from "../traces/schema/explanation.ts";
 import type {
   Exploration,
   Odds,
@@ -14,19 +14,19 @@ import type {
   Trace,
   Validation,
   VariantFile,
-} from "../traces/formats/document.ts";
-import { readDocument } from "../traces/formats/validate-document.ts";
-import type { History, MemberName } from "../traces/history/history.ts";
-import { readHistory } from "../traces/history/read-history.ts";
-import type { LogSource } from "../traces/history/read-history.ts";
+} from "../traces/schema/documents.ts";
+import { readDocument } from "../traces/schema/read.ts";
+import type { History, MemberName } from "../traces/logs/history/history.ts";
+import { readHistory } from "../traces/logs/ingest/read-files.ts";
+import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
 import { evaluateAll } from "./check/evaluate.ts";
 import { replayed } from "./check/replay.ts";
 import { oddsOf } from "./check/odds.ts";
 import { checkedProperty, propertiesNamed } from "./check/user-files.ts";
-import { limitsOf, silent, silentRun } from "./check/run.ts";
-import type { SearchRun } from "./check/run.ts";
-import { refuseReductions } from "./check/searches.ts";
+import { limitsOf, silent, silentRun } from "./check/search-context.ts";
+import type { SearchRun } from "./check/search-context.ts";
+import { refuseReductions } from "./check/plan.ts";
 import { setupOf, variantsAndMutants, setupForCheck } from "./check/setup.ts";
 import type { SetupOptions } from "./check/setup.ts";
 import { explanationOf } from "./commands/explain.ts";
@@ -38,18 +38,18 @@ import { adapted, environmentView, memberView } from "./properties/user-property
 import type { StateView, UserProperty } from "./properties/user-property.ts";
 import { valid } from "./usage-error.ts";
 
-export type { Budgets, Regime } from "../model/cluster/regime.ts";
-export type { Explanation } from "../traces/explain/explanation.ts";
-export type { Exploration, Odds, Result, ScenarioFile } from "../traces/formats/document.ts";
+export type { Budgets, Regime } from "../model/cluster/config.ts";
+export type { Explanation } from "../traces/schema/explanation.ts";
+export type { Exploration, Odds, Result, ScenarioFile } from "../traces/schema/documents.ts";
 export type {
   Trace,
   TraceStep,
   Validation,
   VariantFile,
   Verdict,
-} from "../traces/formats/document.ts";
-export type { History, MemberName } from "../traces/history/history.ts";
-export type { LogSource } from "../traces/history/read-history.ts";
+} from "../traces/schema/documents.ts";
+export type { History, MemberName } from "../traces/logs/history/history.ts";
+export type { LogSource } from "../traces/logs/ingest/read-files.ts";
 export type { SetupOptions } from "./check/setup.ts";
 export type { SearchProgress } from "./explore/explore.ts";
 export type {

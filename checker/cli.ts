@@ -24,7 +24,7 @@ import type { ReplayOptions } from "./commands/export.ts";
 import { exporters } from "./commands/exporters.ts";
 import type { IncidentOptions } from "./commands/incident.ts";
 import type { LinksOptions } from "./commands/links.ts";
-import type { MuseumOptions } from "./commands/museum.ts";
+import type { MuseumOptions } from "./commands/bugs.ts";
 import type { OddsCommandOptions } from "./commands/odds.ts";
 import {
   collect,
@@ -42,7 +42,7 @@ import {
 import type { SimulateOptions } from "./commands/simulate.ts";
 import type { SweepOptions } from "./commands/sweep.ts";
 import type { ValidateOptions } from "./commands/validate.ts";
-import { reasonOf } from "../traces/formats/write.ts";
+import { reasonOf } from "../traces/schema/write.ts";
 import { faultNames, faults } from "./drill/faults.ts";
 import { UsageError, terminalText } from "./usage-error.ts";
 
@@ -416,7 +416,7 @@ const addSources: Add = (quorate, setExit, out) => {
     .option("--out <dir>", "folder for traces, and pages to step through")
     .addOption(formats("report", "text", "json"))
     .action(async (exhibit: string | undefined, options: MuseumOptions) => {
-      const { museum } = await import("./commands/museum.ts");
+      const { museum } = await import("./commands/bugs.ts");
       setExit(await museum(exhibit, options, out));
     });
   quorate

@@ -1,5 +1,5 @@
-import type { Read } from "../traces/formats/parse-json.ts";
-import { isSource } from "./explore/worker-entry.ts";
+import type { Read } from "../traces/schema/parse-json.ts";
+import { isSource } from "./sweep/worker-entry.ts";
 
 /** A mistake of the user, in one sentence: where, what, and how to fix it. Exit code 2. */
 export class UsageError extends Error {

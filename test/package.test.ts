@@ -8,8 +8,8 @@ import { join } from "node:path";
 import test, { after } from "node:test";
 
 import { buildPackage } from "../.ci/build.ts";
-import { root } from "./figures.ts";
-import { isDeep, whenDeep } from "./deep.ts";
+import { root } from "./support/figures.ts";
+import { isDeep, whenDeep } from "./support/deep.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -59,7 +59,7 @@ const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
   .join("\n");
 
 test("each command that the README shows with its output prints that", { skip: whenDeep }, () => {
-  cpSync(join(root, "test", "logs", "samples"), join(folder, "test", "logs", "samples"), {
+  cpSync(join(root, "test", "traces", "logs", "samples"), join(folder, "test", "traces", "logs", "samples"), {
     recursive: true,
   });
   cpSync(examples, join(folder, "checker", "examples"), { recursive: true });

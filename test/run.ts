@@ -13,7 +13,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 const here = fileURLToPath(new URL(".", import.meta.url));
 
 /** These take longest, so they come first: at the end the others would wait for them. */
-const first = ["package.test.ts", "viewer/page.test.ts"];
+const first = ["package.test.ts", "traces/viewer/page.test.ts"];
 
 function main(): void {
   const folder = mkdtempSync(join(tmpdir(), "quorate-tests-"));

@@ -1,7 +1,7 @@
 /** What must happen in the end, and what can always still happen. */
 
 import type { Graph } from "../explore/graph.ts";
-import { componentsOf, flagWhatReaches, flagWhereEdge, sharedComponents } from "./components.ts";
+import { componentsOf, flagWhatReaches, flagWhereEdge, sharedComponents } from "./scc.ts";
 import { shortLasso, shortestPath } from "./paths.ts";
 import type { Lasso, LassoOptions, Path } from "./paths.ts";
 

@@ -8,8 +8,8 @@ import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Explored } from "../explore/explore.ts";
 import type { Graph } from "../explore/graph.ts";
-import { countMarks, worstCase } from "./bounds.ts";
-import type { Weights, Worst } from "./bounds.ts";
+import { countMarks, worstCase } from "./worst-case.ts";
+import type { Weights, Worst } from "./worst-case.ts";
 import { alwaysEventually, alwaysEventuallyPossible, stableStates } from "./liveness.ts";
 import { Walker, isClosed } from "./paths.ts";
 import type { Lasso, Path } from "./paths.ts";
@@ -21,7 +21,7 @@ import {
 } from "../properties/invariants.ts";
 import { worstNames } from "../properties/properties.ts";
 import type { LivenessName, WorstName } from "../properties/properties.ts";
-import type { Verdict } from "../../traces/formats/document.ts";
+import type { Verdict } from "../../traces/schema/documents.ts";
 
 export type ClusterExplored = Explored<Member, Environment>;
 

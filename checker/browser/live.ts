@@ -1,12 +1,12 @@
 /** Leaves a trace at any of its steps: what can happen there, and what follows. */
 
-import { eachBudget, overrideConfig } from "../../model/cluster/regime.ts";
-import type { Trace, TraceStep } from "../../traces/formats/document.ts";
+import { eachBudget, overrideConfig } from "../../model/cluster/config.ts";
+import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
 import { recordStep, replay } from "../../traces/trace/record.ts";
 import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
 import type { LiveQuestion, Here } from "../../traces/viewer/live-panel.tsx";
-import { clusterIn, machineOf } from "../check/machine.ts";
-import type { TraceSetup } from "../check/machine.ts";
+import { clusterIn, machineOf } from "../check/concretize.ts";
+import type { TraceSetup } from "../check/concretize.ts";
 
 /** Throws if the trace does not fit the model. */
 export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): Here {

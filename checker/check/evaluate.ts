@@ -2,13 +2,13 @@
 
 import { basename } from "node:path";
 
-import { maxDelayTicks, overrideConfig } from "../../model/cluster/regime.ts";
+import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { Regime } from "../../model/cluster/config.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Exploration, Report, Result, Trace, Verdict } from "../../traces/formats/document.ts";
+import type { Exploration, Report, Result, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { progressOf, searchBounds } from "../analysis/progress.ts";
 import type { ClusterExplored, ProgressFindings, SearchBound } from "../analysis/progress.ts";
@@ -19,13 +19,13 @@ import type { ClusterProperty } from "../properties/invariants.ts";
 import { worstNames } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import { isUserProperty, observedWhole } from "../properties/user-property.ts";
-import { inNames, machineOf, violationOf, walk } from "./machine.ts";
+import { inNames, machineOf, violationOf, walk } from "./concretize.ts";
 import { confirmed, evaluateProgress } from "./progress.ts";
 import type { Evaluated, Searched } from "./progress.ts";
-import { begun, limitsLeft, nextOf } from "./run.ts";
-import type { SearchRun, WriteTrace } from "./run.ts";
-import { searchesFor, withRealNumbers } from "./searches.ts";
-import type { AskedProperties } from "./searches.ts";
+import { begun, limitsLeft, nextOf } from "./search-context.ts";
+import type { SearchRun, WriteTrace } from "./search-context.ts";
+import { searchesFor, withRealNumbers } from "./plan.ts";
+import type { AskedProperties } from "./plan.ts";
 import { UsageError } from "../usage-error.ts";
 import { clusterOf } from "./setup.ts";
 import type { Setup } from "./setup.ts";
@@ -234,7 +234,7 @@ const statesMore = 8;
 const statesLeast = 50_000;
 
 /**
- * Per property its shortest violation, as far as known; null: none was found. Ample deliveries (ample.ts)
+ * Per property its shortest violation, as far as known; null: none was found. Ample deliveries (partial-order.ts)
  * may be superfluous steps. So violated properties are searched for again with every interleaving, as long
  * as that is cheap.
  */

@@ -1,6 +1,6 @@
 /** Short descriptions of network models and timing, for table captions. */
 
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { Regime } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
 /**

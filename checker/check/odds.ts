@@ -1,9 +1,9 @@
 /** The exact distribution of the time to a stable leader, with a prompt network. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Odds } from "../../traces/formats/document.ts";
+import type { Odds } from "../../traces/schema/documents.ts";
 import {
   atLeast,
   distributionOf,
@@ -15,10 +15,10 @@ import {
   quantileOf,
   scaled,
   ticksFrom,
-} from "../analysis/odds/distribution.ts";
-import type { LastElection } from "../analysis/odds/distribution.ts";
-import { roundsOf } from "../analysis/odds/rounds.ts";
-import type { Rounds } from "../analysis/odds/rounds.ts";
+} from "../analysis/markov/distribution.ts";
+import type { LastElection } from "../analysis/markov/distribution.ts";
+import { roundsOf } from "../analysis/markov/chain.ts";
+import type { Rounds } from "../analysis/markov/chain.ts";
 import { clusterOf } from "./setup.ts";
 import type { Setup } from "./setup.ts";
 

@@ -1,17 +1,17 @@
 /** The result of each progress property, from the analysis of a graph, and the traces that show it. */
 
-import { overrideConfig } from "../../model/cluster/regime.ts";
+import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { Regime } from "../../model/cluster/config.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Result, Trace, Verdict } from "../../traces/formats/document.ts";
+import type { Result, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { Path } from "../analysis/paths.ts";
 import type { ClusterExplored, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
 import { countedNouns } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
-import { machineOf, walkGraph } from "./machine.ts";
-import type { PathEdge } from "./machine.ts";
+import { machineOf, walkGraph } from "./concretize.ts";
+import type { PathEdge } from "./concretize.ts";
 import { clusterOf } from "./setup.ts";
 import type { Setup } from "./setup.ts";
 

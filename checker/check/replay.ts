@@ -2,18 +2,18 @@
 
 import { marks, senderOf } from "../../model/cluster/environment.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
-import type { Trace } from "../../traces/formats/document.ts";
-import { same } from "../../traces/formats/parse-json.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { same } from "../../traces/schema/parse-json.ts";
 import { replay } from "../../traces/trace/record.ts";
 import type { MachineState, Replayed } from "../../traces/trace/record.ts";
 import { aboutEveryone } from "../analysis/progress.ts";
-import { canonicalOf, stateKey } from "../explore/plain.ts";
+import { canonicalOf, stateKey } from "../explore/successors.ts";
 import { hasUsableLeader, isDisturber } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { countedNouns, progressPropertyNamed } from "../properties/properties.ts";
 import type { LivenessName, ProgressProperty, WorstName } from "../properties/properties.ts";
 import { isUserProperty, observedWhole } from "../properties/user-property.ts";
-import { clusterIn, inNames, machineOf, stepsFrom, violationOf } from "./machine.ts";
+import { clusterIn, inNames, machineOf, stepsFrom, violationOf } from "./concretize.ts";
 import { variantsAndMutants } from "./setup.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** What is explored: rules, start and regime, from names, files and options. */
 
-import { cluster } from "../../model/reductions/reduced.ts";
+import { cluster } from "../../model/reductions/compose.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import {
   leaseReads,
@@ -16,8 +16,8 @@ import {
   overrideConfig,
   readBudgets,
   regimeSays,
-} from "../../model/cluster/regime.ts";
-import type { Budgets, ConfigOverrides, OperatorStep, Regime } from "../../model/cluster/regime.ts";
+} from "../../model/cluster/config.ts";
+import type { Budgets, ConfigOverrides, OperatorStep, Regime } from "../../model/cluster/config.ts";
 import {
   identities,
   scenarioNames,
@@ -27,11 +27,11 @@ import {
 } from "../../model/cluster/scenarios.ts";
 import type { Breakages, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import type { ScenarioFile, VariantFile } from "../../traces/formats/document.ts";
-import { same, unknownName } from "../../traces/formats/parse-json.ts";
-import { variantFor } from "../../traces/history/versions.ts";
+import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
+import { same, unknownName } from "../../traces/schema/parse-json.ts";
+import { variantFor } from "../../traces/logs/ingest/versions.ts";
 import { UsageError } from "../usage-error.ts";
-import { currentVariantName } from "../../traces/formats/upgrade.ts";
+import { currentVariantName } from "../../traces/schema/upgrade.ts";
 import { isJsonFile, linkIn, scenarioIn, scenarioOf, variantIn, variantOf } from "./user-files.ts";
 
 export interface Setup {

@@ -10,10 +10,10 @@ import type { Link, Scenario, StartingMember } from "../../model/cluster/scenari
 import type { Variant } from "../../model/cluster/variants.ts";
 import { nodeId } from "../../model/raft/node.ts";
 import type { OwnRules } from "../../model/raft/rules.ts";
-import type { MemberInFile, ScenarioFile, VariantFile } from "../../traces/formats/document.ts";
-import { invalidCluster, readDocument, shown } from "../../traces/formats/validate-document.ts";
-import { unknownName } from "../../traces/formats/parse-json.ts";
-import { reasonOf } from "../../traces/formats/write.ts";
+import type { MemberInFile, ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
+import { invalidCluster, readDocument, shown } from "../../traces/schema/read.ts";
+import { unknownName } from "../../traces/schema/parse-json.ts";
+import { reasonOf } from "../../traces/schema/write.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import {
@@ -26,7 +26,7 @@ import {
 import { adapted } from "../properties/user-property.ts";
 import type { AdaptedProperty, UserProperty } from "../properties/user-property.ts";
 import { currentPropertyName } from "./renamed.ts";
-import type { AskedProperties } from "./searches.ts";
+import type { AskedProperties } from "./plan.ts";
 
 /** Is this the name of a file? */
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");

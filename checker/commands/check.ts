@@ -1,12 +1,12 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
-import type { Report, Result, Trace } from "../../traces/formats/document.ts";
+import type { Report, Result, Trace } from "../../traces/schema/documents.ts";
 import { evaluateAll } from "../check/evaluate.ts";
 import { propertiesAsked } from "../check/user-files.ts";
-import { begun, nextOf, watched } from "../check/run.ts";
-import type { LimitOptions, SearchRun, WriteTrace } from "../check/run.ts";
-import { refuseReductions } from "../check/searches.ts";
-import type { AskedProperties } from "../check/searches.ts";
+import { begun, nextOf, watched } from "../check/search-context.ts";
+import type { LimitOptions, SearchRun, WriteTrace } from "../check/search-context.ts";
+import { refuseReductions } from "../check/plan.ts";
+import type { AskedProperties } from "../check/plan.ts";
 import { setupForCheck, setupOptions } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";
 import { defaultProperties } from "../properties/properties.ts";

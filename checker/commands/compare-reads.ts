@@ -2,16 +2,16 @@
 
 import { leaseReads, withLeaseReads } from "../../model/cluster/variants.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import type { Exploration, Report, Result } from "../../traces/formats/document.ts";
+import type { Exploration, Report, Result } from "../../traces/schema/documents.ts";
 import { evaluateAll } from "../check/evaluate.ts";
-import { begun, traceWriter, watched } from "../check/run.ts";
-import type { LimitOptions } from "../check/run.ts";
+import { begun, traceWriter, watched } from "../check/search-context.ts";
+import type { LimitOptions } from "../check/search-context.ts";
 import { flatIn, setupOf, setupOptions, variantNamed } from "../check/setup.ts";
 import type { FlatOptions } from "../check/setup.ts";
 import { propertiesNamed } from "../check/user-files.ts";
 import { UsageError } from "../usage-error.ts";
-import { fitted, markdownTable, terminalTable } from "./table.ts";
-import { widthOfOutput } from "./terminal.ts";
+import { fitted, markdownTable, terminalTable } from "../report/table.ts";
+import { widthOfOutput } from "../report/terminal.ts";
 
 export interface CompareReadsOptions extends LimitOptions {
   readonly property: string;

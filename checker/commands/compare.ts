@@ -1,18 +1,18 @@
 /** `quorate compare`: variants side by side. */
 
-import { maxDelayTicks, overrideConfig } from "../../model/cluster/regime.ts";
+import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
-import type { Comparison, ComparisonRow } from "../../traces/formats/document.ts";
-import type { SweepAnswer } from "../../traces/formats/sweep-document.ts";
-import { withSafety } from "../check/row.ts";
-import { watched } from "../check/run.ts";
-import type { LimitOptions } from "../check/run.ts";
+import type { Comparison, ComparisonRow } from "../../traces/schema/documents.ts";
+import type { SweepAnswer } from "../../traces/schema/sweep.ts";
+import { withSafety } from "../check/comparison.ts";
+import { watched } from "../check/search-context.ts";
+import type { LimitOptions } from "../check/search-context.ts";
 import type { FlatOptions } from "../check/setup.ts";
 import { combinations, jobFor } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
 import { askHere, askThreads } from "../sweep/threads.ts";
 import type { Ask } from "../sweep/threads.ts";
-import { same } from "../../traces/formats/parse-json.ts";
+import { same } from "../../traces/schema/parse-json.ts";
 import { UsageError, commandHint } from "../usage-error.ts";
 import { compareReads } from "./compare-reads.ts";
 import {
@@ -22,9 +22,9 @@ import {
   markdownTable,
   tableOf,
   terminalTable,
-} from "./table.ts";
-import type { RegimeRows } from "./table.ts";
-import { colours, widthOfOutput } from "./terminal.ts";
+} from "../report/table.ts";
+import type { RegimeRows } from "../report/table.ts";
+import { colours, widthOfOutput } from "../report/terminal.ts";
 
 /** These options take several values, and each value gets its own rows. */
 interface Swept {

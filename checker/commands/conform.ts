@@ -1,9 +1,9 @@
 /** `quorate conform`: compares the model with recordings of real etcd raft. */
 
-import { linesOf, readLine, recordingsOf } from "../conform/recording.ts";
-import type { ActionLine, Header, Json, JsonObject } from "../conform/recording.ts";
-import { replayOf } from "../conform/replay.ts";
-import type { Difference, Replay } from "../conform/replay.ts";
+import { linesOf, readLine, recordingsOf } from "../conformance/recording.ts";
+import type { ActionLine, Header, Json, JsonObject } from "../conformance/recording.ts";
+import { replayOf } from "../conformance/replay.ts";
+import type { Difference, Replay } from "../conformance/replay.ts";
 import { UsageError } from "../usage-error.ts";
 
 interface Counts {

@@ -4,26 +4,26 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 
-import type { Drill, DrillRow } from "../../traces/formats/sweep-document.ts";
-import { makeFolder, reasonOf, writeWhole } from "../../traces/formats/write.ts";
-import { variantFor } from "../../traces/history/versions.ts";
-import { progressLine, silentRun } from "../check/run.ts";
-import type { ProgressLine } from "../check/run.ts";
+import type { Drill, DrillRow } from "../../traces/schema/sweep.ts";
+import { makeFolder, reasonOf, writeWhole } from "../../traces/schema/write.ts";
+import { variantFor } from "../../traces/logs/ingest/versions.ts";
+import { progressLine, silentRun } from "../check/search-context.ts";
+import type { ProgressLine } from "../check/search-context.ts";
 import { assumptions, checksOf, evaluatedLogs, predicted } from "../drill/checks.ts";
 import { historyText, readsIn } from "../drill/clients.ts";
 import { served } from "../drill/clusters.ts";
 import type { ClusterTask, Served } from "../drill/clusters.ts";
 import { faultNames, faults } from "../drill/faults.ts";
 import type { Fault, FaultName } from "../drill/faults.ts";
-import { machineNetwork } from "../drill/machines.ts";
-import { DrillFailure } from "../drill/perform.ts";
+import { machineNetwork } from "../drill/netns.ts";
+import { DrillFailure } from "../drill/nemesis.ts";
 import { isBefore34 } from "../drill/servers.ts";
 import type { DrillCluster, Program, Setting } from "../drill/servers.ts";
 import { noLimits } from "../explore/explore.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import { lateReads } from "./drill-reads.ts";
-import { drillTable, drillText, failedChecks } from "./drill-text.ts";
-import { markdownTable } from "./table.ts";
+import { drillTable, drillText, failedChecks } from "../report/drill.ts";
+import { markdownTable } from "../report/table.ts";
 
 type Switch = "on" | "off" | "both";
 

@@ -2,21 +2,21 @@
 
 import { fstatSync } from "node:fs";
 
-import { explain } from "../../traces/explain/explain.ts";
-import type { Explanation, ModelOdds } from "../../traces/explain/explanation.ts";
-import type { AskModel, ModelQuestion } from "../../traces/explain/remedies.ts";
-import { answerLines, explanationLines, markdownOf } from "../../traces/explain/text.ts";
-import type { History } from "../../traces/history/history.ts";
-import { readMemberName } from "../../traces/history/members.ts";
-import { localLogs } from "../../traces/history/local-logs.ts";
-import { readHistory } from "../../traces/history/read-history.ts";
-import type { ReadFilesOptions } from "../../traces/history/read-history.ts";
+import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import type { Explanation, ModelOdds } from "../../traces/schema/explanation.ts";
+import type { AskModel, ModelQuestion } from "../../traces/logs/diagnosis/what-if.ts";
+import { answerLines, explanationLines, markdownOf } from "../../traces/logs/diagnosis/render.ts";
+import type { History } from "../../traces/logs/history/history.ts";
+import { readMemberName } from "../../traces/logs/ingest/members.ts";
+import { localLogs } from "../../traces/logs/ingest/discover.ts";
+import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import type { ReadFilesOptions } from "../../traces/logs/ingest/read-files.ts";
 import { oddsOf } from "../check/odds.ts";
-import { progressLine, watched } from "../check/run.ts";
-import type { ProgressLine } from "../check/run.ts";
+import { progressLine, watched } from "../check/search-context.ts";
+import type { ProgressLine } from "../check/search-context.ts";
 import { setupOf } from "../check/setup.ts";
 import { UsageError, valid } from "../usage-error.ts";
-import { colours, widthOfOutput } from "./terminal.ts";
+import { colours, widthOfOutput } from "../report/terminal.ts";
 import { followed } from "./follow.ts";
 
 export interface ExplainCommandOptions {

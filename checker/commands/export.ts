@@ -1,8 +1,8 @@
 /** `quorate export`: a trace in other formats; `quorate replay`: runs a trace again. */
 
-import type { Trace } from "../../traces/formats/document.ts";
-import { unknownName } from "../../traces/formats/parse-json.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { unknownName } from "../../traces/schema/parse-json.ts";
+import { readDocument } from "../../traces/schema/read.ts";
 import { replayed } from "../check/replay.ts";
 import { propertiesIn, readText } from "../check/user-files.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";

@@ -3,7 +3,7 @@
  * used.
  */
 
-import type { Trace } from "../../traces/formats/document.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
 
 export interface Exporter {
   readonly name: string;
@@ -15,12 +15,12 @@ export const exporters: readonly Exporter[] = [
   {
     name: "md",
     description: "the trace, in Markdown",
-    write: async (trace) => (await import("../../traces/trace/markdown.ts")).exportMarkdown(trace),
+    write: async (trace) => (await import("../../traces/timeline/markdown.ts")).exportMarkdown(trace),
   },
   {
     name: "log",
     description: "etcd's log lines",
-    write: async (trace) => (await import("../../traces/trace/markdown.ts")).exportLog(trace),
+    write: async (trace) => (await import("../../traces/timeline/markdown.ts")).exportLog(trace),
   },
   {
     name: "html",
@@ -30,6 +30,6 @@ export const exporters: readonly Exporter[] = [
   {
     name: "json",
     description: "the trace itself, as other programs read it",
-    write: async (trace) => (await import("../../traces/formats/write.ts")).documentText(trace),
+    write: async (trace) => (await import("../../traces/schema/write.ts")).documentText(trace),
   },
 ];

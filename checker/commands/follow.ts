@@ -2,10 +2,10 @@
 
 import { addAbortSignal } from "node:stream";
 
-import { leaderNews } from "../../traces/explain/leader-news.ts";
-import type { MemberName, Stamp } from "../../traces/history/history.ts";
-import type { ReadOptions, SourceFile } from "../../traces/history/read-logs.ts";
-import type { SearchRun } from "../check/run.ts";
+import { leaderNews } from "../../traces/logs/diagnosis/follow.ts";
+import type { MemberName, Stamp } from "../../traces/logs/history/history.ts";
+import type { ReadOptions, SourceFile } from "../../traces/logs/ingest/read-logs.ts";
+import type { SearchRun } from "../check/search-context.ts";
 
 export interface Followed {
   readonly source: SourceFile;

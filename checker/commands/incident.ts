@@ -3,18 +3,18 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explain } from "../../traces/explain/explain.ts";
-import { wrapped } from "../../traces/explain/text.ts";
-import { readHistory } from "../../traces/history/read-history.ts";
+import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
-import { watched } from "../check/run.ts";
-import { isSource } from "../explore/worker-entry.ts";
+import { watched } from "../check/search-context.ts";
+import { isSource } from "../sweep/worker-entry.ts";
 import { analyzeIncident } from "../incident/analyze.ts";
 import type { IncidentAnalysis } from "../incident/analyze.ts";
 import { isPrevented, summarizeIncident } from "../incident/summarize.ts";
 import type { IncidentSummary } from "../incident/summarize.ts";
 import { valid } from "../usage-error.ts";
-import { colours } from "./terminal.ts";
+import { colours } from "../report/terminal.ts";
 
 export interface IncidentOptions {
   /** The directory for the HTML report and the traces. */
@@ -24,7 +24,7 @@ export interface IncidentOptions {
 
 /** The incident's log is in the repository, or beside the program in its package. */
 const incidentLogPath = fileURLToPath(
-  new URL(isSource ? "../../test/logs/samples/incident.txt" : "incident.txt", import.meta.url),
+  new URL(isSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt", import.meta.url),
 );
 
 /**

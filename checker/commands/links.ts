@@ -3,20 +3,20 @@
  * of broken links that differs by more than members' names.
  */
 
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import { identities } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import { ruleUnknownTo } from "../../model/reductions/known.ts";
-import type { LinksRow, LinksTable } from "../../traces/formats/document.ts";
-import { couldLead, settlingTimes } from "../analysis/odds/settling.ts";
+import { ruleUnknownTo } from "../../model/reductions/applicability.ts";
+import type { LinksRow, LinksTable } from "../../traces/schema/documents.ts";
+import { couldLead, settlingTimes } from "../analysis/markov/link-failures.ts";
 import { instant, networkText, timingText } from "../check/network.ts";
 import { permutations } from "../check/odds.ts";
-import { progressLine } from "../check/run.ts";
+import { progressLine } from "../check/search-context.ts";
 import { clusterOf, setupOf, variantNamed } from "../check/setup.ts";
 import type { Setup } from "../check/setup.ts";
 import { linkIn } from "../check/user-files.ts";
 import { UsageError, commandHint } from "../usage-error.ts";
-import { markdownTable, terminalTable } from "./table.ts";
+import { markdownTable, terminalTable } from "../report/table.ts";
 
 export interface LinksOptions {
   readonly members: number;
@@ -78,7 +78,7 @@ export function links(
   return rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
 }
 
-/** The argument about timers (forms.ts, settling.ts) is for etcd's rules, with check-quorum. */
+/** The argument about timers (timer-abstraction.ts, link-failures.ts) is for etcd's rules, with check-quorum. */
 function variantAsked(name: string, broken: string, electionTick: number): Variant {
   const variant = variantNamed(name);
   if (!variant.rules.checkQuorum) {

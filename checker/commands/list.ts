@@ -1,13 +1,13 @@
 /** `quorate list`: the names that other commands accept. */
 
 import { mutants, otherPrograms, variants } from "../../model/cluster/variants.ts";
-import { regimeSays } from "../../model/cluster/regime.ts";
+import { regimeSays } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRules, versionRules } from "../../model/raft/rules.ts";
 import type { Rule } from "../../model/raft/rules.ts";
 import { flagOf } from "../check/flags.ts";
 import { allProperties, livenessGroup } from "../properties/properties.ts";
-import { wrapped } from "../../traces/explain/text.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import { UsageError } from "../usage-error.ts";
 import { exporters } from "./exporters.ts";
 

@@ -1,8 +1,8 @@
 /** `quorate odds`: how long until there is a stable leader, the answer first. */
 
-import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
-import type { Odds } from "../../traces/formats/document.ts";
-import { exactness } from "../analysis/odds/distribution.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/config.ts";
+import type { Odds } from "../../traces/schema/documents.ts";
+import { exactness } from "../analysis/markov/distribution.ts";
 import { instant, networkText, timingText } from "../check/network.ts";
 import { oddsOf, wholeAppends } from "../check/odds.ts";
 import { setupOf, setupOptions } from "../check/setup.ts";

@@ -8,8 +8,8 @@ import {
   operatorSteps,
   readBudgets,
   regimeSays,
-} from "../../model/cluster/regime.ts";
-import type { OperatorStep } from "../../model/cluster/regime.ts";
+} from "../../model/cluster/config.ts";
+import type { OperatorStep } from "../../model/cluster/config.ts";
 import { flagOf } from "../check/flags.ts";
 
 /** A whole number from `least`, as an option's reader. */

@@ -1,20 +1,20 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
-import { eachBudget, overrideConfig } from "../../model/cluster/regime.ts";
-import type { ConfigOverrides } from "../../model/cluster/regime.ts";
+import { eachBudget, overrideConfig } from "../../model/cluster/config.ts";
+import type { ConfigOverrides } from "../../model/cluster/config.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Simulation, SimulationResult, Trace } from "../../traces/formats/document.ts";
+import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { inNames, machineOf, violationOf } from "../check/machine.ts";
-import { watched } from "../check/run.ts";
+import { inNames, machineOf, violationOf } from "../check/concretize.ts";
+import { watched } from "../check/search-context.ts";
 import { clusterOf, setupOf, setupOptions } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { propertyNamed, safetyProperties } from "../properties/properties.ts";
-import { shrunk, simulate } from "../simulate/simulate.ts";
-import type { FoundViolation, Judge } from "../simulate/simulate.ts";
+import { shrunk, simulate } from "../check/simulate.ts";
+import type { FoundViolation, Judge } from "../check/simulate.ts";
 import { UsageError } from "../usage-error.ts";
-import { times } from "../../traces/trace/narrate.ts";
+import { times } from "../../traces/timeline/narrate.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
 import {
   describeStopReason,

@@ -1,8 +1,8 @@
 /** `quorate sweep`: takes known answers, asks the other questions of a plan, and prints all. */
 
-import type { Result, Verdict } from "../../traces/formats/document.ts";
-import type { Sweep, SweepAnswer, SweepCell } from "../../traces/formats/sweep-document.ts";
-import { progressLine } from "../check/run.ts";
+import type { Result, Verdict } from "../../traces/schema/documents.ts";
+import type { Sweep, SweepAnswer, SweepCell } from "../../traces/schema/sweep.ts";
+import { progressLine } from "../check/search-context.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { readPlan } from "../sweep/jobs.ts";
 import { askQueue, work } from "../sweep/queue.ts";
@@ -16,8 +16,8 @@ import {
   oddsColumns,
   probability,
   terminalTable,
-} from "./table.ts";
-import type { Table } from "./table.ts";
+} from "../report/table.ts";
+import type { Table } from "../report/table.ts";
 
 export interface SweepOptions {
   readonly jobs: number;

@@ -2,14 +2,14 @@
 
 import { step } from "../../model/raft/step.ts";
 import { variants } from "../../model/cluster/variants.ts";
-import { explain } from "../../traces/explain/explain.ts";
-import { membersMax } from "../../traces/formats/model-schema.ts";
-import type { EpisodeMatch, Validation } from "../../traces/formats/document.ts";
-import { documentText, writeDocument, writeWhole } from "../../traces/formats/write.ts";
-import type { History } from "../../traces/history/history.ts";
-import { readMemberName } from "../../traces/history/members.ts";
-import { readHistory } from "../../traces/history/read-history.ts";
-import { electionTickOf, validate, variantNamesOf } from "../../traces/validate/validate.ts";
+import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import { membersMax } from "../../traces/schema/model-schema.ts";
+import type { EpisodeMatch, Validation } from "../../traces/schema/documents.ts";
+import { documentText, writeDocument, writeWhole } from "../../traces/schema/write.ts";
+import type { History } from "../../traces/logs/history/history.ts";
+import { readMemberName } from "../../traces/logs/ingest/members.ts";
+import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import { electionTickOf, validate, variantNamesOf } from "../validate/validate.ts";
 import { variantNamed } from "../check/setup.ts";
 import { UsageError, valid } from "../usage-error.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";

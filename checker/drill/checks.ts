@@ -1,30 +1,30 @@
 /** Compares a drill with the model's answer: do the measured times and the members' logs fit? */
 
 import { step } from "../../model/raft/step.ts";
-import { explain } from "../../traces/explain/explain.ts";
-import type { Odds } from "../../traces/formats/document.ts";
+import { explain } from "../../traces/logs/diagnosis/explain.ts";
+import type { Odds } from "../../traces/schema/documents.ts";
 import type {
   DrillCheck,
   DrillModel,
   DrillRow,
   DrillRun,
   JudgedLogs,
-} from "../../traces/formats/sweep-document.ts";
-import { readHistory } from "../../traces/history/read-history.ts";
-import { validate, variantNamesOf } from "../../traces/validate/validate.ts";
+} from "../../traces/schema/sweep.ts";
+import { readHistory } from "../../traces/logs/ingest/read-files.ts";
+import { validate, variantNamesOf } from "../validate/validate.ts";
 import { mayKeepLeader, progressOf } from "../analysis/progress.ts";
 import type { ClusterExplored } from "../analysis/progress.ts";
 import { evaluate } from "../check/evaluate.ts";
 import { oddsOf } from "../check/odds.ts";
-import { limitsOf } from "../check/run.ts";
-import type { SearchRun } from "../check/run.ts";
-import { forProgress } from "../check/searches.ts";
+import { limitsOf } from "../check/search-context.ts";
+import type { SearchRun } from "../check/search-context.ts";
+import { forProgress } from "../check/plan.ts";
 import { setupOf, variantNamed } from "../check/setup.ts";
 import type { Setup, SetupOptions } from "../check/setup.ts";
 import type { WorstName } from "../properties/properties.ts";
 import { valid } from "../usage-error.ts";
-import { agreementOf, agrees, comparableIn, runsForOdds, testLevel } from "./agreement.ts";
-import type { Comparable } from "./agreement.ts";
+import { agreementOf, agrees, comparableIn, runsForOdds, testLevel } from "./ks-test.ts";
+import type { Comparable } from "./ks-test.ts";
 import type { Fault } from "./faults.ts";
 import { electionTickOf } from "./servers.ts";
 import type { Setting } from "./servers.ts";

@@ -5,7 +5,7 @@
 
 import { request } from "node:http";
 
-import type { ReadsSeen } from "../../traces/formats/sweep-document.ts";
+import type { ReadsSeen } from "../../traces/schema/sweep.ts";
 import { memberNames } from "./network.ts";
 import type { MemberName } from "./network.ts";
 

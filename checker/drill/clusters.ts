@@ -2,12 +2,12 @@
 
 import { availableParallelism } from "node:os";
 
-import type { DrillRun } from "../../traces/formats/sweep-document.ts";
+import type { DrillRun } from "../../traces/schema/sweep.ts";
 import { clientsAt } from "./clients.ts";
 import type { Operation } from "./clients.ts";
 import type { Fault } from "./faults.ts";
 import { memberNames } from "./network.ts";
-import { runFault } from "./perform.ts";
+import { runFault } from "./nemesis.ts";
 import { drillCluster } from "./servers.ts";
 import type { DrillCluster, Program, Setting } from "./servers.ts";
 

@@ -3,7 +3,7 @@
  * in the model. The default is the reference incident, in seconds.
  */
 
-import type { MemberInFile, ScenarioFile } from "../../traces/formats/document.ts";
+import type { MemberInFile, ScenarioFile } from "../../traces/schema/documents.ts";
 
 export interface Fault {
   readonly description: string;

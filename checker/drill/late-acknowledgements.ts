@@ -7,8 +7,8 @@ import { recorderAt } from "./clients.ts";
 import type { Operation } from "./clients.ts";
 import { memberNames } from "./network.ts";
 import type { MemberName } from "./network.ts";
-import { pause, stableLeader, waited } from "./perform.ts";
-import type { Gate } from "./relays.ts";
+import { pause, stableLeader, waited } from "./nemesis.ts";
+import type { Gate } from "./proxy.ts";
 import type { DrillCluster, Setting } from "./servers.ts";
 
 /** A server asks its leader again after that time (`readIndexRetryTime`), here once. */

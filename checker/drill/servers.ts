@@ -14,16 +14,16 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Writable } from "node:stream";
 
-import { speakerOf } from "../../traces/etcd-lines/log-lines.ts";
-import type { ParsedLine } from "../../traces/etcd-lines/log-lines.ts";
-import type { ServerEvent } from "../../traces/history/history.ts";
-import { messagesIn } from "../../traces/history/message.ts";
-import { originOf } from "../../traces/history/origin.ts";
-import { machineNetwork } from "./machines.ts";
+import { speakerOf } from "../../traces/logs/etcd/raft-lines.ts";
+import type { ParsedLine } from "../../traces/logs/etcd/raft-lines.ts";
+import type { ServerEvent } from "../../traces/logs/history/history.ts";
+import { messagesIn } from "../../traces/logs/ingest/extract-message.ts";
+import { originOf } from "../../traces/logs/ingest/origin.ts";
+import { machineNetwork } from "./netns.ts";
 import { memberNames } from "./network.ts";
 import type { MemberName, Network } from "./network.ts";
-import { relayNetwork } from "./relays.ts";
-import type { Gate } from "./relays.ts";
+import { relayNetwork } from "./proxy.ts";
+import type { Gate } from "./proxy.ts";
 
 /** The program that is started. */
 export interface Program {
@@ -88,7 +88,7 @@ export interface DrillCluster {
 }
 
 /**
- * `hasMachines`: each member has a machine of its own (machines.ts); otherwise relays stand between them, and
+ * `hasMachines`: each member has a machine of its own (netns.ts); otherwise relays stand between them, and
  * `gate` decides when messages go on.
  */
 export async function drillCluster(

@@ -2,7 +2,7 @@
 
 import { explain, odds, parseLogs } from "quorate";
 
-const history = await parseLogs(["test/logs/samples/incident.txt"]);
+const history = await parseLogs(["test/traces/logs/samples/incident.txt"]);
 const { episodes } = await explain(history, { model: false });
 console.log(episodes.at(-1)?.stable);
 const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });

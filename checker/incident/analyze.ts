@@ -2,11 +2,11 @@
 
 import { basename } from "node:path";
 
-import type { Odds, Report, Trace } from "../../traces/formats/document.ts";
-import type { History } from "../../traces/history/history.ts";
+import type { Odds, Report, Trace } from "../../traces/schema/documents.ts";
+import type { History } from "../../traces/logs/history/history.ts";
 import { evaluateAll } from "../check/evaluate.ts";
 import { oddsOf } from "../check/odds.ts";
-import type { SearchRun } from "../check/run.ts";
+import type { SearchRun } from "../check/search-context.ts";
 import { setupOf } from "../check/setup.ts";
 import type { Setup } from "../check/setup.ts";
 import { propertiesNamed } from "../check/user-files.ts";

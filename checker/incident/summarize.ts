@@ -1,9 +1,9 @@
 /** Puts the analysis of the incident into words, for both the terminal and the HTML report. */
 
-import type { Result, Trace } from "../../traces/formats/document.ts";
-import { timeOfDay } from "../../traces/history/timestamps.ts";
-import { numberIn, textIn } from "../../traces/validate/lines.ts";
-import type { Awaited } from "../../traces/validate/lines.ts";
+import type { Result, Trace } from "../../traces/schema/documents.ts";
+import { timeOfDay } from "../../traces/logs/history/timestamps.ts";
+import { numberIn, textIn } from "../validate/lines.ts";
+import type { Awaited } from "../validate/lines.ts";
 import type {
   IncidentReport,
   ReportTrace,

@@ -1,7 +1,7 @@
 /** Every property by name: invariants, bounds on counts, and progress. */
 
 import type { SeenEnvironment } from "../../model/cluster/environment.ts";
-import type { NetworkModel } from "../../model/cluster/regime.ts";
+import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterProperty } from "./invariants.ts";
 

@@ -8,7 +8,7 @@ import { identities } from "../../model/cluster/scenarios.ts";
 import type { Identity } from "../../model/cluster/scenarios.ts";
 import type { Progress } from "../../model/raft/node.ts";
 import { memberFields, namesOf, sentMessage } from "../../traces/trace/record.ts";
-import type { MemberFields, SentMessage } from "../../traces/formats/model-schema.ts";
+import type { MemberFields, SentMessage } from "../../traces/schema/model-schema.ts";
 import type { SeenState } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ClusterProperty } from "./invariants.ts";

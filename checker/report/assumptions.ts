@@ -1,14 +1,14 @@
 /** Describes what a check assumed, so that no report shows a verdict without its bounds. */
 
-import type { Budgets } from "../../model/cluster/regime.ts";
+import type { Budgets } from "../../model/cluster/config.ts";
 import { titleOf } from "../../model/cluster/scenarios.ts";
 import type { Link } from "../../model/cluster/scenarios.ts";
-import { wrapped } from "../../traces/explain/text.ts";
-import type { Assumptions, CheckSummary, Exploration } from "../../traces/formats/document.ts";
-import { duration, times } from "../../traces/trace/narrate.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import type { Assumptions, CheckSummary, Exploration } from "../../traces/schema/documents.ts";
+import { duration, times } from "../../traces/timeline/narrate.ts";
 import { searchBounds } from "../analysis/progress.ts";
-import type { AskedProperties } from "../check/searches.ts";
-import { machineOf } from "../check/machine.ts";
+import type { AskedProperties } from "../check/plan.ts";
+import { machineOf } from "../check/concretize.ts";
 import { clusterOf } from "../check/setup.ts";
 import type { Setup } from "../check/setup.ts";
 

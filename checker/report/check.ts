@@ -2,9 +2,9 @@
 
 import { join } from "node:path";
 
-import { wrapped } from "../../traces/explain/text.ts";
-import type { CheckSummary, Exploration, Result, Trace } from "../../traces/formats/document.ts";
-import { colours } from "../commands/terminal.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import type { CheckSummary, Exploration, Result, Trace } from "../../traces/schema/documents.ts";
+import { colours } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
 import { formatCounterexample } from "./counterexample.ts";

@@ -1,11 +1,11 @@
 /** Formats a counterexample as a table: one row per event, with each member's role and term. */
 
-import { wrapped } from "../../traces/explain/text.ts";
-import type { Trace } from "../../traces/formats/document.ts";
-import type { Fields } from "../../traces/history/life.ts";
-import { headline, narrate, times } from "../../traces/trace/narrate.ts";
-import type { Fact, MembersAt, Story, StoryMoment } from "../../traces/trace/story.ts";
-import { storyOfTrace } from "../../traces/trace/tell.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import type { Fields } from "../../traces/logs/history/raft-events.ts";
+import { headline, narrate, times } from "../../traces/timeline/narrate.ts";
+import type { Fact, MembersAt, Story, StoryMoment } from "../../traces/timeline/timeline.ts";
+import { storyOfTrace } from "../../traces/timeline/build.ts";
 
 const pageWidth = 80;
 const minEventWidth = 32;

@@ -1,6 +1,6 @@
 /** Compares verdicts with `--expect`, and derives the exit code. */
 
-import type { Result, Verdict } from "../../traces/formats/document.ts";
+import type { Result, Verdict } from "../../traces/schema/documents.ts";
 import { UsageError } from "../usage-error.ts";
 
 export type Expectations = ReadonlyMap<string, Verdict>;

@@ -1,6 +1,6 @@
 /** Formats a report as GitHub Actions annotations. */
 
-import type { Report, Result } from "../../traces/formats/document.ts";
+import type { Report, Result } from "../../traces/schema/documents.ts";
 import { summarizeCheck } from "./assumptions.ts";
 import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
 

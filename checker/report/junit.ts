@@ -1,6 +1,6 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
-import type { Report, Result } from "../../traces/formats/document.ts";
+import type { Report, Result } from "../../traces/schema/documents.ts";
 import { summarizeCheck } from "./assumptions.ts";
 import { isAsExpected } from "./expectations.ts";
 

@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 
-import type { Trace } from "../../traces/formats/document.ts";
-import { documentText, traceFileName, writeWhole } from "../../traces/formats/write.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { documentText, traceFileName, writeWhole } from "../../traces/schema/write.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** A failed write does not throw, so that the command can print its results before it reports the error. */

@@ -2,7 +2,7 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type {
   CellFields,
   CellMatch,
@@ -10,15 +10,15 @@ import type {
   FieldValue,
   SweepAnswer,
   SweepPlan,
-} from "../../traces/formats/sweep-document.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import { safeName } from "../../traces/formats/write.ts";
+} from "../../traces/schema/sweep.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { safeName } from "../../traces/schema/write.ts";
 import { evaluateAll } from "../check/evaluate.ts";
 import { oddsOf } from "../check/odds.ts";
 import { propertiesNamed, readText } from "../check/user-files.ts";
-import { progressRowOf, rowOf } from "../check/row.ts";
-import { limitsOf, traceWriter } from "../check/run.ts";
-import type { LimitOptions, SearchRun } from "../check/run.ts";
+import { progressRowOf, rowOf } from "../check/comparison.ts";
+import { limitsOf, traceWriter } from "../check/search-context.ts";
+import type { LimitOptions, SearchRun } from "../check/search-context.ts";
 import { argumentsOf } from "../check/flags.ts";
 import { flatIn, picked, regimeText, setupOptions, setupForCheck } from "../check/setup.ts";
 import type { FlatOptions, Setup } from "../check/setup.ts";

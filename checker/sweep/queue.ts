@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
 
-import type { SweepAnswer } from "../../traces/formats/sweep-document.ts";
+import type { SweepAnswer } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Job } from "./jobs.ts";
 import { answerIn } from "./store.ts";

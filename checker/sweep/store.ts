@@ -6,9 +6,9 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { SweepAnswer } from "../../traces/formats/sweep-document.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import { writeWhole } from "../../traces/formats/write.ts";
+import type { SweepAnswer } from "../../traces/schema/sweep.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { writeWhole } from "../../traces/schema/write.ts";
 import { valid } from "../usage-error.ts";
 
 export interface Store {

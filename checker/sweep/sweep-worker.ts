@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { noLimits } from "../explore/explore.ts";
-import { progressText, silentRun } from "../check/run.ts";
+import { progressText, silentRun } from "../check/search-context.ts";
 import { answerTo } from "./jobs.ts";
 import type { Job } from "./jobs.ts";
 import type { ThreadData } from "./threads.ts";

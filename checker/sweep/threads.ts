@@ -2,9 +2,9 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { SweepAnswer } from "../../traces/formats/sweep-document.ts";
-import { workerFile } from "../explore/worker-entry.ts";
-import type { SearchRun } from "../check/run.ts";
+import type { SweepAnswer } from "../../traces/schema/sweep.ts";
+import { workerFile } from "./worker-entry.ts";
+import type { SearchRun } from "../check/search-context.ts";
 import { answerTo } from "./jobs.ts";
 import type { AnswerOptions, Job } from "./jobs.ts";
 

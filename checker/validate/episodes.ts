@@ -4,10 +4,10 @@
  */
 
 import { nodeId } from "../../model/raft/node.ts";
-import type { History } from "../../traces/history/history.ts";
-import { momentsOf } from "../../traces/history/moments.ts";
-import { numberIn, textIn, watchedMembers } from "../../traces/validate/lines.ts";
-import type { Awaited, Watched } from "../../traces/validate/lines.ts";
+import type { History } from "../../traces/logs/history/history.ts";
+import { momentsOf } from "../../traces/logs/history/causal-order.ts";
+import { numberIn, textIn, watchedMembers } from "./lines.ts";
+import type { Awaited, Watched } from "./lines.ts";
 
 /** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
 export const electionLineKinds: ReadonlySet<string> = new Set([

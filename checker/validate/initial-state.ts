@@ -6,7 +6,7 @@
 
 import type { StartingMember } from "../../model/cluster/scenarios.ts";
 import { quorumOf } from "../../model/raft/node.ts";
-import { numberIn, textIn } from "../../traces/validate/lines.ts";
+import { numberIn, textIn } from "./lines.ts";
 import { episodeLines } from "./episodes.ts";
 import type { EpisodeMember, LogEpisode, LoggedState } from "./episodes.ts";
 

@@ -1,7 +1,7 @@
 /** The text report of `quorate validate`. */
 
-import { wrapped } from "../../traces/explain/text.ts";
-import type { EpisodeMatch, Trace, Validation } from "../../traces/formats/document.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import type { EpisodeMatch, Trace, Validation } from "../../traces/schema/documents.ts";
 import { networkText } from "../check/network.ts";
 import type { Reproduction } from "./reproduce.ts";
 

@@ -1,15 +1,15 @@
 /** Turns the episodes of a history into traces of the model that print the same log lines. */
 
 import type { Action } from "../../model/cluster/environment.ts";
-import { noFaults, overrideConfig } from "../../model/cluster/regime.ts";
+import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import type { EpisodeMatch, Trace } from "../../traces/formats/document.ts";
-import { same } from "../../traces/formats/parse-json.ts";
+import type { EpisodeMatch, Trace } from "../../traces/schema/documents.ts";
+import { same } from "../../traces/schema/parse-json.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { Machine, MachineStep } from "../../traces/trace/record.ts";
-import type { Awaited } from "../../traces/validate/lines.ts";
-import { machineOf, violationOf } from "../check/machine.ts";
+import type { Awaited } from "./lines.ts";
+import { machineOf, violationOf } from "../check/concretize.ts";
 import { clusterOf } from "../check/setup.ts";
 import type { Setup } from "../check/setup.ts";
 import { propertyNamed } from "../properties/properties.ts";

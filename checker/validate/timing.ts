@@ -7,7 +7,7 @@
  * All times are whole milliseconds.
  */
 
-import type { Awaited } from "../../traces/validate/lines.ts";
+import type { Awaited } from "./lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { Zone } from "./zone.ts";
 

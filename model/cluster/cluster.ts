@@ -24,11 +24,11 @@ import {
 import type { Member } from "./member.ts";
 import { hasHeard } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import { memoizedByObject } from "../memoized.ts";
-import { movesOf, stepsOf } from "./moves.ts";
-import type { AmpleOf, Context, MemberMoves } from "./moves.ts";
+import { memoizedByObject } from "../memoize.ts";
+import { movesOf, stepsOf } from "./transitions.ts";
+import type { AmpleOf, Context, MemberMoves } from "./transitions.ts";
 import { withAnswers } from "./reads.ts";
-import type { Regime } from "./regime.ts";
+import type { Regime } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
 import { changesOf, initialState, rulesBySlot, scenarioIdentities } from "./scenarios.ts";
 import type { Scenario } from "./scenarios.ts";

@@ -1,7 +1,7 @@
 /** The state that members share: the clocks, what the environment may still do, and the counts. */
 
-import { clusterBudgets, readBudgets } from "./regime.ts";
-import type { Budgets, Regime } from "./regime.ts";
+import { clusterBudgets, readBudgets } from "./config.ts";
+import type { Budgets, Regime } from "./config.ts";
 import type { BrokenLink } from "./member.ts";
 import { maxIndex, noIndex } from "../raft/node.ts";
 import type { Change, Index, NodeId } from "../raft/node.ts";

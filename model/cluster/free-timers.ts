@@ -24,11 +24,11 @@ import { noTerm } from "../raft/node.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { Message } from "../raft/message.ts";
 import type { Rules } from "../raft/rules.ts";
-import { memoizedByObject } from "../memoized.ts";
+import { memoizedByObject } from "../memoize.ts";
 import type { Spending } from "./environment.ts";
 import { nodeKey } from "./member.ts";
 import type { Member } from "./member.ts";
-import type { Steps } from "./moves.ts";
+import type { Steps } from "./transitions.ts";
 
 /** A tick that something comes of. */
 export interface FreeTick {

@@ -1,6 +1,6 @@
 /** One member of a cluster: its raft state, its server, and its inbound channels. */
 
-import { maxDelayTicks } from "./regime.ts";
+import { maxDelayTicks } from "./config.ts";
 import type { Message } from "../raft/message.ts";
 import type {
   Ballot,
@@ -16,9 +16,9 @@ import type {
   EntryRun,
   Term,
 } from "../raft/node.ts";
-import { memoizedByObject } from "../memoized.ts";
+import { memoizedByObject } from "../memoize.ts";
 import { noNode } from "../raft/node.ts";
-import type { Regime } from "./regime.ts";
+import type { Regime } from "./config.ts";
 
 /*
  * Numbers for nodes and messages, equal exactly where their keys are. They count up from 0 as they are

@@ -16,7 +16,7 @@ import { noDemand } from "./effect.ts";
 import type { MemberMove } from "./effect.ts";
 import { hasLead } from "./member.ts";
 import type { Member, Reading } from "./member.ts";
-import type { MemberMoves } from "./moves.ts";
+import type { MemberMoves } from "./transitions.ts";
 import { noNode } from "../raft/node.ts";
 import type { Index } from "../raft/node.ts";
 import type { Rules } from "../raft/rules.ts";

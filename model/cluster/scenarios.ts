@@ -16,8 +16,8 @@ import type {
 } from "../raft/node.ts";
 import { memberOf, withLink } from "./member.ts";
 import type { BrokenLink, Member } from "./member.ts";
-import { noFaults } from "./regime.ts";
-import type { Budgets, OperatorStep, Regime } from "./regime.ts";
+import { noFaults } from "./config.ts";
+import type { Budgets, OperatorStep, Regime } from "./config.ts";
 import type { OwnRules, Rules, Settings } from "../raft/rules.ts";
 import { crashed } from "./effect.ts";
 import * as peers from "../raft/progress.ts";

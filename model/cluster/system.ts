@@ -4,8 +4,8 @@ import type { guard, Demand, Environment, SeenEnvironment } from "./environment.
 import type { Member, SeenMember, carries } from "./member.ts";
 import type { hasHeard } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import type { MemberMoves, Steps } from "./moves.ts";
-import type { Regime } from "./regime.ts";
+import type { MemberMoves, Steps } from "./transitions.ts";
+import type { Regime } from "./config.ts";
 import type { Identity } from "./scenarios.ts";
 import type { Rules } from "../raft/rules.ts";
 
@@ -41,7 +41,7 @@ export interface Cluster {
   readonly abstraction: NonNullable<Regime["reductions"]["abstraction"]>;
   /** This cluster without `atRest`, for traces; absent: `atRest` changes nothing. */
   readonly unreduced?: Cluster;
-  /** Applied to each member that a step changes (at-rest.ts). */
+  /** Applied to each member that a step changes (idle-members.ts). */
   readonly atRest: (slot: number, member: Member) => Member;
 }
 

@@ -159,7 +159,7 @@ export const readRules = {
 };
 
 /**
- * Rules of other implementations, for the museum (`checker/museum/exhibits.ts`), which names the
+ * Rules of other implementations, for the museum (`checker/known-bugs/catalog.ts`), which names the
  * sources. The first value of each rule is etcd's, and the default.
  */
 export const otherLibrariesRules = {

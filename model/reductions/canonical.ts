@@ -32,9 +32,9 @@ import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import { noSignature, numberingOf, readsCommit, signing } from "./numbering.ts";
 import type { Numbering } from "./numbering.ts";
-import type { Regime } from "../cluster/regime.ts";
+import type { Regime } from "../cluster/config.ts";
 import type { MemberCanonical, MemberRelabelling } from "../cluster/system.ts";
-import { memoizedByObject, memoizedByText } from "../memoized.ts";
+import { memoizedByObject, memoizedByText } from "../memoize.ts";
 import { sortKeyOf, permutationsOf, renaming, sorting, withoutElapsed } from "./symmetry.ts";
 import type { Classes, SortKey, Permutation } from "./symmetry.ts";
 import type { Rules } from "../raft/rules.ts";
@@ -45,9 +45,9 @@ import {
   rejectsOutdated,
   standingOf,
   withoutOutdated,
-} from "./at-rest.ts";
-import type { Standing } from "./at-rest.ts";
-import type { Settling } from "./settled.ts";
+} from "./idle-members.ts";
+import type { Standing } from "./idle-members.ts";
+import type { Settling } from "./stable-leader.ts";
 
 /** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
 export interface Reductions {

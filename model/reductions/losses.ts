@@ -1,6 +1,6 @@
 /**
  * Once the last possible loss has happened, the stronger reductions for a network without losses apply
- * (ample.ts, at-rest.ts, settled.ts). None depends on how a state was reached, except that settled.ts
+ * (partial-order.ts, idle-members.ts, stable-leader.ts). None depends on how a state was reached, except that stable-leader.ts
  * allows for the losses so far. So a search has one cluster for each number of losses left, and each member
  * records that number. A loss changes it at one member; the canonical form, which sees all members, then
  * changes it at the others.
@@ -8,7 +8,7 @@
 
 import type { Cluster, MemberCanonical, MemberRelabelling } from "../cluster/system.ts";
 import type { Member } from "../cluster/member.ts";
-import { memoizedByText } from "../memoized.ts";
+import { memoizedByText } from "../memoize.ts";
 
 /** Absent: no message has been lost yet. */
 interface Counting extends Member {

@@ -4,7 +4,7 @@ import { noTerm } from "../raft/node.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState, EntryRun } from "../raft/node.ts";
-import { memoizedByObject, memoizedByText } from "../memoized.ts";
+import { memoizedByObject, memoizedByText } from "../memoize.ts";
 import { termAt } from "../raft/log.ts";
 
 /** The positions `first` to `last`, which hold entries of one term. */

@@ -14,7 +14,7 @@
  *
  * This holds for every question about a state, or about one member's step, that names no member. A cycle of
  * representatives may return with its members exchanged, and marks on edges name senders. So this reduction
- * is not for graphs; checker/check/searches.ts refuses it there.
+ * is not for graphs; checker/check/plan.ts refuses it there.
  *
  * The representative has interchangeable members sorted by a cheap key. Members with equal keys stay where
  * they are, so several representatives may stand for the same states. That costs states, never soundness:
@@ -25,11 +25,11 @@ import { noNode, nodeId } from "../raft/node.ts";
 import type { NodeId, NodeState, PendingRead, ReadRequest, Reads } from "../raft/node.ts";
 import { lastIndex } from "../raft/log.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Regime } from "../cluster/regime.ts";
+import type { Regime } from "../cluster/config.ts";
 import { ordered } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Message } from "../raft/message.ts";
-import { memoizedByObject } from "../memoized.ts";
+import { memoizedByObject } from "../memoize.ts";
 
 /** Slots that may be exchanged, a list for each class of two or more. */
 export type Classes = readonly (readonly number[])[];

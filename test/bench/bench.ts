@@ -11,9 +11,9 @@ import { fileURLToPath } from "node:url";
 
 import { explore, noLimits } from "../../checker/explore/explore.ts";
 import type { Property } from "../../checker/explore/system.ts";
-import { boundsOf, knownCounts, knownParameters } from "../searches/toys/rejoin-t-counts.ts";
-import type { Parameters } from "../searches/toys/rejoin-t-counts.ts";
-import { rejoinT } from "../searches/toys/rejoin-t.ts";
+import { boundsOf, knownCounts, knownParameters } from "../checker/searches/toys/rejoin-t-counts.ts";
+import type { Parameters } from "../checker/searches/toys/rejoin-t-counts.ts";
+import { rejoinT } from "../checker/searches/toys/rejoin-t.ts";
 
 const runs = 3;
 

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 
 import { check, odds } from "../../checker/api.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
-import { returning } from "../hashicorp-raft/scenario.ts";
+import { returning } from "../integration/hashicorp-raft/scenario.ts";
 
 const worst = async (property: string, termsAhead: number): Promise<unknown> => {
   const start = { variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick: 3 };
@@ -34,7 +34,7 @@ test("with hashicorp/raft such a return takes two election timeouts on average",
   );
 });
 
-const autopilot = fileURLToPath(new URL("../hashicorp-raft/autopilot.json", import.meta.url));
+const autopilot = fileURLToPath(new URL("../integration/hashicorp-raft/autopilot.json", import.meta.url));
 
 test("a member that autopilot adds again may depose three leaders", async () => {
   const asked = { variant: "hashicorp-raft-1.3", scenario: autopilot };

@@ -15,7 +15,7 @@ import {
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState, Progress } from "../../model/raft/node.ts";
-import { lanRegime, noFaults } from "../../model/cluster/regime.ts";
+import { lanRegime, noFaults } from "../../model/cluster/config.ts";
 
 const peer: Progress = {
   id: nodeId(1),

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { check } from "../../checker/api.ts";
-import type { OperatorStep } from "../../model/cluster/regime.ts";
+import type { OperatorStep } from "../../model/cluster/config.ts";
 
 const dead = { scenario: "replace-dead-member" };
 const alone = { scenario: "replace-member", members: 2, budgets: { crashes: 0 } };

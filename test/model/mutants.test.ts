@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noLimits } from "../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../checker/explore/plain.ts";
-import { reducedSuccessors } from "../searches/plain-search.ts";
+import { canonicalOf, stateKey } from "../../checker/explore/successors.ts";
+import { reducedSuccessors } from "../checker/searches/plain-search.ts";
 import type { Property } from "../../checker/explore/system.ts";
 import { propertyNamed, safetyProperties } from "../../checker/properties/properties.ts";
 import { clusterOf, setupOf } from "../../checker/check/setup.ts";
@@ -16,8 +16,8 @@ import { mutants, variants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { SeenEnvironment } from "../../model/cluster/environment.ts";
 import type { SeenMember } from "../../model/cluster/member.ts";
-import { exploring } from "../searches/exploring.ts";
-import { isDeep, whenDeep } from "../deep.ts";
+import { exploring } from "../checker/searches/exploring.ts";
+import { isDeep, whenDeep } from "../support/deep.ts";
 
 type ClusterProperty = Property<SeenMember, SeenEnvironment>;
 type State = Cluster["initial"][number];

@@ -9,7 +9,7 @@ import { setupOf } from "../../checker/check/setup.ts";
 import { compareReads } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { isDeep, whenDeep } from "../deep.ts";
+import { isDeep, whenDeep } from "../support/deep.ts";
 
 const asked = (
   variant: ModelConfig["variant"],

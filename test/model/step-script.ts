@@ -25,7 +25,7 @@ import { append, termsOf } from "../../model/raft/log.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { step } from "../../model/raft/step.ts";
 import { etcd314, etcd34, otherPrograms } from "../../model/cluster/variants.ts";
-import { logLine } from "../../traces/etcd-lines/log-lines.ts";
+import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
 
 /** The script with what its commands print now. */
 export function rerun(script: string): string {

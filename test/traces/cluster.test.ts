@@ -3,20 +3,20 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { cluster } from "../../model/reductions/reduced.ts";
-import { lanRegime, overrideConfig } from "../../model/cluster/regime.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import { cluster } from "../../model/reductions/compose.ts";
+import { lanRegime, overrideConfig } from "../../model/cluster/config.ts";
+import type { Regime } from "../../model/cluster/config.ts";
 import { scenarios, settingsOf } from "../../model/cluster/scenarios.ts";
 import { variants } from "../../model/cluster/variants.ts";
-import type { Trace } from "../../traces/formats/document.ts";
-import { exportLog, exportMarkdown } from "../../traces/trace/markdown.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
 import type { Machine, MachineStep } from "../../traces/trace/record.ts";
 import { recordTrace, replay } from "../../traces/trace/record.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import { documentText } from "../../traces/formats/write.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { documentText } from "../../traces/schema/write.ts";
 import { machineOf } from "./cluster-machine.ts";
 import { matchesGolden } from "./golden.ts";
-import { isDeep } from "../deep.ts";
+import { isDeep } from "../support/deep.ts";
 
 type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
 

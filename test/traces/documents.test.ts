@@ -10,10 +10,10 @@ import type {
   Odds,
   Report,
   VariantFile,
-} from "../../traces/formats/document.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import type { QuorateDocument } from "../../traces/formats/validate-document.ts";
-import { documentText } from "../../traces/formats/write.ts";
+} from "../../traces/schema/documents.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import type { QuorateDocument } from "../../traces/schema/read.ts";
+import { documentText } from "../../traces/schema/write.ts";
 
 const count = fc.maxSafeNat();
 /** As a key the first of these is refused, which another test shows. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import type { Trace } from "../../traces/formats/document.ts";
-import { exportLog, exportMarkdown } from "../../traces/trace/markdown.ts";
-import { narrate } from "../../traces/trace/narrate.ts";
-import { storyOfTrace } from "../../traces/trace/tell.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
+import { narrate } from "../../traces/timeline/narrate.ts";
+import { storyOfTrace } from "../../traces/timeline/build.ts";
+import { readDocument } from "../../traces/schema/read.ts";
 import { matchesGolden } from "./golden.ts";
 import { lassoTrace, walk, walkTrace } from "./toy-traces.ts";
 

@@ -3,9 +3,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Read } from "../../traces/formats/validate-document.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import { documentText } from "../../traces/formats/write.ts";
+import type { Read } from "../../traces/schema/read.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { documentText } from "../../traces/schema/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
 const formats = [

@@ -3,14 +3,14 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Trace } from "../../traces/formats/document.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
 import type { Machine } from "../../traces/trace/record.ts";
 import { recordTrace, replay } from "../../traces/trace/record.ts";
-import { readDocument } from "../../traces/formats/validate-document.ts";
-import { documentText } from "../../traces/formats/write.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { documentText } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
 import { lassoHeader, lassoPath, lassoTrace, walk, walkTrace } from "./toy-traces.ts";
-import { isDeep } from "../deep.ts";
+import { isDeep } from "../support/deep.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];

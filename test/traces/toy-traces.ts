@@ -1,11 +1,11 @@
 /** Traces of the toy: its endless round as a lasso, and walks through it. */
 
-import { lanRegime } from "../../model/cluster/regime.ts";
+import { lanRegime } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { etcd314 } from "../../model/cluster/variants.ts";
-import type { Trace } from "../../traces/formats/document.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
 import type { MachineState, MachineStep, TraceHeader } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyMachine } from "./toy-machine.ts";

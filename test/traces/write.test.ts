@@ -11,7 +11,7 @@ import {
   safeName,
   traceFileName,
   writeDocument,
-} from "../../traces/formats/write.ts";
+} from "../../traces/schema/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
 function inFolder(run: (folder: string) => void): void {

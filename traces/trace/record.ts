@@ -3,16 +3,16 @@
  * `traces/` runs nothing of the model itself.
  */
 
-import { overrideConfig } from "../../model/cluster/regime.ts";
+import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Action, Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Regime } from "../../model/cluster/regime.ts";
+import type { Regime } from "../../model/cluster/config.ts";
 import type { Identity, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Event } from "../../model/raft/events.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Log, NodeId, Progress, EntryRun } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { logLine } from "../etcd-lines/log-lines.ts";
+import { logLine } from "../logs/etcd/raft-lines.ts";
 import type {
   Changed,
   Changes,
@@ -20,9 +20,9 @@ import type {
   Trace,
   TraceKind,
   TraceStep,
-} from "../formats/document.ts";
-import type { EnvironmentFields, MemberFields, SentMessage } from "../formats/model-schema.ts";
-import { differenceOf, same } from "../formats/parse-json.ts";
+} from "../schema/documents.ts";
+import type { EnvironmentFields, MemberFields, SentMessage } from "../schema/model-schema.ts";
+import { differenceOf, same } from "../schema/parse-json.ts";
 
 /** A system that can be stepped, as far as recording and replaying need it. */
 export interface Machine {

@@ -2,12 +2,12 @@
 
 import { useMemo } from "preact/hooks";
 
-import type { Reign } from "../explain/explanation.ts";
-import { duration } from "../trace/narrate.ts";
-import type { FactKind, Story } from "../trace/story.ts";
-import { runsOf } from "./drawing.tsx";
+import type { Reign } from "../schema/explanation.ts";
+import { duration } from "../timeline/narrate.ts";
+import type { FactKind, Story } from "../timeline/timeline.ts";
+import { runsOf } from "./sequence-diagram.tsx";
 import { stepAt, visible } from "./page-data.ts";
-import { SignIcon, signKinds, termClass, wordOf } from "./signs.tsx";
+import { SignIcon, signKinds, termClass, wordOf } from "./icons.tsx";
 import { timeScale } from "./time-scale.ts";
 import type { AxisBreak, AxisMark, TimeScale } from "./time-scale.ts";
 

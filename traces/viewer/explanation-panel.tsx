@@ -1,12 +1,12 @@
 /** The summary tab for logs: episodes, their causes with evidence, and recommended actions. */
 
-import type { Cause, ExplainedEpisode, Explanation, ModelOdds } from "../explain/explanation.ts";
-import { worstFirst } from "../explain/text.ts";
-import { times } from "../trace/narrate.ts";
-import type { Story } from "../trace/story.ts";
+import type { Cause, ExplainedEpisode, Explanation, ModelOdds } from "../schema/explanation.ts";
+import { worstFirst } from "../logs/diagnosis/render.ts";
+import { times } from "../timeline/narrate.ts";
+import type { Story } from "../timeline/timeline.ts";
 import { visible } from "./page-data.ts";
 import { Facts, stepAddress } from "./shell.tsx";
-import { Legend } from "./signs.tsx";
+import { Legend } from "./icons.tsx";
 
 interface ExplanationProps {
   readonly explanation: Explanation;

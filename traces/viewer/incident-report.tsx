@@ -1,15 +1,15 @@
 /** The front page of the incident report: cause, timelines, verdicts and bounds. It needs no script. */
 
-import type { Explanation } from "../explain/explanation.ts";
-import type { Trace } from "../formats/document.ts";
-import type { History } from "../history/history.ts";
-import { duration, times } from "../trace/narrate.ts";
-import type { FactKind, Story } from "../trace/story.ts";
-import { storyOfLog, storyOfTrace } from "../trace/tell.ts";
+import type { Explanation } from "../schema/explanation.ts";
+import type { Trace } from "../schema/documents.ts";
+import type { History } from "../logs/history/history.ts";
+import { duration, times } from "../timeline/narrate.ts";
+import type { FactKind, Story } from "../timeline/timeline.ts";
+import { storyOfLog, storyOfTrace } from "../timeline/build.ts";
 import { Axis, Bar, MemberStrips, toPercent } from "./chart.tsx";
 import { explainedRun, stepAt, visible } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
-import { SignIcon, wordOf } from "./signs.tsx";
+import { SignIcon, wordOf } from "./icons.tsx";
 import { roundUpInterval, timeText } from "./time-scale.ts";
 import type { AxisMark } from "./time-scale.ts";
 

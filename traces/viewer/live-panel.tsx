@@ -2,10 +2,10 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import type { Trace, TraceStep } from "../formats/document.ts";
-import { times } from "../trace/narrate.ts";
-import { storyOfTrace } from "../trace/tell.ts";
-import type { Story } from "../trace/story.ts";
+import type { Trace, TraceStep } from "../schema/documents.ts";
+import { times } from "../timeline/narrate.ts";
+import { storyOfTrace } from "../timeline/build.ts";
+import type { Story } from "../timeline/timeline.ts";
 import { Tool, numberOf, workerOf } from "./shell.tsx";
 import { visible } from "./page-data.ts";
 

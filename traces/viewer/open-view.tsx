@@ -2,12 +2,12 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-import type { Read } from "../formats/parse-json.ts";
+import type { Read } from "../schema/parse-json.ts";
 import { Facts, Shell, Tool, workerOf } from "./shell.tsx";
 import { visible } from "./page-data.ts";
 import type { Head, RunData } from "./page-data.ts";
 import { RunView } from "./run-view.tsx";
-import { SaveTool } from "./keep.tsx";
+import { SaveTool } from "./export-buttons.tsx";
 
 /** The data embedded in a page: an execution to show, or the file picker with its example log. */
 export type PageData = RunData | OpenData;

@@ -1,17 +1,17 @@
 /** The data that an HTML report embeds, and the header derived from it. */
 
-import type { Explanation } from "../explain/explanation.ts";
-import { sentencesOf } from "../explain/text.ts";
-import type { Trace } from "../formats/document.ts";
-import type { History } from "../history/history.ts";
-import type { Moment } from "../history/moments.ts";
-import { storyOf } from "../history/views.ts";
-import type { LogStory } from "../history/views.ts";
-import { loggedRun } from "../trace/logged-run.ts";
-import type { LoggedRun } from "../trace/logged-run.ts";
-import { times } from "../trace/narrate.ts";
-import type { Story } from "../trace/story.ts";
-import { describeModel, titleOf } from "../trace/tell.ts";
+import type { Explanation } from "../schema/explanation.ts";
+import { sentencesOf } from "../logs/diagnosis/render.ts";
+import type { Trace } from "../schema/documents.ts";
+import type { History } from "../logs/history/history.ts";
+import type { Moment } from "../logs/history/causal-order.ts";
+import { storyOf } from "../logs/history/member-summary.ts";
+import type { LogStory } from "../logs/history/member-summary.ts";
+import { loggedRun } from "../timeline/from-logs.ts";
+import type { LoggedRun } from "../timeline/from-logs.ts";
+import { times } from "../timeline/narrate.ts";
+import type { Story } from "../timeline/timeline.ts";
+import { describeModel, titleOf } from "../timeline/build.ts";
 
 export type RunData =
   | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: Frame }

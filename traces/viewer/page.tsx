@@ -10,11 +10,11 @@ import { deflateRawSync } from "node:zlib";
 import type { Plugin } from "esbuild";
 import { renderToString } from "preact-render-to-string";
 
-import type { Explanation } from "../explain/explanation.ts";
-import type { Trace } from "../formats/document.ts";
-import type { Read } from "../formats/parse-json.ts";
-import { documentText, writeWhole } from "../formats/write.ts";
-import type { History } from "../history/history.ts";
+import type { Explanation } from "../schema/explanation.ts";
+import type { Trace } from "../schema/documents.ts";
+import type { Read } from "../schema/parse-json.ts";
+import { documentText, writeWhole } from "../schema/write.ts";
+import type { History } from "../logs/history/history.ts";
 import type { WorkerName } from "./shell.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
@@ -22,7 +22,7 @@ import { PageView, opening } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
 import { explainedRun, headOf } from "./page-data.ts";
 import type { Frame } from "./page-data.ts";
-import { paletteCss } from "./signs.tsx";
+import { paletteCss } from "./icons.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
 export const tracePage = (trace: Trace, frame?: Frame): Promise<string> =>

@@ -1,11 +1,11 @@
 /** The web worker that parses dropped files: either logs, which it diagnoses, or one trace. */
 
-import { explain } from "../explain/explain.ts";
-import type { Trace } from "../formats/document.ts";
-import { refused } from "../formats/parse-json.ts";
-import type { Read } from "../formats/parse-json.ts";
-import { readLogs } from "../history/read-logs.ts";
-import { storyOfTrace } from "../trace/tell.ts";
+import { explain } from "../logs/diagnosis/explain.ts";
+import type { Trace } from "../schema/documents.ts";
+import { refused } from "../schema/parse-json.ts";
+import type { Read } from "../schema/parse-json.ts";
+import { readLogs } from "../logs/ingest/read-logs.ts";
+import { storyOfTrace } from "../timeline/build.ts";
 import type { NamedFile, ReaderTold } from "./open-view.tsx";
 import { explainedRun } from "./page-data.ts";
 import type { RunData } from "./page-data.ts";

@@ -3,13 +3,13 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { Explanation } from "../explain/explanation.ts";
-import { storyOfLog, storyOfTrace } from "../trace/tell.ts";
-import type { Story } from "../trace/story.ts";
+import type { Explanation } from "../schema/explanation.ts";
+import { storyOfLog, storyOfTrace } from "../timeline/build.ts";
+import type { Story } from "../timeline/timeline.ts";
 import { Shell, Tool, addressedStep, useIsNarrow, useKeys, useStepAddress } from "./shell.tsx";
 import { Chart } from "./chart.tsx";
 import { ExplanationPanel } from "./explanation-panel.tsx";
-import { CopyTool } from "./keep.tsx";
+import { CopyTool } from "./export-buttons.tsx";
 import { LivePanel, livedTrace, useLive } from "./live-panel.tsx";
 import { headOf, stepAt } from "./page-data.ts";
 import type { RunData } from "./page-data.ts";

@@ -1,14 +1,14 @@
 /** The side panel's tabs for the details of a step and for the summary of a trace. */
 
-import type { Trace } from "../formats/document.ts";
-import { times } from "../trace/narrate.ts";
-import type { Fields } from "../history/life.ts";
-import type { Arrow, Story, StoryMoment } from "../trace/story.ts";
-import { describeModel } from "../trace/tell.ts";
-import { download } from "./keep.tsx";
+import type { Trace } from "../schema/documents.ts";
+import { times } from "../timeline/narrate.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import type { Arrow, Story, StoryMoment } from "../timeline/timeline.ts";
+import { describeModel } from "../timeline/build.ts";
+import { download } from "./export-buttons.tsx";
 import { visible } from "./page-data.ts";
 import { Facts, Tool, numberOf, stepAddress } from "./shell.tsx";
-import { Legend, SignIcon, TermChip, signKinds, wordOf } from "./signs.tsx";
+import { Legend, SignIcon, TermChip, signKinds, wordOf } from "./icons.tsx";
 import { PlaceText } from "./timeline.tsx";
 import { Topology } from "./topology.tsx";
 

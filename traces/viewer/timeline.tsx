@@ -2,15 +2,15 @@
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { FactKind, Place, Story } from "../trace/story.ts";
-import { duration, isTold, narrate } from "../trace/narrate.ts";
-import type { Passage } from "../trace/narrate.ts";
+import type { FactKind, Place, Story } from "../timeline/timeline.ts";
+import { duration, isTold, narrate } from "../timeline/narrate.ts";
+import type { Passage } from "../timeline/narrate.ts";
 import { msBefore, pauseMsOf, timeText } from "./time-scale.ts";
-import { Drawing, geometryFor, laneX, lanesOf, lanesWidth } from "./drawing.tsx";
-import type { Geometry } from "./drawing.tsx";
+import { Drawing, geometryFor, laneX, lanesOf, lanesWidth } from "./sequence-diagram.tsx";
+import type { Geometry } from "./sequence-diagram.tsx";
 import { visible } from "./page-data.ts";
 import { addressedStep, stepAddress } from "./shell.tsx";
-import { Chip, TermChip, signsOf } from "./signs.tsx";
+import { Chip, TermChip, signsOf } from "./icons.tsx";
 
 export interface Row extends Passage {
   readonly signs: readonly FactKind[];

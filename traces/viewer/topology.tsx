@@ -1,6 +1,6 @@
 /** Draws the network as a graph when links are broken or a member is partitioned. */
 
-import type { MembersAt } from "../trace/story.ts";
+import type { MembersAt } from "../timeline/timeline.ts";
 import { visible } from "./page-data.ts";
 
 /** Returns true if messages from `from` to `to` are dropped. Either end may record a two-way failure. */

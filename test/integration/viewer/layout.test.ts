@@ -8,9 +8,9 @@ import type { Page } from "playwright-core";
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { tracePage } from "../../../traces/viewer/page.tsx";
-import { closeBrowser, opened } from "../../viewer/browser.ts";
-import { once } from "../../viewer/once.ts";
-import { generateIncidentReport } from "../../viewer/report.ts";
+import { closeBrowser, opened } from "../../traces/viewer/browser.ts";
+import { once } from "../../traces/viewer/once.ts";
+import { generateIncidentReport } from "../../traces/viewer/report.ts";
 
 const report = once(async () => generateIncidentReport());
 

@@ -1,0 +1,172 @@
+/** The rounds of the prompt schedule between canonical states, as a Markov chain. */
+
+import type { Cluster } from "../../../model/cluster/system.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { Interner } from "../../explore/kernel-host.ts";
+import { hasUsableLeader } from "../../properties/invariants.ts";
+import { canReach } from "./distribution.ts";
+import type { Chain, Transition } from "./distribution.ts";
+import { connected, turn } from "./schedule.ts";
+import type { TurnOutcome } from "./schedule.ts";
+
+export interface Rounds {
+  /** The chain in which members tick in this order of slots. `isCut`: some states were not followed. */
+  readonly chain: (order: readonly number[]) => Chain & { readonly isCut: boolean };
+  /** The bounds that canonical forms hit; probabilities are then not exact. */
+  readonly hits: () => readonly string[];
+}
+
+/** Each turn is computed once for all orders. A chain has at most `mostStates` states. */
+export function roundsOf(cluster: Cluster, mostStates: number): Rounds {
+  const states = statesOf(cluster);
+  const numbered = (outcomes: readonly TurnOutcome[]): readonly Transition[] =>
+    outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
+  const turns = new Map<number, readonly Transition[]>();
+  const turnFrom = (state: number, slot: number): readonly Transition[] => {
+    const key = state * cluster.slots + slot;
+    const ways = turns.get(key) ?? numbered(turn(cluster, states.membersOf(state), slot));
+    turns.set(key, ways);
+    return ways;
+  };
+  const [{ parts }] = cluster.initial;
+  const initial = states.numberOf(parts);
+  const begun = numbered(connected(cluster, parts));
+  const stay = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
+  const roundFrom = (state: number, order: readonly number[]): readonly Transition[] =>
+    order.reduce<readonly Transition[]>(
+      (reached, slot) =>
+        merged(reached.flatMap((way) => turnFrom(way.to, slot).map((next) => joined(way, next)))),
+      state === initial ? begun : [{ ...stay, to: state }],
+    );
+  const hasLeader = (state: number): boolean => hasUsableLeader(states.membersOf(state));
+  return {
+    chain: (order) => chainFrom(initial, mostStates, hasLeader, (state) => roundFrom(state, order)),
+    hits: states.hits,
+  };
+}
+
+const joined = (first: Transition, second: Transition): Transition => ({
+  to: second.to,
+  probability: first.probability * second.probability,
+  elections: first.elections + second.elections,
+  campaigns: first.campaigns + second.campaigns,
+  stepDowns: first.stepDowns + second.stepDowns,
+});
+
+/** Outcomes that end in the same state are merged, unless only one has an election. */
+function merged(ways: readonly Transition[]): readonly Transition[] {
+  if (ways.length < 2) return ways;
+  const byEnd = new Map<number, Transition>();
+  for (const way of ways) {
+    const end = way.to * 2 + (way.elections > 0 ? 1 : 0);
+    const other = byEnd.get(end);
+    byEnd.set(end, other === undefined ? way : averaged(other, way));
+  }
+  return [...byEnd.values()];
+}
+
+function averaged(one: Transition, other: Transition): Transition {
+  const probability = one.probability + other.probability;
+  const average = (count: "elections" | "campaigns" | "stepDowns"): number =>
+    (one[count] * one.probability + other[count] * other.probability) / probability;
+  return {
+    to: one.to,
+    probability,
+    elections: average("elections"),
+    campaigns: average("campaigns"),
+    stepDowns: average("stepDowns"),
+  };
+}
+
+/**
+ * The chain of all states that rounds reach. A goal is a stable state: every state reachable from it has a
+ * leader with its quorum, and no round from there on has an election or a deposition. Vain campaigns do not
+ * count, as of a member that cannot reach the leader.
+ */
+function chainFrom(
+  initial: number,
+  mostStates: number,
+  hasLeader: (state: number) => boolean,
+  roundFrom: (state: number) => readonly Transition[],
+): ReturnType<Rounds["chain"]> {
+  const positions = new Map([[initial, 0]]);
+  const states = [initial];
+  const positionOf = (state: number): number => {
+    const found = positions.get(state);
+    if (found !== undefined) return found;
+    positions.set(state, states.length);
+    return states.push(state) - 1;
+  };
+  const transitions: (readonly Transition[])[] = [];
+  for (let at = 0; at < Math.min(states.length, mostStates); at += 1) {
+    const ways = roundFrom(states[at] ?? initial);
+    transitions.push(ways.map((way) => ({ ...way, to: positionOf(way.to) })));
+  }
+  while (transitions.length < states.length) transitions.push([]);
+  const isUnsettled = transitions.map((leaving, at) => {
+    const isDisturbed = leaving.some(({ elections, stepDowns }) => elections + stepDowns > 0);
+    return leaving.length === 0 || isDisturbed || !hasLeader(states[at] ?? initial);
+  });
+  const isGoal = canReach(transitions, isUnsettled).map((reaches) => !reaches);
+  return { initial: 0, transitions, isGoal, isCut: states.length > mostStates };
+}
+
+export interface States {
+  /** Of its canonical form. */
+  readonly numberOf: (members: readonly Member[]) => number;
+  readonly membersOf: (state: number) => readonly Member[];
+  /** The bound that its canonical form hits, and all that any has hit. */
+  readonly hitOf: (members: readonly Member[]) => string | null;
+  readonly hits: () => readonly string[];
+}
+
+/** Canonical states, numbered as they are found. Equal members are the same object, with one number. */
+export function statesOf({ canonical, partKey }: Cluster): States {
+  const members = new Interner(partKey);
+  const states = new Interner((ids: readonly number[]) => ids.join(" "));
+  const hits = new Set<string>();
+  const idOf = byObject((member: Member) => members.idOf(member));
+  const slotOf = ({ node }: Member): number => node.id - 1;
+  const signatureOf = byObject(
+    (member: Member) => canonical?.signature(slotOf(member), member) ?? "",
+  );
+  const relabellings = new Map<string, Relabelling>();
+  const relabellingFor = (given: readonly Member[]): Relabelling => {
+    const signatures = given.map(signatureOf);
+    const key = signatures.join("|");
+    const known = relabellings.get(key);
+    if (known !== undefined) return known;
+    const found = canonical?.relabelling(signatures) ?? null;
+    if (found !== null && found.hit !== null) hits.add(found.hit);
+    const apply =
+      found === null
+        ? (member: Member) => member
+        : (member: Member) => found.apply(slotOf(member), member);
+    const relabelling = { apply: byObject(apply), hit: found?.hit ?? null };
+    relabellings.set(key, relabelling);
+    return relabelling;
+  };
+  return {
+    numberOf: (given) => states.idOf(given.map(relabellingFor(given).apply).map(idOf)),
+    membersOf: (state) => states.valueOf(state).map((id) => members.valueOf(id)),
+    hitOf: (given) => relabellingFor(given).hit,
+    hits: () => [...hits].sort(),
+  };
+}
+
+interface Relabelling {
+  readonly apply: (member: Member) => Member;
+  readonly hit: string | null;
+}
+
+/** Memoized by object. */
+export function byObject<Noun extends object, Value>(
+  compute: (noun: Noun) => Value,
+): (noun: Noun) => Value {
+  const known = new WeakMap<Noun, Value>();
+  return (noun) => {
+    const value = known.get(noun) ?? compute(noun);
+    known.set(noun, value);
+    return value;
+  };
+}

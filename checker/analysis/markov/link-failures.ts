@@ -1,0 +1,270 @@
+/**
+ * How a cluster settles while links stay broken: every execution of the prompt schedule in which members
+ * tick once a round, in an order drawn anew each time.
+ */
+
+import type { Cluster } from "../../../model/cluster/system.ts";
+import { worstCase } from "../worst-case.ts";
+import { flagWhatReaches, flagWhereEdge, sharedComponents } from "../scc.ts";
+import { AnyOrder, settled, turnsOf } from "./random-tick-order.ts";
+import type { IsSettled, Rounds, OrderStart } from "./random-tick-order.ts";
+import { meanOf, quantileOf } from "./distribution.ts";
+import type { Distribution } from "./distribution.ts";
+import { carriesTo, formsOf, timerOf } from "./timer-abstraction.ts";
+import type { Sized, Timer } from "./timer-abstraction.ts";
+import { isClosed } from "../paths.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+
+export interface SettlingTimes {
+  /** The most rounds until the last election, in any execution; null: unknown. */
+  readonly worst: number | "unbounded" | null;
+  /** On average, and in 99 of 100 executions; null: unknown, or some never settle. */
+  readonly mean: number | null;
+  readonly p99: number | null;
+  /** The share of executions that reach a state from which nothing settles. */
+  readonly never: number;
+  readonly states: number;
+  /** Was every state visited, and every step followed? */
+  readonly isWhole: boolean;
+}
+
+/** If there is no worst case, the search for a mean ends after so many states. */
+const statesForMean = 8_000;
+
+export function settlingTimes(
+  sized: Sized,
+  electionTick: number,
+  statesMax: number,
+): SettlingTimes {
+  const cluster = sized(electionTick, "none");
+  const [{ parts }] = cluster.initial;
+  const members = withoutBystanders(parts);
+  const up = [...members.keys()].filter((slot) => members[slot]?.up === true);
+  const forms = formsOf(sized, members);
+  const turns = turnsOf(forms, cluster.slots, cluster.rules);
+  const search = new AnyOrder(
+    forms,
+    turns,
+    settledForms(forms.membersOf, turns.timerAt, cluster.rules),
+    up,
+  );
+  search.begin(forms.formOf(members), startsOf(cluster, electionTick));
+  for (let count = Math.min(statesForMean, statesMax); ; count = Math.min(2 * count, statesMax)) {
+    search.expand(count);
+    const { rounds, isWhole } = search;
+    const worst = worstOf(rounds);
+    if (!isWhole && worst !== "unbounded" && count < statesMax) continue;
+    return {
+      worst,
+      ...timesOf(rounds),
+      states: rounds.graph.states,
+      isWhole: isClosed(rounds.graph),
+    };
+  }
+}
+
+/**
+ * The end of a round in a healthy cluster. Members that ticked after the leader have one tick since its
+ * heartbeat, and the leader has ticked several times since its last quorum check. Each case has its
+ * probability.
+ */
+function startsOf(
+  { initial: [{ parts }], slots }: Cluster,
+  electionTick: number,
+): readonly OrderStart[] {
+  const timers = parts.map(({ node }) => timerOf(node));
+  const leader = parts.findIndex(({ node }) => node.role === "leader");
+  return Array.from({ length: electionTick << slots }, (_, at) => {
+    const [sinceCount, after] = [at >> slots, at & ((1 << slots) - 1)];
+    const isAfter = (slot: number): boolean => (after & (1 << slot)) !== 0;
+    const later = timers.filter((_timer, slot) => isAfter(slot)).length;
+    const orders = factorial(later) * factorial(slots - 1 - later);
+    const elapsedAt = (slot: number): number =>
+      slot === leader ? sinceCount : isAfter(slot) ? 1 : 0;
+    return {
+      timers: timers.map((timer, slot) => ({ ...timer, elapsed: elapsedAt(slot) })),
+      probability: isAfter(leader) ? 0 : orders / factorial(slots) / electionTick,
+    };
+  }).filter(({ probability }) => probability > 0);
+}
+
+const factorial = (of: number): number => (of < 2 ? 1 : of * factorial(of - 1));
+
+function worstOf({ graph, lengths }: Rounds): SettlingTimes["worst"] {
+  const weights = (_edge: number, source: number): number => lengths[source] as number;
+  const found = worstCase(graph, { weights, until: null, endsWith: 0 });
+  if (found.kind === "unbounded") return "unbounded";
+  return isClosed(graph) ? found.worst : null;
+}
+
+/* The distribution: probability moves along the edges, round by round. */
+
+const roundsMax = 10_000;
+const negligible = 1e-12;
+/** A mean is reported only if no more than this share of the executions was cut off. */
+const unseenMost = 1e-3;
+
+function timesOf(rounds: Rounds): Pick<SettlingTimes, "mean" | "p99" | "never"> {
+  const found = distributionOf(rounds);
+  const isSeen = found.truncatedProbability <= unseenMost;
+  return {
+    mean: meanOf(isSeen ? { ...found, truncatedProbability: 0 } : found),
+    p99: quantileOf(found, 0.99),
+    never: found.neverStableProbability,
+  };
+}
+
+function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution {
+  const { states, starts, targets } = graph;
+  const maySettle = whatMaySettle(graph);
+  const span = 1 + lengths.reduce((most, length) => Math.max(most, length), 0);
+  const masses = Array.from({ length: span }, () => new Float64Array(states));
+  const ended: number[] = [];
+  (masses[0] as Float64Array)[0] = 1;
+  let [moving, neverStableProbability, truncatedProbability] = [1, 0, 0];
+  for (let round = 0; round < roundsMax && moving > negligible; round += 1) {
+    const mass = masses[round % span] as Float64Array;
+    for (let state = 0; state < states; state += 1) {
+      const here = mass[state] as number;
+      if (here === 0) continue;
+      mass[state] = 0;
+      const then = round + (lengths[state] as number);
+      const next = masses[then % span] as Float64Array;
+      for (let edge = starts[state] as number; edge < (starts[state + 1] as number); edge += 1) {
+        const to = targets[edge] as number;
+        const part = here * (probabilities[edge] as number);
+        const isOpen = to < states && to !== settled && maySettle[to] === 1;
+        if (isOpen) next[to] = (next[to] as number) + part;
+        else moving -= part;
+        if (to === settled) ended[then] = (ended[then] ?? 0) + part;
+        else if (to >= states) truncatedProbability += part;
+        else if (!isOpen) neverStableProbability += part;
+      }
+    }
+  }
+  const pairs = ended.flatMap((part, ticks): readonly (readonly [number, number])[] => [
+    [ticks, part],
+  ]);
+  return {
+    pairs,
+    neverStableProbability,
+    truncatedProbability: truncatedProbability + Math.max(0, moving),
+  };
+}
+
+/** 1 for each state from which a settled state, or an unfollowed one, can be reached. */
+function whatMaySettle(graph: Rounds["graph"]): Uint8Array {
+  const flags = flagWhereEdge(graph, 0, (_marks, to) => to === settled || to >= graph.states);
+  flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
+  return flags;
+}
+
+/*
+ * Which members could lead while links stay broken, and when a cluster is settled for good.
+ *
+ * With check-quorum, a cluster that starts with equal logs and takes no proposals settles if and only if
+ * some member is linked both ways with a majority:
+ *  - Only if: a member needs answers from a majority to be elected, and to go on leading.
+ *  - If: let h have the latest log of all members that could lead. No other log is later, as the member
+ *    that appended its last entry was elected, so it could lead. Without pre-vote, the timeouts may be such
+ *    that all others expire in one round, those of members that reach h last, and then h's before theirs.
+ *    Then no lease holds, h knows the highest term of all members linked with it, and they elect it. In
+ *    every state this has some probability. With pre-vote nobody disturbs h: see the worst cases of
+ *    `quorate links`.
+ */
+
+/** The slots that are linked both ways with a majority, themselves included. */
+export const couldLead = (members: readonly Member[]): readonly number[] =>
+  members.flatMap((_, slot) =>
+    groupOf(members, slot).length >= quorumOf(members.length) ? [slot] : [],
+  );
+
+/** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
+export function withoutBystanders(members: readonly Member[]): readonly Member[] {
+  const reached = new Set(couldLead(members));
+  for (const from of reached) {
+    for (const to of members.keys()) {
+      if (carriesTo(members, to, from)) reached.add(to);
+    }
+  }
+  return members.map((member, slot) => (reached.has(slot) ? member : { ...member, up: false }));
+}
+
+/**
+ * Is a cluster settled, between two ticks of a prompt network, when no message is in flight? It is if a
+ * leader is linked both ways with a majority, and every member linked with it both ways follows it and will
+ * not time out before its next heartbeat. This lasts for ever:
+ *  - Between two heartbeats a member ticks at most twice, so none of them ever times out, and the leader
+ *    hears from a quorum before each check.
+ *  - Their leases, and the leader's own, ignore vote requests at a higher term, which needs check-quorum.
+ *    So the others never get a majority, and none of them ever leads a higher term.
+ *  - A member that is not linked both ways with the leader cannot answer it, so it cannot tell it of a
+ *    higher term.
+ */
+export function settledForms(
+  membersOf: (form: number) => readonly Member[],
+  timerAt: (code: number) => Timer,
+  { electionTick }: Rules,
+): IsSettled {
+  const known = new Map<number, Leading | null>();
+  const leadingIn = (form: number): Leading | null => {
+    const found = known.get(form);
+    if (found !== undefined) return found;
+    const computed = leadingOf(membersOf(form));
+    known.set(form, computed);
+    return computed;
+  };
+  return (form, codes, ticked) => {
+    const found = leadingIn(form);
+    if (found === null) return false;
+    const { leader, followers, hasHeardQuorum } = found;
+    const timerOf = (slot: number): Timer => timerAt(codes[slot] as number);
+    const hasTicked = (slot: number): number => (ticked >> slot) & 1;
+    const isHeard = hasHeardQuorum || timerOf(leader).elapsed + 1 < electionTick;
+    return (
+      isHeard &&
+      followers.every((slot) => {
+        const { elapsed, timeout } = timerOf(slot);
+        const beforeHeartbeat = 1 - hasTicked(slot) + hasTicked(leader);
+        return elapsed + beforeHeartbeat < timeout;
+      })
+    );
+  };
+}
+
+interface Leading {
+  readonly leader: number;
+  readonly followers: readonly number[];
+  readonly hasHeardQuorum: boolean;
+}
+
+/** The leader of a settled cluster of this form, provided that its members' timers allow it. */
+function leadingOf(members: readonly Member[]): Leading | null {
+  const quorum = quorumOf(members.length);
+  for (const [leader, { up, node }] of members.entries()) {
+    if (!up || node.role !== "leader") continue;
+    const group = groupOf(members, leader);
+    const followers = group.filter((slot) => slot !== leader);
+    const isFollowed = followers.every((slot) => {
+      const other = members[slot]?.node;
+      return other?.role === "follower" && other.lead === node.id && other.term === node.term;
+    });
+    const isLatest = members.every(
+      (other) => other.node.role !== "leader" || other.node.term <= node.term,
+    );
+    if (group.length < quorum || !isFollowed || !isLatest) continue;
+    const heard = node.progress.filter(({ id, recentActive }) => id === node.id || recentActive);
+    return { leader, followers, hasHeardQuorum: heard.length >= quorum };
+  }
+  return null;
+}
+
+/** The members that are linked with this slot both ways, itself included. */
+const groupOf = (members: readonly Member[], slot: number): readonly number[] =>
+  [...members.keys()].filter(
+    (other) =>
+      other === slot || (carriesTo(members, slot, other) && carriesTo(members, other, slot)),
+  );
+
+const quorumOf = (members: number): number => Math.floor(members / 2) + 1;

@@ -1,0 +1,327 @@
+/**
+ * Rounds in which the members tick in an order drawn anew each time, until the cluster is settled.
+ * A state is a form and the members' timers at the end of a round. States that differ only in
+ * which member is which are one, and rounds in which all timers only count are skipped.
+ */
+
+import type { Graph } from "../../explore/graph.ts";
+import { beyond, carried, chanceOf, standInOf, standIns } from "./timer-abstraction.ts";
+import type { Forms, StandIn, Timer } from "./timer-abstraction.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+
+/** State 0 is before the start, and this one stands for all settled states. */
+export const settled = 1;
+/** No state has this number: edges to it lead to states that were not followed. */
+const unknown = 2 ** 31 - 1;
+
+export interface Rounds {
+  readonly graph: Graph;
+  /** By state: how many rounds each of its edges takes. */
+  readonly lengths: readonly number[];
+  /** By edge. */
+  readonly probabilities: readonly number[];
+}
+
+/** The members' timers at the end of a round, with the probability of that. */
+export interface OrderStart {
+  readonly timers: readonly Timer[];
+  readonly probability: number;
+}
+
+/** See link-failures.ts. `codes`: each slot's timer; `ticked`: a bit for each slot that ticked in this round. */
+export type IsSettled = (form: number, codes: readonly number[], ticked: number) => boolean;
+
+/** By state. */
+type Chances = Map<number, number>;
+
+function add(chances: Chances | undefined, state: number, probability: number): void {
+  chances?.set(state, (chances.get(state) ?? 0) + probability);
+}
+
+export class AnyOrder {
+  readonly #forms: Forms;
+  readonly #turns: Turns;
+  readonly #isSettled: IsSettled;
+  /** The slots that are up, and the same as bits. */
+  readonly #slots: readonly number[];
+  readonly #everyone: number;
+  readonly #codes: number[] = [];
+  /** By the slots that have ticked in this round: each packed state in which the cluster may then be. */
+  readonly #within: readonly Chances[];
+  readonly #numbers = new Map<number, number>();
+  readonly #states: number[] = [-1, -1];
+  readonly #starts: number[] = [0];
+  readonly #targets: number[] = [];
+  readonly #lengths: number[] = [];
+  readonly #probabilities: number[] = [];
+
+  constructor(forms: Forms, turns: Turns, isSettled: IsSettled, slots: readonly number[]) {
+    this.#forms = forms;
+    this.#turns = turns;
+    this.#isSettled = isSettled;
+    this.#slots = slots;
+    this.#everyone = slots.reduce((bits, slot) => bits | (1 << slot), 0);
+    this.#within = Array.from({ length: this.#everyone + 1 }, () => new Map<number, number>());
+  }
+
+  get rounds(): Rounds {
+    const starts = Int32Array.from(this.#starts);
+    const targets = Int32Array.from(this.#targets);
+    const marks = new Uint8Array(targets.length);
+    const graph = { states: this.#lengths.length, starts, targets, marks };
+    return { graph, lengths: this.#lengths, probabilities: this.#probabilities };
+  }
+
+  get isWhole(): boolean {
+    return this.#lengths.length === this.#states.length;
+  }
+
+  begin(form: number, starts: readonly OrderStart[]): void {
+    const ends: Chances = new Map();
+    for (const { timers, probability } of starts) {
+      add(ends, this.#ended(form, timers.map(this.#turns.codeOf)), probability);
+    }
+    this.#append(ends, 0);
+    this.#append(new Map(), 0);
+  }
+
+  /** Until so many states are known, or no more follow. */
+  expand(count: number): void {
+    while (!this.isWhole && this.#states.length < count) this.#expandNext();
+  }
+
+  #append(ends: Chances, length: number): void {
+    for (const [to, probability] of ends) {
+      this.#targets.push(to);
+      this.#probabilities.push(probability);
+    }
+    this.#starts.push(this.#targets.length);
+    this.#lengths.push(length);
+  }
+
+  /** The next round in which timers do more than count. */
+  #expandNext(): void {
+    const { unpack, pack, idleTicks, afterIdle } = this.#turns;
+    const codes = this.#codes;
+    const form = unpack(this.#states[this.#lengths.length] as number, codes);
+    const idle = Math.min(
+      ...this.#slots.map((slot) => idleTicks(form, slot, codes[slot] as number)),
+    );
+    for (const slot of this.#slots) {
+      for (let tick = 0; tick < idle; tick += 1) codes[slot] = afterIdle(codes[slot] as number);
+    }
+    const ends: Chances = new Map();
+    this.#within[0]?.set(pack(form, codes), 1);
+    for (const [ticked, here] of this.#within.entries()) {
+      for (const [packed, probability] of here) {
+        if (ticked === this.#everyone) {
+          add(ends, this.#ended(unpack(packed, codes), codes), probability);
+        } else this.#tick(packed, ticked, probability, ends);
+      }
+      here.clear();
+    }
+    this.#append(ends, idle + 1);
+  }
+
+  /**
+   * Each of the remaining slots is equally likely to tick next. States for which the end of the round does
+   * not matter go to `ends`.
+   */
+  #tick(packed: number, ticked: number, probability: number, ends: Chances): void {
+    const { unpack, pack, idleTicks, afterIdle, each } = this.#turns;
+    const codes = this.#codes;
+    const form = unpack(packed, codes);
+    const left = this.#slots.filter((slot) => (ticked & (1 << slot)) === 0);
+    if (left.every((slot) => idleTicks(form, slot, codes[slot] as number) > 0)) {
+      for (const slot of left) codes[slot] = afterIdle(codes[slot] as number);
+      add(this.#within[this.#everyone], pack(form, codes), probability);
+      return;
+    }
+    for (const slot of left) {
+      const after = ticked | (1 << slot);
+      const inRound = after === this.#everyone ? 0 : after;
+      each(form, codes, slot, (next, nextCodes, chance) => {
+        const part = (probability * chance) / left.length;
+        if (next === beyond) add(ends, unknown, part);
+        else if (this.#isSettled(next, nextCodes, inRound)) add(ends, settled, part);
+        else add(this.#within[after], pack(next, nextCodes), part);
+      });
+    }
+  }
+
+  /** The number of a state at the end of a round. */
+  #ended(form: number, codes: readonly number[]): number {
+    if (this.#isSettled(form, codes, 0)) return settled;
+    const { pack } = this.#turns;
+    let least = pack(form, codes);
+    const renamed: number[] = [];
+    for (const { slots, formOf } of this.#forms.renamings) {
+      for (const [slot, to] of slots.entries()) renamed[to] = codes[slot] as number;
+      least = Math.min(least, pack(formOf(form), renamed));
+    }
+    const known = this.#numbers.get(least);
+    if (known !== undefined) return known;
+    this.#numbers.set(least, this.#states.length);
+    return this.#states.push(least) - 1;
+  }
+}
+
+/*
+ * Forms and timers as numbers, and a table of what each tick does to them: the rules run once for each form
+ * and its stand-ins.
+ */
+
+export interface Turns {
+  readonly codeOf: (timer: Timer) => number;
+  readonly timerAt: (code: number) => Timer;
+  /** One number for a form and the timer of each slot. */
+  readonly pack: (form: number, codes: readonly number[]) => number;
+  /** Writes the timers' codes, and returns the form. */
+  readonly unpack: (packed: number, codes: number[]) => number;
+  /** How many ticks of this slot certainly do nothing but count. */
+  readonly idleTicks: (form: number, slot: number, code: number) => number;
+  /** The code after one such tick. */
+  readonly afterIdle: (code: number) => number;
+  /** Each outcome of this slot's tick, with everything that follows from it. */
+  readonly each: (form: number, codes: readonly number[], slot: number, visit: Visit) => void;
+}
+
+/** `codes` is overwritten for the next outcome. */
+type Visit = (form: number, codes: readonly number[], probability: number) => void;
+
+interface Way {
+  readonly form: number;
+  readonly probability: number;
+  /** Per slot: from the code of a timer before to the one after. */
+  readonly after: readonly Int32Array[];
+}
+
+const stands = Object.keys(standIns) as readonly StandIn[];
+const expiring = stands.indexOf("expiring");
+
+export function turnsOf(forms: Forms, slots: number, { electionTick }: Rules): Turns {
+  const { timers, codeOf } = codesOf(electionTick);
+  const standingOf = (ticks: boolean): readonly number[] =>
+    timers.map((timer) => stands.indexOf(standInOf(timer, electionTick, ticks)));
+  const [standing, ticking] = [standingOf(false), standingOf(true)];
+  const chances = timers.map((timer) => chanceOf(timer, electionTick));
+  const idle = timers.map(({ elapsed, timeout }) => timeout - 1 - elapsed);
+  const afterIdle = timers.map((timer, code) =>
+    idle[code] === 0 ? -1 : codeOf({ ...timer, elapsed: timer.elapsed + 1 }),
+  );
+  const waysOf = waysFrom(forms, slots, electionTick, timers, codeOf);
+  const next: number[] = [];
+  return {
+    ...packingOf(slots, timers.length),
+    codeOf,
+    timerAt: (code) => timers[code] as Timer,
+    idleTicks: (form, slot, code) => (forms.leads(form, slot) ? 0 : (idle[code] as number)),
+    afterIdle: (code) => afterIdle[code] as number,
+    each: (form, codes, slot, visit) => {
+      const code = codes[slot] as number;
+      const isLeader = forms.leads(form, slot);
+      if (!isLeader && (idle[code] as number) > 0) {
+        for (let at = 0; at < slots; at += 1) next[at] = codes[at] as number;
+        next[slot] = afterIdle[code] as number;
+        visit(form, next, 1);
+        return;
+      }
+      const expires = isLeader ? 0 : (chances[code] as number);
+      let others = 0;
+      for (let at = 0; at < slots; at += 1) {
+        if (at !== slot) others |= (standing[codes[at] as number] as number) << (2 * at);
+      }
+      for (let fires = 0; fires < 2; fires += 1) {
+        const chance = fires === 1 ? expires : 1 - expires;
+        if (chance === 0) continue;
+        const own = fires === 1 ? expiring : (ticking[code] as number);
+        for (const way of waysOf(form, slot, others | (own << (2 * slot)))) {
+          for (let at = 0; at < slots; at += 1) {
+            next[at] = (way.after[at] as Int32Array)[codes[at] as number] as number;
+          }
+          visit(way.form, next, way.probability * chance);
+        }
+      }
+    },
+  };
+}
+
+const packingOf = (slots: number, codesInAll: number): Pick<Turns, "pack" | "unpack"> => ({
+  pack: (form, codes) => codes.reduce((packed, code) => packed * codesInAll + code, form),
+  unpack: (packed, codes) => {
+    let rest = packed;
+    for (let slot = slots - 1; slot >= 0; slot -= 1) {
+      const before = Math.floor(rest / codesInAll);
+      codes[slot] = rest - before * codesInAll;
+      rest = before;
+    }
+    return rest;
+  },
+});
+
+/** Every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
+function codesOf(
+  electionTick: number,
+): Pick<Turns, "codeOf"> & { readonly timers: readonly Timer[] } {
+  const timers: Timer[] = [];
+  const codes = new Map<number, number>();
+  const keyOf = ({ elapsed, timeout, isOpen }: Timer): number =>
+    (timeout * 2 * electionTick + elapsed) * 2 + (isOpen ? 1 : 0);
+  for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
+    for (let elapsed = 0; elapsed < timeout; elapsed += 1) {
+      for (const isOpen of [false, true]) {
+        codes.set(keyOf({ elapsed, timeout, isOpen }), timers.length);
+        timers.push({ elapsed, timeout, isOpen });
+      }
+    }
+  }
+  return {
+    timers,
+    codeOf: (timer) => {
+      const code = codes.get(keyOf(timer));
+      if (code === undefined) throw new Error(`no timer is like ${JSON.stringify(timer)}`);
+      return code;
+    },
+  };
+}
+
+/** `standCode`: the stand-in of each slot, in two bits each. */
+function waysFrom(
+  forms: Forms,
+  slots: number,
+  electionTick: number,
+  timers: readonly Timer[],
+  codeOf: Turns["codeOf"],
+): (form: number, slot: number, standCode: number) => readonly Way[] {
+  const tables = new Map<string, Int32Array>();
+  const tableOf = (after: Timer, stand: StandIn): Int32Array => {
+    const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${stand}`;
+    const found = tables.get(key);
+    if (found !== undefined) return found;
+    const table = Int32Array.from(timers, (before) => {
+      // A stand-in stands only for some timers.
+      const { elapsed, timeout, isOpen } = carried(after, standIns[stand], before, electionTick);
+      const isOne = elapsed < timeout && timeout >= electionTick && timeout < 2 * electionTick;
+      return isOne ? codeOf({ elapsed, timeout, isOpen }) : -1;
+    });
+    tables.set(key, table);
+    return table;
+  };
+  const known = new Map<number, readonly Way[]>();
+  return (form, slot, standCode) => {
+    const key = (form * slots + slot) * 4 ** slots + standCode;
+    const found = known.get(key);
+    if (found !== undefined) return found;
+    const own = Array.from(
+      { length: slots },
+      (_, at) => stands[(standCode >> (2 * at)) & 3] ?? "young",
+    );
+    const ways = forms.turnOf(form, slot, own).map((turned) => ({
+      form: turned.form,
+      probability: turned.probability,
+      after: turned.timers.map((after, at) => tableOf(after, own[at] ?? "young")),
+    }));
+    known.set(key, ways);
+    return ways;
+  };
+}

@@ -1,0 +1,185 @@
+/**
+ * The prompt schedule. In a round every member ticks once, in a fixed order. After each tick all messages
+ * are delivered, first sent first, before the next member ticks. The environment does nothing, except that
+ * a restarted member's peers connect at once. Only the timeouts are random.
+ */
+
+import type { Cluster } from "../../../model/cluster/system.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { OpenInput } from "../../../model/cluster/transitions.ts";
+import type { Message } from "../../../model/raft/message.ts";
+
+/** One outcome of some steps, and what happened in them. */
+export interface TurnOutcome {
+  readonly members: readonly Member[];
+  readonly probability: number;
+  readonly elections: number;
+  readonly campaigns: number;
+  readonly stepDowns: number;
+}
+
+/** Messages in flight, the first sent first. */
+interface Branch extends TurnOutcome {
+  readonly queue: readonly Message[];
+}
+
+/** One member's tick and everything that follows from it; a member that is down does nothing. */
+export function turn(
+  cluster: Cluster,
+  members: readonly Member[],
+  slot: number,
+): readonly TurnOutcome[] {
+  const start = started(members);
+  if (members[slot]?.up !== true) return [start];
+  return ticked(cluster, start, slot).flatMap((branch) => delivered(cluster, branch));
+}
+
+/**
+ * The ticks that restarted members make up pass now, as their peers connect at once. Then all messages that
+ * this sent are delivered.
+ */
+export function connected(cluster: Cluster, members: readonly Member[]): readonly TurnOutcome[] {
+  let outcomes: readonly TurnOutcome[] = [started(members)];
+  for (const [slot, member] of members.entries()) {
+    const { owedTicks, up, cut } = member;
+    if (!up || cut || owedTicks === 0) continue;
+    let branches = outcomes.map((outcome): Branch => {
+      const node = outcome.members[slot]?.node ?? member.node;
+      return {
+        ...outcome,
+        queue: [],
+        members: outcome.members.with(slot, { ...member, node, owedTicks: 0 }),
+      };
+    });
+    for (let tick = 0; tick < owedTicks; tick += 1) {
+      branches = branches.flatMap((branch) => ticked(cluster, branch, slot));
+    }
+    outcomes = branches.flatMap((branch) => delivered(cluster, branch));
+  }
+  return outcomes;
+}
+
+const started = (members: readonly Member[]): Branch => ({
+  members,
+  probability: 1,
+  elections: 0,
+  campaigns: 0,
+  stepDowns: 0,
+  queue: [],
+});
+
+/** Both outcomes if an open timeout may expire now, but need not. */
+function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch[] {
+  const rules = cluster.bySlot[slot] ?? cluster.rules;
+  const { node } = memberAt(branch, slot);
+  const { role, electionElapsed, timeout, timeoutOpen } = node;
+  const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
+  const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
+  const chanceOf = runsOn ? chanceOfRunning : chanceToRunOut;
+  const chance = isReached ? chanceOf(timeout, rules.electionTick) : 0;
+  const tick = (fires: boolean, probability: number): readonly Branch[] =>
+    probability === 0 ? [] : taken(cluster, branch, slot, { kind: "tick", fires }, probability);
+  return [...tick(true, chance), ...tick(false, 1 - chance)];
+}
+
+/**
+ * The probability that an open timeout expires with the tick that reaches it. etcd draws uniformly from
+ * electionTick … 2·electionTick − 1 at every reset. The model leaves the draw open, and knows only that it
+ * is at least `timeout`. Deciding tick by tick gives the same probabilities:
+ *
+ *  - The rules read a draw only through the question "is it at most the ticks elapsed?", asked at a tick.
+ *    Below the known bound the answer is no, and says nothing new.
+ *  - A uniform draw that is at least b is uniform over b … 2·electionTick − 1. So at the tick that reaches
+ *    b it expires with probability 1/(2·electionTick − b). Multiplied out, every value has probability
+ *    1/electionTick.
+ *  - If the timer restarts without a draw (a heartbeat, a granted vote), the draw stays the same, and so
+ *    does b. The next question is again asked at b.
+ *  - Resets draw independently, and nothing else in the cluster depends on an open draw.
+ */
+export const chanceToRunOut = (timeout: number, electionTick: number): number =>
+  1 / (2 * electionTick - timeout);
+
+/**
+ * The same for a timer that a leader's message does not restart (`Rules.followersTimer`). When the last
+ * message comes, such a timer is anywhere in its run: it has r ticks left with a probability in proportion
+ * to that of a run of r ticks or more. If they are too few, another run follows.
+ */
+export function chanceOfRunning(timeout: number, electionTick: number): number {
+  const runs = Array.from({ length: electionTick }, (_, more) => electionTick + more);
+  const chances = new Map<number, number>();
+  const add = (ticks: number, chance: number): void =>
+    void chances.set(ticks, (chances.get(ticks) ?? 0) + chance);
+  for (let left = 1; left < 2 * electionTick; left += 1) {
+    const chance = runs.filter((run) => run >= left).length;
+    if (left >= electionTick) add(left, chance);
+    else for (const run of runs) add(left + run, chance / electionTick);
+  }
+  const later = [...chances].reduce(
+    (sum, [ticks, chance]) => (ticks >= timeout ? sum + chance : sum),
+    0,
+  );
+  return (chances.get(timeout) ?? 0) / later;
+}
+
+/** A turn never delivers so many messages; if it does, the model has a bug. */
+const mostDeliveries = 100_000;
+
+/** Delivers everything, including what the deliveries send. */
+function delivered(cluster: Cluster, branch: Branch): readonly TurnOutcome[] {
+  const open = [branch];
+  const done: TurnOutcome[] = [];
+  for (let count = 0; count < mostDeliveries; count += 1) {
+    const next = open.pop();
+    if (next === undefined) return done;
+    const [message, ...queue] = next.queue;
+    if (message === undefined) {
+      done.push(next);
+      continue;
+    }
+    const slot = message.to - 1;
+    const receiver = memberAt(next, slot);
+    const isReached = receiver.up && cluster.carries(receiver, message.from, message.to);
+    const rest = { ...next, queue };
+    open.push(
+      ...(isReached ? taken(cluster, rest, slot, { kind: "deliver", message }, 1) : [rest]),
+    );
+  }
+  throw new Error(`${cluster.name}: after a tick, ${mostDeliveries} deliveries have not ended`);
+}
+
+/** Members by result, so that equal ones are the same object. */
+const known = new WeakMap<object, Member>();
+
+/** A step of one member: one outcome, or equally likely ones if timeouts are drawn at the reset. */
+function taken(
+  { steps, carries }: Cluster,
+  branch: Branch,
+  slot: number,
+  input: OpenInput,
+  chance: number,
+): readonly Branch[] {
+  const member = memberAt(branch, slot);
+  const outcomes = steps.outcomes(member.node, input);
+  return outcomes.map(({ result, step }) => {
+    const { node, campaigns, isElected, isDeposed, messages } = result;
+    const after =
+      known.get(result) ??
+      (node === null ? { ...member, up: false, panic: step.panic } : { ...member, node });
+    known.set(result, after);
+    const sent = messages.map(({ message }) => message);
+    return {
+      members: branch.members.with(slot, after),
+      probability: (branch.probability * chance) / outcomes.length,
+      elections: branch.elections + (isElected ? 1 : 0),
+      campaigns: branch.campaigns + campaigns,
+      stepDowns: branch.stepDowns + (isDeposed ? 1 : 0),
+      queue: [...branch.queue, ...sent.filter(({ from, to }) => carries(member, from, to))],
+    };
+  });
+}
+
+function memberAt({ members }: TurnOutcome, slot: number): Member {
+  const member = members[slot];
+  if (member === undefined) throw new Error(`there is no slot ${slot}`);
+  return member;
+}

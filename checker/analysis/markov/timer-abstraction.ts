@@ -1,0 +1,185 @@
+/**
+ * Forms: canonical states of a cluster without the members' election timers, and what a turn does to a form
+ * and to the timers beside it.
+ *
+ * Timers are replaced by stand-ins, so that the rules run once for many timers. They run with an election
+ * timeout of their own, and each stand-in is on the same side of every comparison as the timers that it
+ * stands for. After a turn, a member's ticks are 0 (reset), the stand-in's (unchanged) or one more
+ * (ticked), and nothing else.
+ */
+
+import type { Cluster } from "../../../model/cluster/system.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { byObject, statesOf } from "./chain.ts";
+import { chanceToRunOut, turn } from "./schedule.ts";
+
+/** A member's election timer, as in `NodeState`: while it is open, the timeout is at least `timeout`. */
+export interface Timer {
+  readonly elapsed: number;
+  readonly timeout: number;
+  readonly isOpen: boolean;
+}
+
+interface Turned {
+  /** `beyond`: a bound was hit, so what follows is unknown. */
+  readonly form: number;
+  readonly timers: readonly Timer[];
+  readonly probability: number;
+}
+
+export const beyond = -1;
+
+export interface Forms {
+  readonly formOf: (members: readonly Member[]) => number;
+  readonly membersOf: (form: number) => readonly Member[];
+  readonly leads: (form: number, slot: number) => boolean;
+  /** One member's tick and everything that follows from it, with given stand-ins. */
+  readonly turnOf: (form: number, slot: number, stands: readonly StandIn[]) => readonly Turned[];
+  readonly renamings: readonly Renaming[];
+}
+
+/** A renaming of members that keeps the links as they are: a form and the renamed form behave alike. */
+interface Renaming {
+  /** The slot to which each slot moves. */
+  readonly slots: readonly number[];
+  readonly formOf: (form: number) => number;
+}
+
+/** The election timeout while stand-ins are used; the other numbers here are above or below it. */
+const standingTick = 8;
+const fresh: Timer = { elapsed: 0, timeout: standingTick, isOpen: true };
+export const standIns = {
+  /** Below the election timeout, also after one more tick. */
+  young: { elapsed: 3, timeout: 13, isOpen: true },
+  /** Its next tick reaches the election timeout, but not its own. */
+  due: { elapsed: 7, timeout: 13, isOpen: true },
+  /** Beyond the election timeout, but not at its own. */
+  old: { elapsed: 9, timeout: 13, isOpen: true },
+  /** Its next tick reaches its own timeout, and it campaigns. */
+  expiring: { elapsed: 10, timeout: 11, isOpen: false },
+} as const;
+export type StandIn = keyof typeof standIns;
+
+/** The cluster with this election timeout, with or without renamings. */
+export type Sized = (electionTick: number, symmetry: "none" | "members") => Cluster;
+
+/** `first`: the members at the start; those that are down stay down. */
+export function formsOf(sized: Sized, first: readonly Member[]): Forms {
+  const cluster = sized(standingTick, "none");
+  const states = statesOf(cluster);
+  const formOf = (members: readonly Member[]): number => states.numberOf(members.map(atRest));
+  const leaders: (readonly boolean[])[] = [];
+  const leadersIn = (form: number): readonly boolean[] =>
+    (leaders[form] ??= states.membersOf(form).map(({ up, node }) => up && node.role === "leader"));
+  return {
+    formOf,
+    membersOf: states.membersOf,
+    leads: (form, slot) => leadersIn(form)[slot] === true,
+    renamings: renamingsOf(sized(standingTick, "members"), first, formOf, states.membersOf),
+    turnOf: (form, slot, stands) => {
+      const begun = states
+        .membersOf(form)
+        .map((member, at) => begunAs[stands[at] ?? "young"](member));
+      return turn(cluster, begun, slot).map(({ members, probability }) => ({
+        form: states.hitOf(members.map(atRest)) === null ? formOf(members) : beyond,
+        timers: members.map(({ node }) => timerOf(node)),
+        probability,
+      }));
+    },
+  };
+}
+
+/** No message is in flight, so nobody waits for votes any more. */
+const atRest = byObject((member: Member): Member => {
+  const { node, ...others } = withTimer(member, fresh);
+  return { ...others, node: { ...node, votes: [] } };
+});
+
+const beginning = (timer: Timer): ((member: Member) => Member) =>
+  byObject((member) => withTimer(member, timer));
+
+const begunAs: Readonly<Record<StandIn, (member: Member) => Member>> = {
+  young: beginning(standIns.young),
+  due: beginning(standIns.due),
+  old: beginning(standIns.old),
+  expiring: beginning(standIns.expiring),
+};
+
+function renamingsOf(
+  { canonical }: Cluster,
+  first: readonly Member[],
+  formOf: Forms["formOf"],
+  membersOf: Forms["membersOf"],
+): readonly Renaming[] {
+  const all = [...first.keys()];
+  return (canonical?.symmetries ?? []).flatMap(({ slots, apply }) => {
+    const isKept = (from: number): boolean => {
+      const named = slots?.[from] ?? from;
+      const isUp = first[from]?.up === true;
+      const carries = (to: number): boolean =>
+        carriesTo(first, from, to) === carriesTo(first, named, slots?.[to] ?? to);
+      return (isUp || named === from) && all.every(carries);
+    };
+    if (slots === undefined || !all.every(isKept)) return [];
+    const renamedAt = all.map((slot) => byObject((member: Member) => apply(slot, member).node));
+    // A link is kept at one of its ends, so this stays with the slot.
+    const renamed = (members: readonly Member[]): readonly Member[] =>
+      members.map((member, to) => {
+        const from = slots.indexOf(to);
+        const node = renamedAt[from]?.(members[from] ?? member) ?? member.node;
+        return member.up ? { ...member, node } : member;
+      });
+    const known: number[] = [];
+    return [{ slots, formOf: (form) => (known[form] ??= formOf(renamed(membersOf(form)))) }];
+  });
+}
+
+/** The probability that the timeout of a member that does not lead expires with its next tick. */
+export function chanceOf({ elapsed, timeout, isOpen }: Timer, electionTick: number): number {
+  if (elapsed + 1 < timeout) return 0;
+  return isOpen ? chanceToRunOut(timeout, electionTick) : 1;
+}
+
+/** For the member that ticks, the ticks after its tick count; for the others, the present ones. */
+export function standInOf({ elapsed }: Timer, electionTick: number, ticks: boolean): StandIn {
+  if (elapsed >= electionTick) return "old";
+  return ticks && elapsed + 1 >= electionTick ? "due" : "young";
+}
+
+/** What happened to the stand-in also happens to the timer. */
+export function carried(after: Timer, stoodIn: Timer, before: Timer, electionTick: number): Timer {
+  const elapsed = after.elapsed === 0 ? 0 : before.elapsed + after.elapsed - stoodIn.elapsed;
+  if (after.timeout === standingTick) return atLeast(electionTick, elapsed, electionTick);
+  const isKnown = !after.isOpen;
+  if (isKnown) return { elapsed, timeout: before.elapsed + 1, isOpen: false };
+  // A tick that reaches the timeout without ending it shows that the draw was a longer one.
+  const isSurvived = before.isOpen && elapsed > 0 && elapsed >= before.timeout;
+  return isSurvived ? atLeast(elapsed + 1, elapsed, electionTick) : { ...before, elapsed };
+}
+
+const atLeast = (timeout: number, elapsed: number, electionTick: number): Timer => ({
+  elapsed,
+  timeout,
+  isOpen: timeout < 2 * electionTick - 1,
+});
+
+export const timerOf = ({ electionElapsed, timeout, timeoutOpen }: Member["node"]): Timer => ({
+  elapsed: electionElapsed,
+  timeout,
+  isOpen: timeoutOpen,
+});
+
+const withTimer = (member: Member, { elapsed, timeout, isOpen }: Timer): Member => ({
+  ...member,
+  node: { ...member.node, electionElapsed: elapsed, timeout, timeoutOpen: isOpen },
+});
+
+/** Does a message from one slot reach another? */
+export function carriesTo(members: readonly Member[], from: number, to: number): boolean {
+  const [sender, receiver] = [members[from], members[to]];
+  if (sender === undefined || receiver === undefined || !sender.up || !receiver.up) return false;
+  const isCut = sender.broken?.some((link) => link.to === receiver.node.id) === true;
+  const isDeaf =
+    receiver.broken?.some((link) => link.to === sender.node.id && !link.oneWay) === true;
+  return !isCut && !isDeaf;
+}

@@ -1,0 +1,209 @@
+/** A cluster as the machine on which traces are recorded and replayed, and real steps along found paths. */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
+
+import type { Regime } from "../../model/cluster/config.ts";
+import { cluster } from "../../model/reductions/compose.ts";
+import type { Cluster } from "../../model/cluster/system.ts";
+import type { MemberMove } from "../../model/cluster/effect.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import { settingsOf } from "../../model/cluster/scenarios.ts";
+import type { Identity } from "../../model/cluster/scenarios.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { same } from "../../traces/schema/parse-json.ts";
+import type { Machine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import { canonicalOf, plainSuccessors, relabelled, stateKey } from "../explore/successors.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+
+const digitsOfHash = 12;
+
+/** Without reductions: a replay may take any step that the model allows. */
+export function machineOf(cluster: Cluster): Machine {
+  return {
+    members: cluster.members,
+    initial: cluster.initial[0],
+    successors: (state) => stepsFrom(cluster, state).map(({ step }) => step),
+    refusals: (state) => plainSuccessors(cluster, state).refused,
+    hashOf: (state) =>
+      bytesToHex(sha256(utf8ToBytes(stateKey(cluster, state)))).slice(0, digitsOfHash),
+    canonicalKey: (state) => stateKey(cluster, canonicalOf(cluster, withoutDead(cluster, state))),
+  };
+}
+
+/**
+ * Terms and logs leave those of a member behind that never comes back. Nobody reads them, so they are as
+ * those of a member that is up: otherwise an endless election would return to no earlier state.
+ */
+function withoutDead(cluster: Cluster, { parts, shared }: MachineState): MachineState {
+  const alive = parts.find(({ up }) => up);
+  const isDead = (part: Member, slot: number): boolean =>
+    !part.up && cluster.moves(slot, part).moves.length === 0;
+  if (alive === undefined || !parts.some(isDead)) return { parts, shared };
+  const { term, commit, log } = alive.node;
+  const buried = (part: Member): Member => ({ ...part, node: { ...part.node, term, commit, log } });
+  return { parts: parts.map((part, slot) => (isDead(part, slot) ? buried(part) : part)), shared };
+}
+
+interface MarkedStep {
+  readonly step: MachineStep;
+  readonly marks: number;
+}
+
+export const stepsFrom = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
+  plainSuccessors(cluster, state).steps.map(({ move, marks, after }) => {
+    // A cluster's moves are its members' moves, which carry what the rules did besides.
+    const { action, events, sent } = move as MemberMove;
+    return { step: { action, events, sent, after }, marks };
+  });
+
+/** Why a step, or the state after it, violates a property; null: it does not. */
+export function violationOf(
+  cluster: Cluster,
+  { checkState, checkTransition }: ClusterProperty,
+  before: MachineState,
+  after: MachineState,
+): string | null {
+  const parts = after.parts.map((part, slot) => cluster.observe(slot, part));
+  const byState = checkState?.({ parts, shared: cluster.observeShared(after.shared) }) ?? null;
+  if (byState !== null || checkTransition === null) return byState;
+  for (const [slot, seen] of parts.entries()) {
+    const earlier = before.parts[slot];
+    if (earlier === undefined || earlier === after.parts[slot]) continue;
+    const reason = checkTransition(cluster.observe(slot, earlier), seen);
+    if (reason !== null) return reason;
+  }
+  return null;
+}
+
+/** Replaces numbers by names in a property's reason: "member 2 has" becomes "mn-1 has". */
+export const inNames = (text: string, members: readonly Identity[]): string =>
+  text.replaceAll(
+    /\bmember (\d+)\b/g,
+    (whole, number: string) => members.find(({ node }) => node === Number(number))?.name ?? whole,
+  );
+
+type IsWanted = (before: MachineState, after: MachineState) => boolean;
+
+/**
+ * The real steps, with real terms, positions and members, along the states of a search (without the initial
+ * one). Each of those stands for states that differ only by a relabelling, so a real step always exists;
+ * null: there is none, as the search met far gaps (canonical.ts), and different states counted as one.
+ * `isLast`: a condition on the last step.
+ */
+export function walk(
+  cluster: Cluster,
+  states: readonly MachineState[],
+  isLast: IsWanted = () => true,
+): readonly MachineStep[] | null {
+  const taken: MachineStep[] = [];
+  let state: MachineState = cluster.initial[0];
+  for (const [at, to] of states.entries()) {
+    const from = state;
+    const isArrival = standsFor(cluster, to);
+    const isWanted: IsWanted = at === states.length - 1 ? isLast : () => true;
+    const found = stepsFrom(cluster, from).find(
+      ({ step: { after } }) => isArrival(after) && isWanted(from, after),
+    );
+    if (found === undefined) return null;
+    taken.push(found.step);
+    state = found.step.after;
+  }
+  return taken;
+}
+
+/** An edge of a graph: its target and marks. */
+export interface PathEdge {
+  readonly to: MachineState;
+  readonly marks: number;
+}
+
+/**
+ * For each edge of a path, the real steps. Its states may also stand for others that progress cannot tell
+ * apart, so their successors need not match. But both states have the same steps in the same order, and the
+ * position of a step finds the real one. Ample deliveries follow that an edge makes at once (idle-members.ts).
+ * null: as in `walk`.
+ */
+export function walkGraph(
+  cluster: Cluster,
+  edges: readonly PathEdge[],
+): readonly (readonly MachineStep[])[] | null {
+  const real = cluster.unreduced ?? cluster;
+  let state: MachineState = cluster.initial[0];
+  let kept = canonicalOf(cluster, state);
+  const walked: MachineStep[][] = [];
+  for (const { to, marks } of edges) {
+    const target = stateKey(cluster, to);
+    const isArrival = ({ after }: MachineStep): boolean =>
+      stateKey(cluster, canonicalOf(cluster, after)) === target;
+    const taken: MachineStep[] = [];
+    let at = stepsFrom(cluster, kept).findIndex(
+      (one) => one.marks === marks && isArrival(one.step),
+    );
+    while (at !== -1) {
+      const [found, alike] = [stepsFrom(real, state)[at], stepsFrom(real, kept)[at]];
+      if (found === undefined || alike === undefined) break;
+      taken.push(found.step);
+      [state, kept] = [found.step.after, alike.step.after];
+      at = real === cluster ? -1 : freeDelivery(real, kept);
+    }
+    if (taken.length === 0 || at !== -1) return null;
+    kept = to;
+    walked.push(taken);
+  }
+  return walked;
+}
+
+/** The position among all steps of an ample one that sends nothing and needs no guard; -1: none. */
+function freeDelivery(cluster: Cluster, state: MachineState): number {
+  const free = state.parts.flatMap((part, slot) => {
+    const { moves, ample } = cluster.moves(slot, part);
+    const move = ample === null ? undefined : moves[ample];
+    return move !== undefined && move.demand === null && move.messages.length === 0
+      ? [move.action]
+      : [];
+  });
+  return stepsFrom(cluster, state).findIndex(({ step }) => same(step.action, free[0]));
+}
+
+/**
+ * Does this canonical state stand for a given state? Members with equal sort keys may stand in another
+ * order (symmetry.ts), so every renaming is tried, unless the signatures rule them all out.
+ */
+function standsFor(cluster: Cluster, canonical: MachineState): (state: MachineState) => boolean {
+  const target = stateKey(cluster, canonical);
+  const targetSignatures = sortedSignatures(cluster, canonical);
+  const symmetries = cluster.canonical?.symmetries ?? [];
+  return (state) => {
+    const form = canonicalOf(cluster, state);
+    if (stateKey(cluster, form) === target) return true;
+    if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
+      return false;
+    return symmetries.some((renaming) => {
+      const renamed = canonicalOf(cluster, relabelled(state, renaming));
+      return stateKey(cluster, renamed) === target;
+    });
+  };
+}
+
+function sortedSignatures({ canonical }: Cluster, { parts }: MachineState): string {
+  const signatures = parts.map((part, slot) => canonical?.signature(slot, part) ?? "");
+  return JSON.stringify(signatures.sort());
+}
+
+/** What a trace says about its machine. */
+export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
+
+export const clusterIn = ({
+  variant,
+  rules,
+  scenarioSettings,
+  network,
+  bounds,
+  reductions,
+}: TraceSetup): Cluster =>
+  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, {
+    network,
+    bounds,
+    reductions,
+  });

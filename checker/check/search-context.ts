@@ -1,0 +1,183 @@
+/** What all searches of a command share: limits, clock, progress, interrupts, and where traces go. */
+
+import { totalmem } from "node:os";
+import { join } from "node:path";
+import { getHeapStatistics } from "node:v8";
+
+import type { Trace, Verdict } from "../../traces/schema/documents.ts";
+import { traceFileName, writeDocument } from "../../traces/schema/write.ts";
+import type { Limits, SearchProgress } from "../explore/explore.ts";
+import { valid } from "../usage-error.ts";
+
+export interface SearchRun {
+  readonly limits: Limits;
+  /** When the time of its searches began (`nowMs`); absent: it begins with the next question. */
+  readonly startMs?: number;
+  readonly progress: ProgressLine;
+  readonly nowMs: () => number;
+  readonly isInterrupted: () => boolean;
+  /** Called for each violation while the search goes on. */
+  readonly onViolation?: (property: string, depth: number) => void;
+}
+
+export interface LimitOptions {
+  readonly maxStates?: number;
+  readonly maxSeconds?: number;
+}
+
+/** A search stops before it fills the machine's memory. */
+const memoryShare = 0.5;
+
+/** Bytes of the machine, or of its container if that has fewer. */
+function memory(): number {
+  const granted = process.constrainedMemory();
+  return granted > 0 ? Math.min(granted, totalmem()) : totalmem();
+}
+
+export const limitsOf = ({ maxStates, maxSeconds }: LimitOptions): Limits => ({
+  statesMax: maxStates ?? Infinity,
+  secondsMax: maxSeconds ?? Infinity,
+  bytesMax: memory() * memoryShare,
+  isHeapFull,
+});
+
+/** Of the heap's limit, new objects have this much for themselves. */
+const youngBytes = 48 * 2 ** 20;
+
+/**
+ * V8 collects garbage before the heap reaches the middle between what was left last time and the limit. So a
+ * heap that is so full holds little else.
+ */
+const heapShare = 0.85;
+
+function isHeapFull(): boolean {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return used > heapShare * (limit - youngBytes);
+}
+
+/**
+ * Progress on standard error: one line that changes on a terminal, otherwise a new line every few seconds.
+ */
+export interface ProgressLine {
+  readonly show: (label: string, now: SearchProgress) => void;
+  /** Shows a phase without numbers, such as an analysis. */
+  readonly note: (text: string) => void;
+  /** Prints a line that stays. */
+  readonly say: (text: string) => void;
+  /** Clears the line. */
+  readonly done: () => void;
+}
+
+const nothing = (): void => undefined;
+export const silent: ProgressLine = { show: nothing, note: nothing, say: nothing, done: nothing };
+
+/** The run with its time begun, unless it has. */
+export const begun = (run: SearchRun): SearchRun => ({ startMs: run.nowMs(), ...run });
+
+/** The limits of what begins now, if so many searches are to share the time that is left. */
+export function limitsLeft({ limits, startMs, nowMs }: SearchRun, count = 1): Limits {
+  const elapsedMs = startMs === undefined ? 0 : nowMs() - startMs;
+  return { ...limits, secondsMax: Math.max(0, limits.secondsMax - elapsedMs / 1000) / count };
+}
+
+/** The run of the next of `count` searches, with its share of the time. */
+export const nextOf = (count: number, run: SearchRun): SearchRun => ({
+  ...run,
+  startMs: run.nowMs(),
+  limits: limitsLeft(run, count),
+});
+
+/** Without progress or interrupts. */
+export const silentRun = (limits: Limits): SearchRun => ({
+  limits,
+  progress: silent,
+  nowMs: () => performance.now(),
+  isInterrupted: () => false,
+});
+
+const msBetweenPlainLines = 5000;
+
+export function progressLine(isQuiet: boolean): ProgressLine {
+  if (isQuiet) return silent;
+  const stream = process.stderr;
+  let lastMs = performance.now();
+  let isShown = false;
+  const note = (text: string): void => {
+    if (stream.isTTY) {
+      stream.write(`\r\u001b[2K${text.slice(0, Math.max(20, (stream.columns || 100) - 1))}`);
+      isShown = true;
+    } else if (performance.now() - lastMs >= msBetweenPlainLines) {
+      stream.write(`${text}\n`);
+      lastMs = performance.now();
+    }
+  };
+  const done = (): void => {
+    if (isShown) stream.write("\r\u001b[2K");
+    isShown = false;
+  };
+  return {
+    show: (label, now) => note(`${label}: ${progressText(now)}`),
+    note,
+    say: (text) => {
+      done();
+      stream.write(`${text}\n`);
+    },
+    done,
+  };
+}
+
+export function progressText({
+  states,
+  statesPerSecond,
+  depth,
+  frontier,
+  bytes,
+}: SearchProgress): string {
+  const grouped = (value: number): string => Math.round(value).toLocaleString("en");
+  return (
+    `${grouped(states)} states, ${grouped(statesPerSecond)}/s, depth ${depth}, ` +
+    `queue ${grouped(frontier)}, ${Math.round(bytes / 2 ** 20)} MiB`
+  );
+}
+
+/** npm and tsx repeat Ctrl-C, so one press arrives several times within this time. */
+const msOfOneInterrupt = 500;
+
+/**
+ * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the
+ * command prints what is known. The second one ends the process.
+ */
+export async function watched<Result>(
+  options: LimitOptions & { readonly quiet: boolean },
+  search: (run: SearchRun, signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const progress = progressLine(options.quiet);
+  const interrupt = new AbortController();
+  const { signal } = interrupt;
+  let firstMs = Infinity;
+  const onSignal = (): void => {
+    if (performance.now() - firstMs > msOfOneInterrupt) process.exit(130);
+    firstMs = Math.min(firstMs, performance.now());
+    interrupt.abort();
+  };
+  const names = ["SIGINT", "SIGTERM"] as const;
+  for (const name of names) process.on(name, onSignal);
+  try {
+    const run = { ...silentRun(limitsOf(options)), progress, isInterrupted: () => signal.aborted };
+    return await search(run, signal);
+  } finally {
+    progress.done();
+    for (const name of names) process.off(name, onSignal);
+  }
+}
+
+/** Writes a trace and returns its file name; null: it was not written. */
+export type WriteTrace = (trace: Trace, verdict?: Verdict) => string | null;
+
+/** `below`: a folder within `folder`, which also begins the returned names. */
+export const traceWriter =
+  (folder: string, below = ""): WriteTrace =>
+  (trace) => {
+    valid(writeDocument(join(folder, below), traceFileName(trace), trace));
+    return join(below, traceFileName(trace));
+  };

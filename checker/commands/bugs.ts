@@ -1,0 +1,343 @@
+/** `quorate bugs`: public bugs of Raft implementations, each shown with its bug and with its fix. */
+
+import { join } from "node:path";
+
+import type { Variant } from "../../model/cluster/variants.ts";
+import type { Exploration, Report, Result, Trace } from "../../traces/schema/documents.ts";
+import { unknownName } from "../../traces/schema/parse-json.ts";
+import { traceFileName, writeDocument, writeWhole } from "../../traces/schema/write.ts";
+import type { ExhibitOnPage } from "../../traces/viewer/page.tsx";
+import type { Frame } from "../../traces/viewer/page-data.ts";
+import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { exhibits } from "../known-bugs/catalog.ts";
+import type { Exhibit } from "../known-bugs/catalog.ts";
+import { evaluateAll } from "../check/evaluate.ts";
+import { propertiesNamed } from "../check/user-files.ts";
+import { watched } from "../check/search-context.ts";
+import type { SearchRun } from "../check/search-context.ts";
+import { setupOf, variantNamed } from "../check/setup.ts";
+import type { Setup } from "../check/setup.ts";
+import { terminalTable } from "../report/table.ts";
+import { UsageError, commandHint, valid } from "../usage-error.ts";
+
+export interface MuseumOptions {
+  /** Rules to hold against every exhibit, by name or as a file. */
+  readonly variant?: string;
+  readonly out?: string;
+  readonly format: "text" | "json";
+  readonly quiet: boolean;
+}
+
+/** One exhibit under one set of rules. */
+export interface ShownExhibit {
+  readonly exhibit: Exhibit;
+  readonly result: Result;
+  /** The worst case of ticks until there is a stable leader; null: not asked, or none. */
+  readonly ticks: number | null;
+  /** The best trace for the result: a cycle if there is one, or a fix's longest way to a stable leader. */
+  readonly trace: Trace | null;
+  readonly explorations: readonly Exploration[];
+}
+
+const secondsMax = 120;
+
+/**
+ * 0: every bug is shown and every fix proved, or the variant has none of the bugs; 1: not so; 3: a search
+ * was cut.
+ */
+export async function museum(
+  name: string | undefined,
+  { variant, out: folder, format, quiet }: MuseumOptions,
+  out: (text: string) => void,
+): Promise<number> {
+  const asked = name === undefined ? exhibits : [exhibitNamed(name)];
+  const own = variant === undefined ? null : variantNamed(variant);
+  const found: ShownExhibit[] = [];
+  const missing: Exhibit[] = [];
+  await watched({ quiet, maxSeconds: secondsMax }, async (run) => {
+    for (const exhibit of asked) {
+      for (const rules of own === null ? variantsOf(exhibit) : [own]) {
+        if (!run.isInterrupted()) found.push(await show(exhibit, rules, run));
+        else if (!missing.includes(exhibit)) missing.push(exhibit);
+      }
+    }
+  });
+  const written = folder === undefined ? found : await writeAll(found, missing, folder, own);
+  if (format === "json") out(JSON.stringify(reportOf(written), null, 1));
+  else out(textOf(written, own, { missing, isWhole: name !== undefined, folder }));
+  return missing.length > 0 ? 3 : exitCodeOf(written, own !== null);
+}
+
+function exhibitNamed(name: string): Exhibit {
+  const found = exhibits.find((exhibit) => exhibit.name === name);
+  if (found !== undefined) return found;
+  throw new UsageError(
+    unknownName(
+      "known bug",
+      name,
+      exhibits.map((exhibit) => exhibit.name),
+    ),
+  );
+}
+
+const curedName = ({ name }: Exhibit): string => `${name}+fix`;
+
+/** The rules with the bug, then those with the fix, if there is one. */
+export function variantsOf(exhibit: Exhibit): readonly Variant[] {
+  const rules = { ...variantNamed(exhibit.extends).rules, ...exhibit.rules };
+  const withBug = {
+    name: exhibit.name,
+    description: exhibit.description,
+    rules: { ...rules, ...exhibit.bug },
+  };
+  const cured = {
+    name: curedName(exhibit),
+    description: exhibit.fixDescription,
+    rules: { ...rules, ...exhibit.fix },
+  };
+  return (exhibit.fix === null ? [withBug] : [withBug, cured]).map((one) => ({
+    ...one,
+    caughtBy: null,
+  }));
+}
+
+function setupFor({ name, description, start, regime }: Exhibit, variant: Variant): Setup {
+  const header = {
+    format: "quorate-scenario",
+    version: 2,
+    name,
+    description,
+    extends: "rejoin",
+  } as const;
+  return setupOf(variant, {
+    scenario: typeof start === "string" ? start : { ...header, ...start },
+    electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
+    regime: { delay: "sync", ...regime },
+  });
+}
+
+/** Also asks for a cycle, which shows best that nothing can help, and for the time that a fix takes. */
+export async function show(
+  exhibit: Exhibit,
+  variant: Variant,
+  run: SearchRun,
+): Promise<ShownExhibit> {
+  const { property } = exhibit;
+  const { progress } = propertiesNamed([property]);
+  const also =
+    progress.length === 0
+      ? []
+      : ["EventuallyStableLeader", "TimeToStableLeader"].filter((name) => name !== property);
+  const traces = new Map<string, Trace>();
+  const keep = (trace: Trace): null => {
+    traces.set(trace.property, trace);
+    return null;
+  };
+  const asked = propertiesNamed([property, ...also]);
+  const { results, explorations } = await evaluateAll(setupFor(exhibit, variant), asked, run, keep);
+  const by = (name: string) => results.find((result) => result.property === name);
+  const result = by(property);
+  if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);
+  const worst = by("TimeToStableLeader")?.worst;
+  const cycle =
+    property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
+  const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
+  return {
+    exhibit,
+    explorations,
+    result,
+    ticks: typeof worst === "number" ? worst : null,
+    trace: cycle ?? traces.get(property) ?? slowest ?? null,
+  };
+}
+
+/** null: there is nothing to step through. */
+const pageOf = (one: ShownExhibit): string | null =>
+  one.trace === null || one.result.verdict === "unknown"
+    ? null
+    : `${isCure(one) ? curedName(one.exhibit) : one.exhibit.name}.html`;
+
+/** Writes each trace, as a file and as a page, and a first page with links to all. */
+async function writeAll(
+  shown: readonly ShownExhibit[],
+  missing: readonly Exhibit[],
+  folder: string,
+  own: Variant | null,
+): Promise<readonly ShownExhibit[]> {
+  const { museumPage, tracePage } = await import("../../traces/viewer/page.tsx");
+  const pairs = pairsOf(shown);
+  for (const pair of pairs) {
+    for (const one of [pair.bug, pair.fix]) {
+      const page = one === null ? null : pageOf(one);
+      if (one === null || one.trace === null || page === null) continue;
+      valid(writeDocument(folder, traceFileName(one.trace), one.trace));
+      valid(writeWhole(folder, page, await tracePage(one.trace, frameOf(one, pair))));
+    }
+  }
+  const titles = missing.map(({ title }) => title);
+  const museum = { exhibits: pairs.map((pair) => onPage(pair, own)), missing: titles };
+  valid(writeWhole(folder, "index.html", await museumPage(museum)));
+  return shown.map((one) =>
+    one.trace !== null && one.result.verdict === "violated"
+      ? { ...one, result: { ...one.result, trace: traceFileName(one.trace) } }
+      : one,
+  );
+}
+
+/** The story above a trace, the way back, and the way to the other trace of the exhibit. */
+function frameOf(one: ShownExhibit, { bug, fix }: Pair): Frame {
+  const { name, title, description, fixDescription } = one.exhibit;
+  const back = { text: "← All known bugs", href: `index.html#${name}` };
+  if (one === fix) {
+    const toBug = pageOf(bug);
+    const links = toBug === null ? [back] : [back, { text: "With the bug", href: toBug }];
+    return { title: `${title}: the fix`, says: fixDescription, links };
+  }
+  const toCure = (fix === null ? null : pageOf(fix)) ?? `index.html#${name}`;
+  return { title, says: description, links: [back, { text: "The fix", href: toCure }] };
+}
+
+function onPage({ bug, fix }: Pair, own: Variant | null): ExhibitOnPage {
+  const { name, title, description, source, fixDescription } = bug.exhibit;
+  return {
+    name,
+    title,
+    says: description,
+    source,
+    found: inWords(bug),
+    isFound: bug.result.verdict === "violated",
+    rules: own === null ? "With the bug" : own.name,
+    cured: fix === null ? null : inWords(fix),
+    cureSays: fixDescription,
+    link: pageOf(bug),
+    cureLink: fix === null ? null : pageOf(fix),
+  };
+}
+
+const reportOf = (shown: readonly ShownExhibit[]): Report => ({
+  format: "quorate-report",
+  version: 2,
+  results: shown.map(({ result }) => result),
+  explorations: shown.flatMap(({ explorations }) => explorations),
+});
+
+const isCure = ({ exhibit, result }: ShownExhibit): boolean =>
+  result.variant === curedName(exhibit);
+
+/** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
+function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
+  if (shown.some(({ result }) => result.verdict === "unknown")) return 3;
+  const isAsWanted = (one: ShownExhibit): boolean =>
+    isOwn
+      ? one.result.verdict === "holds" || one.exhibit.fix === null
+      : one.result.verdict === (isCure(one) ? "holds" : "violated");
+  return shown.every(isAsWanted) ? 0 : 1;
+}
+
+interface TextOptions {
+  readonly missing: readonly Exhibit[];
+  readonly isWhole: boolean;
+  readonly folder: string | undefined;
+}
+
+function textOf(
+  shown: readonly ShownExhibit[],
+  own: Variant | null,
+  { missing, isWhole, folder }: TextOptions,
+): string {
+  const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
+  const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].exhibit), ""] : [];
+  const pages =
+    folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
+  const more = isWhole
+    ? []
+    : ["", `One of them, with its trace and source: ${commandHint("bugs NAME")}`];
+  const names = missing.map((exhibit) => exhibit.name).join(", ");
+  const stopped =
+    missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
+  return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
+}
+
+function labelOf(exhibit: Exhibit): readonly string[] {
+  const { title, description, source, fixDescription } = exhibit;
+  const rules = { ...exhibit.rules, ...exhibit.bug };
+  const changed =
+    Object.keys(rules).length === 0 ? "" : ` with ${JSON.stringify(rules).replaceAll(",", ", ")}`;
+  const texts = [
+    description,
+    `Source: ${source}.`,
+    `Rules: ${exhibit.extends}${changed}.`,
+    `Fix: ${fixDescription}`,
+  ];
+  return [title, ...texts.flatMap((text) => wrapped(text, "", ""))];
+}
+
+interface Pair {
+  readonly bug: ShownExhibit;
+  readonly fix: ShownExhibit | null;
+}
+
+const pairsOf = (shown: readonly ShownExhibit[]): readonly Pair[] =>
+  shown
+    .filter((one) => !isCure(one))
+    .map((bug) => ({
+      bug,
+      fix: shown.find((one) => one.exhibit === bug.exhibit && isCure(one)) ?? null,
+    }));
+
+function sideBySide(shown: readonly ShownExhibit[]): readonly string[] {
+  const rows = pairsOf(shown).map(({ bug, fix }) => [
+    bug.exhibit.name,
+    inWords(bug),
+    fix !== null ? inWords(fix) : bug.exhibit.fix === null ? "Raft has no fix" : "not looked at",
+  ]);
+  return [terminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
+}
+
+/** The exhibits in which a user's own rules fail, for whatever reason, with the cures; the others by name. */
+function comparedWith(shown: readonly ShownExhibit[], { name }: Variant): readonly string[] {
+  const by = (verdict: Result["verdict"]): readonly ShownExhibit[] =>
+    shown.filter(({ result }) => result.verdict === verdict);
+  const shared = by("violated");
+  const named = (says: string, ones: readonly ShownExhibit[]): readonly string[] =>
+    ones.length === 0
+      ? []
+      : ["", ...wrapped(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", "")];
+  return [
+    `${name} fails in ${shared.length} of ${shown.length} known bugs${shared.length === 0 ? "." : ":"}`,
+    ...shared.flatMap((one) => [
+      "",
+      `${one.exhibit.name}: ${inWords(one)}`,
+      ...wrapped(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
+    ]),
+    ...named("Proved not to fail", by("holds")),
+    ...named("Unknown (search incomplete)", by("unknown")),
+  ];
+}
+
+/** In a few words. */
+function inWords({ result, ticks }: ShownExhibit): string {
+  const { verdict, property, worst, depth } = result;
+  if (verdict === "unknown") return "stopped early: not all states were searched";
+  if (verdict === "violated") {
+    if (property === "StepDowns:0") return "a healthy leader is deposed";
+    if (property === "LinearizableReads") return "a client reads stale data";
+    if (worst === "unbounded") return `${nounOf(property)} without end`;
+    if (property === "EventuallyFollowed") return "a member that never follows";
+    if (property === "EventuallyCaughtUp") return "a member that never gets the log";
+    return property === "EventuallyStableLeader" || property === "StableLeaderReachable"
+      ? "no stable leader"
+      : `${property} breaks in ${depth} steps`;
+  }
+  if (property === "StepDowns:0") return "the leader stays";
+  if (property === "LinearizableReads") return "clients read fresh data";
+  if (property === "EventuallyCaughtUp") return "everyone gets the log";
+  if (ticks !== null) return `a leader within ${ticks} ticks`;
+  if (property === "StableLeaderReachable") return "a leader can always be elected";
+  return worst === undefined
+    ? "holds"
+    : `at most ${worst} ${nounOf(property).slice(0, worst === 1 ? -1 : undefined)}`;
+}
+
+const nounOf = (property: string): string =>
+  property === "ElectionRounds" ? "campaigns" : property.toLowerCase();

@@ -1,0 +1,409 @@
+/** Replays a recorded trace in the model, action by action, up to the first difference. */
+
+import { index, indexAfter, noIndex, nodeId } from "../../model/raft/node.ts";
+import { stepTo } from "../../model/raft/inputs.ts";
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type {
+  Change,
+  Log,
+  NodeState,
+  Progress,
+  Reads,
+  Role,
+  EntryRun,
+} from "../../model/raft/node.ts";
+import { compacted, membershipOf } from "../../model/raft/membership.ts";
+import type { Rules, Settings, VersionRules } from "../../model/raft/rules.ts";
+import { snapshotReport, step } from "../../model/raft/step.ts";
+import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { differenceOf } from "../../traces/schema/parse-json.ts";
+import { isNodeLine, versionRules } from "./recording.ts";
+import type {
+  ActionLine,
+  BagLine,
+  Header,
+  Json,
+  JsonObject,
+  NodeLine,
+  RecordedChange,
+  RecordedEntry,
+  RecordedInitial,
+  RecordedMessage,
+  RecordedProgress,
+  RecordedState,
+} from "./recording.ts";
+import { freshNode } from "../../model/raft/restart.ts";
+import { joined, termsOf } from "../../model/raft/log.ts";
+import { etcd314, etcd36 } from "../../model/cluster/variants.ts";
+
+export interface Difference {
+  /** The path to it, such as `after.prs["2"].next`. */
+  readonly field: string;
+  /** undefined: absent. */
+  readonly recorded: Json | undefined;
+  readonly computed: Json | undefined;
+}
+
+export interface Replay {
+  /** Replays one action; the first field that differs, or null. */
+  readonly replay: (line: ActionLine) => Difference | null;
+  /** Differences between the initial states and fresh followers. */
+  readonly initial: Difference | null;
+}
+
+/** The state of the recording's scheduler: the nodes, and the messages in flight by id, from 1 on. */
+interface World {
+  readonly nodes: Map<number, NodeState>;
+  readonly inFlight: Map<number, Message>;
+  lastMessage: number;
+}
+
+/** Adds a message; returns its id. */
+function put(world: World, message: Message): number {
+  world.lastMessage += 1;
+  world.inFlight.set(world.lastMessage, message);
+  return world.lastMessage;
+}
+
+/** Tests pass other rules than the recorded version's, to show that they are told apart. */
+export function replayOf(header: Header, rules: Rules = rulesOf(header)): Replay {
+  const nodes = header.initial.map((recorded) => initialNode(recorded, rules));
+  const world: World = {
+    nodes: new Map(nodes.map((node) => [node.id, node])),
+    inFlight: new Map(),
+    lastMessage: 0,
+  };
+  for (const message of header.inFlight ?? []) put(world, messageOf(message));
+  const states = nodes.map((node) => ({ id: node.id, ...recordedState(node, header.raft, rules) }));
+  const byId = (all: readonly { readonly id: number }[]): JsonObject =>
+    Object.fromEntries(all.map((one) => [one.id, one as unknown as JsonObject]));
+  let steps = 0;
+  return {
+    initial: firstDifference(byId(header.initial), byId(states), "initial"),
+    replay: (line) => {
+      steps += 1;
+      const misplaced = firstDifference(line.step, steps, "step");
+      if (misplaced !== null) return misplaced;
+      return isNodeLine(line)
+        ? replayOnNode(line, world, rules, header.raft)
+        : replayOnBag(line.action, world);
+    },
+  };
+}
+
+function replayOnBag(action: BagLine["action"], world: World): Difference | null {
+  switch (action.type) {
+    case "drop": {
+      const missing = action.msgIds.find((id) => !world.inFlight.delete(id));
+      return missing === undefined ? null : notInFlight("action.msgIds", missing);
+    }
+    case "duplicate": {
+      const message = world.inFlight.get(action.msgId);
+      if (message === undefined) return notInFlight("action.msgId", action.msgId);
+      return firstDifference(action.newId, put(world, message), "action.newId");
+    }
+    case "partition":
+    case "heal":
+      return null;
+  }
+}
+
+const notInFlight = (field: string, id: number): Difference => ({
+  field,
+  recorded: id,
+  computed: "not in flight",
+});
+
+function replayOnNode(
+  line: NodeLine,
+  world: World,
+  rules: Rules,
+  version: string,
+): Difference | null {
+  const { action } = line;
+  const node = world.nodes.get(action.node);
+  if (node === undefined) {
+    const members = rules.members.join(" or ");
+    return { field: "action.node", recorded: action.node, computed: members };
+  }
+  if (action.type === "compact") {
+    const after = { ...node, log: compacted(node.log, index(action.index)) };
+    world.nodes.set(action.node, after);
+    return outcomeDifference(line, stepTo(after), [], rules, version);
+  }
+  const input = inputOf(action, node, world);
+  if (input === null) return notInFlight("action.msgId", "msgId" in action ? action.msgId : 0);
+  if (input.kind === "deliver" && action.type === "deliver") {
+    const { message } = input;
+    const computed = { node: message.to, msg: recordedMessage(message, action.msgId, rules) };
+    const recorded = { node: action.node, msg: action.msg as Json };
+    const found = firstDifference(recorded, computed, "action");
+    if (found !== null) return found;
+  }
+  const taken = step(node, input, rules, action.hold);
+  world.nodes.set(action.node, taken.node);
+  const sent = taken.sent.map((message) => recordedMessage(message, put(world, message), rules));
+  return outcomeDifference(line, taken, sent, rules, version);
+}
+
+/** null: the message to deliver is not in flight. */
+function inputOf(
+  action: Exclude<NodeLine["action"], { readonly type: "compact" }>,
+  node: NodeState,
+  { inFlight }: World,
+): Input | null {
+  const { draws = [] } = action;
+  switch (action.type) {
+    case "tick":
+      return { kind: "tick", fires: false, draws };
+    case "propose":
+      return { kind: "propose", draws };
+    case "proposeChange":
+      return { kind: "propose", change: changeOf(action.change), draws };
+    case "reportSnapshot": {
+      const message = snapshotReport(node, nodeId(action.of), action.reject === true);
+      return { kind: "deliver", message, draws };
+    }
+    case "transferLeader":
+      return { kind: "transferLeader", to: nodeId(action.to), draws };
+    case "restart":
+      return { kind: "restart", advance: action.advance, draws };
+    case "readIndex":
+      return { kind: "readIndex", context: action.context, draws };
+    case "deliver": {
+      const message = inFlight.get(action.msgId);
+      inFlight.delete(action.msgId);
+      return message === undefined ? null : { kind: "deliver", message, draws };
+    }
+  }
+}
+
+/** Everything that a recording says about an action, in the order that is easiest to understand. */
+function outcomeDifference(
+  line: NodeLine,
+  { events, node, panic, error, drawn, readStates = [] }: Step,
+  sent: readonly JsonObject[],
+  rules: Rules,
+  version: string,
+): Difference | null {
+  const { wording } = rules;
+  const printed = events.flatMap((event) => logLine(event, wording, (id) => id.toString(16)) ?? []);
+  const ofRaft = printed.filter(({ source }) => source === "raft");
+  const ofNode = printed.filter(({ source }) => source === "node" && panic === null);
+  const compared: readonly (readonly [string, unknown, Json | undefined])[] = [
+    ["node", line.node, line.action.node],
+    ["panic", line.panic ?? null, panic],
+    ["err", line.err ?? null, error],
+    ["log", line.log ?? [], ofRaft.map(({ level, text }) => [level, text])],
+    ["after", line.after, panic === null ? recordedState(node, version, rules) : undefined],
+    ["sent", line.sent ?? [], sent],
+    ["readStates", line.readStates ?? [], readStates.map((state) => ({ ...state }))],
+    ["nodeLog", line.nodeLog ?? [], ofNode.map(({ text }) => text)],
+    // A process that ends does not need its last timeout.
+    ["draws", panic === null ? (line.action.draws?.length ?? 0) : drawn, drawn],
+  ];
+  for (const [field, recorded, computed] of compared) {
+    const found = firstDifference(recorded as Json | undefined, computed, field);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** The first field in which recorded and computed values differ. */
+export function firstDifference(
+  recorded: Json | undefined,
+  computed: Json | undefined,
+  field: string,
+): Difference | null {
+  const found = differenceOf(recorded, computed);
+  if (found === null) return null;
+  const [left, right] = [found.left, found.right] as (Json | undefined)[];
+  return { field: `${field}${found.path}`, recorded: left, computed: right };
+}
+
+/* The model's states and messages in the form of recordings, and back. */
+
+export function rulesOf({ raft, config: { ids, maxSizePerMsg, ...settings } }: Header): Rules {
+  const version = versionRules(raft);
+  if (version === null) throw new Error(`no rules of ${raft}`);
+  return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
+}
+
+/**
+ * A recorded member before its first action: a fresh follower in the oracle's recordings, any state in
+ * recordings of single steps.
+ */
+export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState {
+  const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
+    recorded;
+  const disk = { term, vote, commit, log: logOf(recorded) };
+  const fresh = freshNode(id, disk, rules, recorded.randomizedElectionTimeout);
+  return {
+    ...fresh,
+    lead,
+    electionElapsed,
+    heartbeatElapsed,
+    leadTransferee,
+    role: roles.find((role) => roleNames[role] === recorded.state) ?? fresh.role,
+    votes: Object.entries(recorded.votes).map(([from, granted]) => ({
+      from: nodeId(Number(from)),
+      granted,
+    })),
+    pendingConfIndex: recorded.pendingConfIndex ?? noIndex,
+    progress: Object.entries(recorded.prs ?? {}).map(([of, peer]) => initialProgress(of, peer)),
+    ...(recorded.reads && { reads: readsOf(recorded.reads) }),
+  };
+}
+
+const readsOf = ({ pending, postponed }: NonNullable<RecordedState["reads"]>): Reads => ({
+  pending: pending.map((read) => ({ ...read, number: 0 })),
+  postponed,
+  count: 0,
+});
+
+const recordedReads = ({ pending, postponed }: Reads): JsonObject => ({
+  pending: pending.map(({ context, from, index: at, acks }) => ({
+    context,
+    from,
+    index: at,
+    acks,
+  })),
+  postponed: postponed.map((read) => ({ ...read })),
+});
+
+const logOf = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
+  base: { term, last, ...(baseConf === undefined ? {} : { membership: baseConf }) },
+  runs: runsOf(log),
+});
+
+const runsOf = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
+  joined(
+    entries.map(([term, last, change]) => ({
+      term,
+      last,
+      ...(change === undefined ? {} : { change: changeOf(change) }),
+    })),
+  );
+
+const changeNames: { readonly [Kind in Change["kind"]]: RecordedChange["type"] } = {
+  addVoter: "ConfChangeAddNode",
+  addLearner: "ConfChangeAddLearnerNode",
+  remove: "ConfChangeRemoveNode",
+};
+const changeKinds = Object.keys(changeNames) as readonly Change["kind"][];
+
+export function changeOf({ type, node }: RecordedChange): Change {
+  const kind = changeKinds.find((one) => changeNames[one] === type);
+  if (kind === undefined) throw new Error(`no change ${type}`);
+  return { kind, member: node };
+}
+
+const initialProgress = (
+  id: string,
+  { state, pendingSnapshot, ...peer }: RecordedProgress,
+): Progress => ({
+  ...peer,
+  id: nodeId(Number(id)),
+  state: progressStates.find((name) => state.endsWith(progressNames[name])) ?? "probe",
+  ...(pendingSnapshot === undefined || pendingSnapshot === noIndex ? {} : { pendingSnapshot }),
+});
+
+/** A message that is in flight from the start. */
+export const messageOf = ({ id, entries, snapshot, ...fields }: RecordedMessage): Message => ({
+  ...fields,
+  entries: runsOf(entries).filter(({ last, change }) => last > 0 || change !== undefined),
+  ...(snapshot && { logTerm: snapshot.term, index: snapshot.index, membership: snapshot.conf }),
+});
+
+const roleNames: { readonly [Name in Role]: string } = {
+  follower: "StateFollower",
+  candidate: "StateCandidate",
+  preCandidate: "StatePreCandidate",
+  leader: "StateLeader",
+};
+
+const roles = Object.keys(roleNames) as readonly Role[];
+
+const progressNames = {
+  probe: "StateProbe",
+  replicate: "StateReplicate",
+  snapshot: "StateSnapshot",
+} as const;
+const progressStates = Object.keys(progressNames) as readonly Progress["state"][];
+
+/** A state as recorded. */
+export function recordedState(node: NodeState, version: string, settings: Settings): JsonObject {
+  const {
+    id,
+    role,
+    timeout,
+    timeoutOpen,
+    votes,
+    pendingConfIndex,
+    log,
+    progress,
+    reads,
+    ...fields
+  } = node;
+  const { term, last, membership } = log.base;
+  const rules = versionRules(version);
+  return {
+    ...fields,
+    applied: node.applied ?? node.commit,
+    state: roleNames[role],
+    randomizedElectionTimeout: timeout,
+    votes: Object.fromEntries(votes.map(({ from, granted }) => [from, granted])),
+    ...(rules === etcd314 ? { pendingConf: false } : { pendingConfIndex }),
+    ...(membership && { conf: { ...membershipOf(node, settings) }, baseConf: { ...membership } }),
+    base: [term, last],
+    log: entriesAsPairs(log.runs, last),
+    ...(role === "leader"
+      ? {
+          prs: Object.fromEntries(progress.map((peer) => [peer.id, recordedProgress(peer, rules)])),
+        }
+      : {}),
+    ...(reads && { reads: recordedReads(reads) }),
+  };
+}
+
+function recordedProgress(peer: Progress, version: VersionRules | null): JsonObject {
+  const { id, state, pendingSnapshot = 0, sentCommit = 0, ...fields } = peer;
+  return {
+    ...fields,
+    pendingSnapshot,
+    state: `${version === etcd314 ? "Progress" : ""}${progressNames[state]}`,
+    ...(version === etcd36 ? { sentCommit } : {}),
+  };
+}
+
+function entriesAsPairs(entries: readonly EntryRun[], after: EntryRun["last"]): JsonObject[string] {
+  return termsOf(entries, after).map((at, offset) => {
+    const place = indexAfter(after, offset + 1);
+    const change = entries.find(({ last }) => last === place)?.change;
+    return [at, place, ...(change === undefined ? [] : [recordedChange(change)])];
+  });
+}
+
+export const recordedChange = ({ kind, member }: Change): RecordedChange => ({
+  type: changeNames[kind],
+  node: member,
+});
+
+/** A message as recorded; a proposal carries one entry that has no place in a log yet. */
+export function recordedMessage(message: Message, id: number, settings: Settings): JsonObject {
+  const { entries, membership, ...fields } = message;
+  const { type, logTerm, index } = fields;
+  const proposed = entries.flatMap(({ change }) =>
+    change === undefined ? [] : [recordedChange(change)],
+  );
+  const conf = { voters: settings.members, learners: [], ...membership };
+  return {
+    id,
+    ...fields,
+    entries: type === "MsgProp" ? [[0, 0, ...proposed]] : entriesAsPairs(entries, index),
+    ...(type === "MsgSnap"
+      ? { logTerm: 0, index: 0, snapshot: { term: logTerm, index, conf } }
+      : {}),
+  };
+}

@@ -1,0 +1,191 @@
+/** What a drill found, for people: the answer, and then what was measured beside the model. */
+
+import type { Odds } from "../../traces/schema/documents.ts";
+import type { Drill, DrillModel, DrillRow, DrillRun } from "../../traces/schema/sweep.ts";
+import { agreementOf, agrees, comparableIn, runsForOdds, testLevel } from "../drill/ks-test.ts";
+import type { Agreement } from "../drill/ks-test.ts";
+import { times } from "../../traces/timeline/narrate.ts";
+import { terminalTable } from "./table.ts";
+import type { Table } from "./table.ts";
+
+/** The checks that fail, one in each line. */
+export const failedChecks = ({ rows }: Pick<Drill, "rows">): readonly string[] =>
+  rows.flatMap(({ fault, variant, checks }) =>
+    checks
+      .filter(({ holds }) => !holds)
+      .map(({ description }) => `${fault}, ${variant}: does not hold: ${description}`),
+  );
+
+export function drillText(document: Drill): string {
+  const { etcd, heartbeatMs, electionMs, relaysBecause, rows } = document;
+  const many = rows.filter((row) => row.model.odds !== null && comparableIn(row).isTypical);
+  const few = rows.filter((row) => !many.includes(row));
+  const network =
+    relaysBecause === null
+      ? "Each member had a machine of its own (a network namespace), which was cut off and rebooted."
+      : `There are no network namespaces here (${relaysBecause}): relays cut members off, and no machine rebooted.`;
+  return [
+    ...verdictOf(rows),
+    `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
+    network,
+    ...many.flatMap(measuredLines),
+    ...(few.length === 0
+      ? []
+      : [
+          "",
+          "Means of the servers, and in brackets what the model says:",
+          terminalTable(drillTable(few)),
+          "",
+          ...few.flatMap(leftOut),
+        ]),
+    ...rows.flatMap(readLines),
+  ].join("\n");
+}
+
+function verdictOf(rows: readonly DrillRow[]): readonly string[] {
+  const failed = failedChecks({ rows });
+  if (failed.length > 0) return ["Servers and model differ:", ...failed];
+  const fewest = Math.min(...rows.map((row) => comparableIn(row).runs.length));
+  if (fewest === 0)
+    return ["Not everything could be compared with the model, see below; the rest agrees."];
+  const runs = `${times(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
+  return [`Servers and model agree, as far as ${runs} can show.`];
+}
+
+function leftOut(row: DrillRow): readonly string[] {
+  const { runs, busy } = comparableIn(row);
+  const what = `${row.fault}, ${row.variant}`;
+  const different = row.runs.length - runs.length - busy;
+  const lines: string[] = [];
+  if (busy > 0)
+    lines.push(
+      `${what}: ${times(busy, "run")} not compared, because the machine was busy. ${whileIdle}`,
+    );
+  if (different > 0) {
+    lines.push(
+      `${what}: ${times(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
+    );
+  }
+  if (runs.length === 0) lines.push(`${what}: no run could be compared with the model.`);
+  else if (row.model.odds !== null && runs.length + busy >= runsForOdds) {
+    lines.push(
+      `${what}: times are not compared with the odds, as the machine was busy in ${busy} runs.`,
+    );
+  }
+  return lines;
+}
+
+const whileIdle = "Run it again while the machine is idle.";
+
+/** What clients read, each kind in a sentence. */
+const readLines = ({ fault, variant, clients }: DrillRow): readonly string[] =>
+  Object.entries(clients ?? {}).map(([kind, { reads, stale, behindMs }]) => {
+    const by = stale === 0 ? "" : `, by up to ${(behindMs / 1000).toFixed(1)} s`;
+    return `${fault}, ${variant}: ${stale} of ${reads} ${kind} reads returned stale data${by}.`;
+  });
+
+/* Many runs: their times beside the model's odds. */
+
+function measuredLines(row: DrillRow): readonly string[] {
+  const { fault, variant, model } = row;
+  const { runs } = comparableIn(row);
+  if (model.odds === null) return [];
+  const agreement = agreementOf(runs, model.odds);
+  const points = (share: number): string => (100 * share).toFixed(1);
+  const others = row.runs.length - runs.length;
+  const left = others === 0 ? "" : `; ${others} more began otherwise, or the machine was busy`;
+  const then = agrees(agreement)
+    ? "so a smaller difference would not show"
+    : "so this is a real difference";
+  return [
+    "",
+    `${fault}, ${variant}: ${times(runs.length, "run")}${left}`,
+    "",
+    terminalTable(measuredTable(runs, agreement, model.odds)),
+    "",
+    `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
+      `Chance alone gives up to ${points(agreement.byChance)},`,
+    `${then} (Kolmogorov-Smirnov test, level ${100 * testLevel} %).`,
+  ];
+}
+
+/** Shares of the model's executions; a row for the time within which each becomes stable. */
+const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
+
+export function measuredTable(runs: readonly DrillRun[], { ticks }: Agreement, odds: Odds): Table {
+  const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
+  const within = (most: number): number =>
+    distribution.reduce((sum, [at, part]) => (at <= most ? sum + part : sum), 0);
+  const marks = sharesShown.flatMap(
+    (share) => distribution.find(([at]) => within(at) >= share)?.[0] ?? [],
+  );
+  const seconds = (count: number): string => `${((count * tickMs) / 1000).toFixed(1)} s`;
+  const percent = (share: number): string =>
+    `${(100 * share).toFixed(share > 0.98 && share < 1 ? 1 : 0)} %`;
+  const expected = (value: number | null): string => value?.toFixed(1) ?? "-";
+  return {
+    head: ["a stable leader", "servers", "model"],
+    rows: [
+      ...[...new Set(marks)].map((most) => [
+        `within ${seconds(most)}`,
+        percent(ticks.filter((one) => one <= most).length / ticks.length),
+        percent(within(most)),
+      ]),
+      ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
+      ["the longest", seconds(ticks.at(-1) ?? 0), longestIn(odds, ticks)],
+      [
+        "campaigns, mean",
+        expected(average(runs.map((run) => run.campaigns))),
+        expected(expectedCampaigns),
+      ],
+      [
+        "step-downs, mean",
+        expected(average(runs.map((run) => run.stepDowns))),
+        expected(expectedStepDowns),
+      ],
+    ],
+  };
+}
+
+const average = (numbers: readonly number[]): number =>
+  numbers.reduce((sum, one) => sum + one, 0) / Math.max(1, numbers.length);
+
+/** How likely so long a time is in so many runs. */
+function longestIn({ distribution }: Odds, ticks: readonly number[]): string {
+  const tail = distribution.reduce(
+    (sum, [at, part]) => (at >= (ticks.at(-1) ?? 0) ? sum + part : sum),
+    0,
+  );
+  return tail === 0 ? "never" : `1 in ${Math.round(1 / tail)} takes so long`;
+}
+
+/* Few runs, or no odds: what happened, and in brackets what the model says. */
+
+function bound(most: number | "unbounded" | null): string {
+  if (most === null) return "unknown";
+  return most === "unbounded" ? "unbounded" : most === 0 ? "none" : `at most ${most}`;
+}
+
+export function drillTable(rows: readonly DrillRow[]): Table {
+  const cells = rows.map((row): Readonly<Record<string, string>> => {
+    const { fault, variant, runs, model } = row;
+    const { odds } = model;
+    const mean = (of: (run: DrillRun) => number): number => average(runs.map(of));
+    const seconds = mean((run) => run.timeToStableMs) / 1000;
+    const expected = odds?.meanTicks == null ? null : (odds.meanTicks * odds.tickMs) / 1000;
+    return {
+      fault,
+      variant,
+      compared: `${comparableIn(row).runs.length} of ${runs.length}`,
+      "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${fateIn(model)})`,
+      campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
+      "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
+      seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
+    };
+  });
+  return { head: Object.keys(cells[0] ?? {}), rows: cells.map((row) => Object.values(row)) };
+}
+
+/** What happens to the leader in the model. */
+const fateIn = ({ electionsMin, electionsMax }: DrillModel): string =>
+  electionsMax === 0 ? "never" : electionsMin === 1 ? "always" : "perhaps";

@@ -1,0 +1,225 @@
+/** Tables as text, for terminals, in Markdown and as CSV; and the table of a comparison. */
+
+import type { ComparisonRow, Worst } from "../../traces/schema/documents.ts";
+import { networkText, timingText } from "../check/network.ts";
+import { colours } from "./terminal.ts";
+
+export interface Table {
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+  /** How many of the first columns name a row; default: 1. */
+  readonly naming?: number;
+}
+
+const gap = "  ";
+
+/** Verdicts are coloured if the terminal has colours. */
+export function terminalTable({ head, rows }: Table): string {
+  const widths = head.map((title, at) =>
+    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  );
+  const line = (cells: readonly string[], paint: (cell: string) => string): string =>
+    cells
+      .map((cell, at) => paint(cell) + " ".repeat((widths[at] ?? 0) - cell.length))
+      .join(gap)
+      .trimEnd();
+  return [line(head, colours.bold), ...rows.map((row) => line(row, painted))].join("\n");
+}
+
+function painted(cell: string): string {
+  if (cell === "unbounded" || cell === "violated" || cell === "failed") return colours.red(cell);
+  if (cell === "holds") return colours.green(cell);
+  return cell.includes("unknown") ? colours.yellow(cell) : cell;
+}
+
+/**
+ * A wide table for a terminal of this width. Few rows become columns; otherwise it is cut into several
+ * tables.
+ */
+export function fitted(table: Table, width: number): readonly Table[] {
+  const sideBySide = cutAt(width, tableWith([table.head, ...table.rows]));
+  return sideBySide.length === 1 ? sideBySide : cutAt(width, table);
+}
+
+type Cells = readonly string[];
+
+function cutAt(width: number, { head, rows, naming = 1 }: Table): readonly Table[] {
+  const all = transposed([head, ...rows]);
+  const names = all.slice(0, naming);
+  const tables: Cells[][] = [];
+  for (const column of all.slice(naming)) {
+    const last = tables.at(-1);
+    if (last !== undefined && widthOf([...last, column]) <= width) last.push(column);
+    else tables.push([...names, column]);
+  }
+  return tables.map(tableWith);
+}
+
+const widthOf = (some: readonly Cells[]): number =>
+  some.reduce(
+    (sum, cells) => sum + gap.length + Math.max(...cells.map(({ length }) => length)),
+    -gap.length,
+  );
+
+const transposed = (lines: readonly Cells[]): readonly Cells[] =>
+  (lines[0] ?? []).map((_, at) => lines.map((cells) => cells[at] ?? ""));
+
+/** The table that has these columns. */
+function tableWith(some: readonly Cells[]): Table {
+  const [head = [], ...rows] = transposed(some);
+  return { head, rows };
+}
+
+export function markdownTable({ head, rows }: Table): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
+  return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
+}
+
+/** As CSV. */
+export const csvTable = ({ head, rows }: Table): string =>
+  [head, ...rows]
+    .map((row) =>
+      row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
+    )
+    .join("\n");
+
+/* The columns of a comparison, and its rows, a table for each regime. */
+
+export interface Column {
+  readonly title: string;
+  readonly cell: (row: ComparisonRow) => string;
+}
+
+const worstCell =
+  (name: string, of: (row: ComparisonRow) => Worst) =>
+  (row: ComparisonRow): string => {
+    const worst = of(row);
+    if (worst === "unbounded") return "unbounded";
+    if (worst !== null) return String(worst);
+    const found = row.lowerBounds[name];
+    return found === undefined ? "unknown" : `≥ ${found} (incomplete)`;
+  };
+
+function secondsCell(row: ComparisonRow): string {
+  const ticks = row.ticks ?? row.lowerBounds["TimeToStableLeader"];
+  if (ticks === "unbounded") return "unbounded";
+  if (ticks === undefined) return "unknown";
+  const seconds = ((ticks * row.tickMs) / 1000).toFixed(1);
+  return row.ticks === null ? `≥ ${seconds} (incomplete)` : seconds;
+}
+
+const amount = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
+
+/** Two significant digits, so that a small probability does not become 0. */
+export function probability(value: number | null): string {
+  if (value === null) return "–";
+  if (value === 0) return "0";
+  const percent = value * 100;
+  return percent >= 0.001 ? `${Number(percent.toPrecision(2))} %` : `${percent.toExponential(0)} %`;
+}
+
+export const columns: readonly Column[] = [
+  { title: "variant", cell: ({ variant }) => variant },
+  { title: "safety", cell: ({ safety }) => safety },
+  { title: "election rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
+  { title: "elections", cell: worstCell("Elections", ({ elections }) => elections) },
+  { title: "step-downs", cell: worstCell("StepDowns", ({ stepDowns }) => stepDowns) },
+  { title: "disruptions", cell: worstCell("Disruptions", ({ disruptions }) => disruptions) },
+  { title: "recovery, worst (s)", cell: secondsCell },
+  { title: "EventuallyStableLeader", cell: ({ eventuallyStableLeader }) => eventuallyStableLeader },
+  { title: "StableLeaderReachable", cell: ({ stableLeaderReachable }) => stableLeaderReachable },
+  {
+    title: "states",
+    cell: ({ states, stopReason }) =>
+      `${states.toLocaleString("en")}${stopReason === null ? "" : " (incomplete)"}`,
+  },
+];
+
+/** Only for a prompt network, as odds assume one. */
+export const oddsColumns: readonly Column[] = [
+  { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
+  { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
+  { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => probability(atLeast13s) },
+];
+
+/** What an operator who replaces a member wants to know first. */
+const columnsOfSteps: readonly Column[] = [
+  { title: "steps", cell: ({ steps = "" }) => steps },
+  { title: "the cluster's leader", cell: leaderCell },
+];
+
+function leaderCell({
+  eventuallyStableLeader,
+  stableLeaderReachable,
+  ticks,
+  tickMs,
+}: ComparisonRow): string {
+  if (stableLeaderReachable === "violated") return "may be lost for good";
+  if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
+  if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
+  return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
+}
+
+export interface RegimeRows {
+  readonly title: string;
+  readonly rows: readonly ComparisonRow[];
+}
+
+export function groupedByRegime(rows: readonly ComparisonRow[]): readonly RegimeRows[] {
+  const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
+  const titleOf = ({ scenario, ...timing }: ComparisonRow): string =>
+    [`From ${scenario}`, networkText(timing), ...(isSwept ? [] : [timingText(timing)])].join(", ");
+  return [...new Set(rows.map(titleOf))].map((title) => ({
+    title,
+    rows: rows.filter((row) => titleOf(row) === title),
+  }));
+}
+
+/** A table of rows with the same regime. The election timeout gets a column if it varies. */
+export function tableOf(rows: readonly ComparisonRow[]): Table {
+  const hasOdds = rows.some(
+    ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
+  );
+  const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
+  const isReplaced = rows.some(({ steps }) => steps !== undefined);
+  const [variant, ...others] = columns;
+  const shown = [
+    ...(variant === undefined ? [] : [variant]),
+    ...(isSwept
+      ? [
+          {
+            title: "election tick",
+            cell: ({ electionTick }: ComparisonRow) => String(electionTick),
+          },
+        ]
+      : []),
+    ...(isReplaced ? columnsOfSteps : []),
+    ...others,
+    ...(hasOdds ? oddsColumns : []),
+  ];
+  return {
+    head: shown.map(({ title }) => title),
+    rows: rows.map((row) => shown.map(({ cell }) => cell(row))),
+    naming: 1 + Number(isSwept) + Number(isReplaced),
+  };
+}
+
+/** What may hide something in a row: hits of search bounds, and a search that was stopped. */
+export function hidingLines({
+  variant,
+  limitingBounds,
+  stopReason,
+}: ComparisonRow): readonly string[] {
+  const hits = Object.entries(limitingBounds).map(
+    ([name, count]) => `${name} ${count.toLocaleString("en")}`,
+  );
+  return [
+    ...(hits.length === 0
+      ? []
+      : [`${variant}: not verified, because bounds excluded some steps: ${hits.join(", ")}`]),
+    ...(stopReason === null
+      ? []
+      : [`${variant}: search incomplete (stop reason: ${stopReason}); violations found are valid`]),
+  ];
+}

@@ -1,0 +1,259 @@
+/**
+ * What may have happened to a member between two lines of its log. New entries, commits and timers print
+ * nothing, so they are whatever the next line needs. Changes of terms, votes, leaders and roles print
+ * lines: if one changed without a line, a line is missing.
+ */
+
+import type {
+  Ballot,
+  Index,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+  Role,
+  Term,
+} from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+import { beforeChange, withMembership } from "./lines.ts";
+import { notLeading } from "./candidate-steps.ts";
+import type { Before, Position } from "./candidate-steps.ts";
+
+/**
+ * How much of the state is known. "begins": only what lines have shown since the log began; "missing": all
+ * except what the missing line would have shown; or everything.
+ */
+export type Known = "begins" | "missing" | "all";
+
+export interface Standing {
+  readonly node: NodeState;
+  readonly known: Known;
+  /** How many lines must be missing before this one. */
+  readonly missing: number;
+}
+
+const nobody = 0 as NodeId;
+
+/** A member of which nothing is known, except perhaps who votes. */
+export const unknownMember = (
+  id: NodeId,
+  { electionTick }: Rules,
+  membership: Membership | undefined,
+): Standing => ({
+  node: withMembership(
+    {
+      id,
+      term: 0 as Term,
+      vote: nobody,
+      lead: nobody,
+      role: "follower",
+      electionElapsed: electionTick,
+      heartbeatElapsed: 0,
+      timeout: electionTick,
+      timeoutOpen: true,
+      votes: [],
+      leadTransferee: nobody,
+      pendingConfIndex: 0 as Index,
+      commit: 0 as Index,
+      log: logUpTo({ term: 0, index: 0 }, 0),
+      progress: [],
+    },
+    membership,
+  ),
+  known: "begins",
+  missing: 0,
+});
+
+/** The member as it must be before a step, or a sentence that says why it cannot be so. */
+export function standingBefore(
+  standing: Standing,
+  before: Before,
+  isRestart: boolean,
+  rules: Rules,
+): Standing | string {
+  const term = termBefore(standing, before);
+  if (typeof term === "string") return term;
+  const isLater = term > standing.node.term;
+  const from: Standing = isLater ? inLaterTerm(standing, term) : standing;
+  const end = endBefore(from.node, before, isRestart);
+  if (typeof end === "string") return end;
+  const membership = before.membership ?? from.node.log.base.membership;
+  const placed = withMembership({ ...from.node, ...end }, membership);
+  if (isRestart) return { ...from, node: placed };
+  const printed = printedBefore({ ...from, node: placed }, before, rules);
+  if (typeof printed === "string") return printed;
+  const present = printed.node.log.base.membership ?? { voters: rules.members, learners: [] };
+  const to = before.changesTo ?? (before.holdsChange === true ? present : undefined);
+  const changing = to === undefined ? null : beforeChange(printed.node, to);
+  const changed = printed.changed || changing?.isKnown === false;
+  const isMissing = changed && from.known === "all";
+  return {
+    node: withTimers(changing?.node ?? printed.node, before, rules),
+    known: isMissing ? "missing" : from.known,
+    missing: from.missing + (isMissing ? 1 : 0),
+  };
+}
+
+function termBefore({ node, known }: Standing, { term, termBelow }: Before): number | string {
+  const isFirst = known === "begins" && node.term === 0;
+  if (termBelow !== undefined) {
+    if (isFirst) return termBelow - 1;
+    return node.term < termBelow ? node.term : `it is at term ${node.term} already`;
+  }
+  if (term === undefined || term === node.term) return node.term;
+  return term > node.term ? term : `it is at term ${node.term}, and a term never goes back`;
+}
+
+/** It reached this term by missing lines; a log that begins here lacks none. */
+function inLaterTerm({ node, known, missing }: Standing, term: number): Standing {
+  const isFirst = known === "begins" && node.term === 0;
+  const later = {
+    ...node,
+    term: term as Term,
+    vote: nobody,
+    lead: nobody,
+    votes: [],
+    progress: [],
+  };
+  return {
+    node: { ...later, role: "follower" },
+    known: isFirst ? "begins" : "missing",
+    missing: isFirst ? missing : missing + 1,
+  };
+}
+
+/**
+ * A log never becomes shorter: a leader has every committed entry and sends all that it has. But a restart
+ * finds only saved entries, which are at least the committed ones.
+ */
+function endBefore(
+  node: NodeState,
+  { end, commit }: Before,
+  isRestart: boolean,
+): Pick<NodeState, "log" | "commit"> | string {
+  const own = endOf(node);
+  if (end === undefined) {
+    if (commit === undefined) return { log: node.log, commit: node.commit };
+    const last = { term: own.term, index: Math.max(own.index, commit) };
+    return { log: logUpTo(last, commit), commit: commit as Index };
+  }
+  const isEarlier = end.term < own.term || (end.term === own.term && end.index < own.index);
+  if (isEarlier && !isRestart) {
+    return `its log ends at index ${own.index} of term ${own.term}, later than the line says`;
+  }
+  if (end.index < node.commit) {
+    return `it has committed up to index ${node.commit}, and its log would end at ${end.index}`;
+  }
+  const known = Math.max(commit ?? 0, node.commit);
+  return { log: logUpTo(end, commit ?? end.index), commit: known as Index };
+}
+
+const endOf = ({ log }: NodeState): Position => {
+  const { term, last } = log.runs.at(-1) ?? log.base;
+  return { term, index: last };
+};
+
+/** Nothing is known of entries before the last one, and no line that is followed needs them. */
+function logUpTo({ term, index }: Position, commit: number): NodeState["log"] {
+  const at = Math.min(index, commit) as Index;
+  const run = { term: term as Term, last: index as Index };
+  return { base: { term: term as Term, last: at }, runs: at < index ? [run] : [] };
+}
+
+type Printed = { readonly node: NodeState; readonly changed: boolean };
+
+/** Role, vote, lead and answers: each would have printed a line if it had changed. */
+function printedBefore({ node, known }: Standing, before: Before, rules: Rules): Printed | string {
+  const role = roleBefore(node, known, before);
+  if (role === null)
+    return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
+  const vote = role === "candidate" || role === "leader" ? node.id : (before.vote ?? node.vote);
+  if (node.vote !== nobody && vote !== node.vote)
+    return `its vote of term ${node.term} is given already`;
+  // Before 3.3 a member may follow a false leader until it hears from the real one.
+  const isSure = known === "all" && rules.higherTermLead === "leadersOnly";
+  const lead = leadBefore({ ...node, role, vote }, isSure, before);
+  if (lead === null) return `it follows another leader in term ${node.term}`;
+  const votes = votesBefore({ ...node, role }, before, rules);
+  const changed =
+    role !== node.role || vote !== node.vote || lead !== node.lead || votes !== node.votes;
+  return { node: changed ? { ...node, role, vote, lead, votes } : node, changed };
+}
+
+const leading: readonly Role[] = ["leader"];
+
+/** Within a term, as a campaign starts a new one. */
+const rolesAfter: Readonly<Record<Role, readonly Role[]>> = {
+  follower: ["preCandidate"],
+  preCandidate: ["follower"],
+  candidate: ["follower", "preCandidate", "leader"],
+  leader: ["follower", "preCandidate"],
+};
+
+function roleBefore({ role, vote, id }: NodeState, known: Known, before: Before): Role | null {
+  // A member is its own leader only if it leads.
+  const byLead = before.lead === undefined ? [role] : before.lead === id ? leading : notLeading;
+  const roles = before.roles ?? byLead;
+  if (roles.includes(role)) return role;
+  const mayLead = known !== "all" && (vote === nobody || vote === id);
+  const isPossible = (next: Role): boolean =>
+    rolesAfter[role].includes(next) || (known === "begins" && mayLead);
+  return roles.find(isPossible) ?? null;
+}
+
+function leadBefore(node: NodeState, isSure: boolean, { lead, hasLead }: Before): NodeId | null {
+  const { id, role, vote } = node;
+  if (role === "leader") return lead === undefined || lead === id ? id : null;
+  const own = node.lead === id || role === "candidate" ? nobody : node.lead;
+  if (lead === undefined) {
+    if (hasLead !== true || own !== nobody) return own;
+    return vote !== nobody && vote !== id ? vote : ((id === 1 ? 2 : 1) as NodeId);
+  }
+  if (lead === id) return null;
+  const isOther = own !== nobody && lead !== nobody && lead !== own;
+  return isOther && isSure ? null : lead;
+}
+
+/** Its own vote, and as many other answers as are counted before the next one. */
+function votesBefore(
+  { id, role, votes, log }: NodeState,
+  { counted: told, answering, isNearlyWon }: Before,
+  { members }: Rules,
+): readonly Ballot[] {
+  if (role !== "candidate" && role !== "preCandidate") return votes;
+  const own = votes.length === 0 ? [{ from: id, granted: true }] : votes;
+  const voters = log.base.membership?.voters ?? members;
+  const nearlyWon = { granted: Math.floor(voters.length / 2), rejected: 0 };
+  const counted = told ?? (isNearlyWon === true ? nearlyWon : undefined);
+  // A repeated answer is not counted again.
+  if (counted === undefined || own.some(({ from }) => from === answering)) return own;
+  const count = (isGranted: boolean): number =>
+    own.filter(({ granted }) => granted === isGranted).length;
+  const [granted, rejected] = [counted.granted - count(true), counted.rejected - count(false)];
+  if (granted < 0 || rejected < 0 || granted + rejected === 0) return own;
+  const isFree = (from: NodeId): boolean =>
+    from !== answering && own.every((one) => one.from !== from);
+  const added = voters.filter(isFree).slice(0, granted + rejected);
+  const ballots = added.map((from, at) => ({ from, granted: at < granted }));
+  return [...own, ...ballots].toSorted((a, b) => a.from - b.from);
+}
+
+/** Timers, and a leader's progress: they print nothing when they change. */
+function withTimers(node: NodeState, before: Before, { electionTick, members }: Rules): NodeState {
+  const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
+  const { elapsed, isAlone } = before;
+  const timed = { ...node, timeout: electionTick, timeoutOpen: true };
+  if (node.role !== "leader") {
+    return { ...timed, electionElapsed: elapsed ?? electionTick, progress: [] };
+  }
+  const { index } = endOf(node);
+  const progress = [...voters, ...learners]
+    .toSorted((a, b) => a - b)
+    .map((id): Progress => {
+      const match = index as Index;
+      const next = (match + 1) as Index;
+      const recentActive = id === node.id || isAlone !== true;
+      return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
+    });
+  return { ...timed, electionElapsed: elapsed ?? 0, progress };
+}

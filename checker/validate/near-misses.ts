@@ -1,0 +1,178 @@
+/**
+ * Why a line cannot be: each step that comes near, and what prevents it; and what the other members' logs say
+ * against it.
+ */
+
+import type { Event } from "../../model/raft/events.ts";
+import type { VersionRules } from "../../model/raft/rules.ts";
+import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { fitOf, ofServer, readAs, valueIn } from "./match-member.ts";
+import type { Refused, Setting } from "./match-member.ts";
+import type { Awaited, Watched } from "./lines.ts";
+import type { Came } from "./candidate-steps.ts";
+import { namesLeader } from "../../traces/logs/history/causal-order.ts";
+import { numberIn, textIn } from "./lines.ts";
+
+export interface NearMiss {
+  /** The step, in words. */
+  readonly action: string;
+  /** The rule, or the part of the state, that prevents the line. */
+  readonly guard: string;
+}
+
+const missesMax = 6;
+
+/** Steps that differ in one value say most; then those that print something else. */
+export function nearMissesOf(
+  refused: readonly Refused[],
+  lines: readonly Awaited[],
+  setting: Setting,
+): readonly NearMiss[] {
+  const misses = new Map<string, NearMiss>();
+  const printing = refused.filter(({ instead }) => instead !== null);
+  for (const one of [...printing, ...refused]) {
+    const action = describeInput(setting.members, one.input);
+    if (misses.has(action)) continue;
+    misses.set(action, { action, guard: one.why ?? guardOf(one, lines, setting) });
+  }
+  return [...misses.values()].slice(0, missesMax);
+}
+
+function guardOf(refused: Refused, lines: readonly Awaited[], setting: Setting): string {
+  const { instead, to } = refused;
+  if (instead === null) return "it prints nothing";
+  const idOf = (node: number): string => setting.members[node - 1]?.id ?? "0";
+  const printed = logLine(instead, setting.rules.wording, idOf)?.text ?? instead.kind;
+  const rule = refusingRule(refused, lines, setting);
+  const differs = rule ?? fieldsThatDiffer(instead, lines[to], idOf);
+  return `${differs === null ? "" : `${differs}; `}it prints "${printed}" instead`;
+}
+
+/** With which other value of each rule would the step print the line? */
+const otherValues: Readonly<
+  Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
+> = {
+  checkQuorum: [true, false],
+  preVote: [true, false],
+  higherTermLead: ["sender", "leadersOnly"],
+  answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote"],
+  lowerTermPreVote: ["ignored", "rejected"],
+  preVoteGrantTerm: ["voters", "requests"],
+  preCandidateKeeps: ["votesAndLead", "neither"],
+  voteNeeds: ["noVote", "noVoteAndNoLead"],
+  tally: ["exactly", "atLeast"],
+};
+
+function refusingRule(
+  { input, node, from, to }: Refused,
+  lines: readonly Awaited[],
+  { rules, step, members }: Setting,
+): string | null {
+  for (const [rule, values] of Object.entries(otherValues)) {
+    const own = rules[rule as keyof VersionRules];
+    for (const value of values) {
+      if (value === own) continue;
+      const { events } = step(node, input, { ...rules, [rule]: value });
+      if (fitOf(events, lines, from, members).agreesTo <= to) continue;
+      return `${rule} is ${JSON.stringify(own)}, and only ${JSON.stringify(value)} would print the line`;
+    }
+  }
+  return null;
+}
+
+/** Steps that print the same kind of line with other values. */
+function fieldsThatDiffer(
+  event: Event,
+  line: Awaited | undefined,
+  idOf: (node: number) => string,
+): string | null {
+  if (line?.kind !== event.kind) return null;
+  const told = Object.entries(line.fields).flatMap(([name, read]) => {
+    const [value, want] = [valueIn(event, name, idOf), readAs(read)];
+    return value === want || ofServer.has(name)
+      ? []
+      : [`${name} is ${String(value)}, not ${String(want)}`];
+  });
+  return told.length === 0 ? null : told.join(", ");
+}
+
+function describeInput(members: readonly Watched[], input: Came): string {
+  const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
+  switch (input.kind) {
+    case "tick":
+      return input.fires ? "its election timer runs out" : "it applies a change of membership";
+    case "deliver": {
+      const { type, from, term } = input.message;
+      return `${type} of term ${term} from ${nameOf(from)} arrives`;
+    }
+    case "restart":
+      return "it restarts";
+  }
+}
+
+/* Do the members' logs agree with each other? */
+
+/** A line that another member's line contradicts. */
+interface Contradiction {
+  readonly member: Watched;
+  readonly line: number;
+  readonly why: string;
+}
+
+/**
+ * Each log was followed alone, and the other members could send whatever its lines needed. If they have
+ * logs too, those show for whom they voted and who led.
+ */
+export function contradictionsIn(members: readonly Watched[]): readonly Contradiction[] {
+  const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
+  const votes = new Map<string, Map<string, Awaited>>();
+  const leaders = new Map<number, Map<string, Awaited>>();
+  for (const { id, lines } of members) {
+    for (const line of lines ?? []) {
+      const term = numberIn(line, "term");
+      const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
+      // A candidate votes for itself.
+      const candidate = isVote ? textIn(line, "from") : line.kind === "becameCandidate" ? id : null;
+      if (candidate !== null) addTo(votes, `${id} ${term}`, candidate, line);
+      if (line.kind === "becameLeader") addTo(leaders, term, id, line);
+    }
+  }
+  const against = (id: string, line: Awaited): string | null => {
+    const [from, type, term] = [textIn(line, "from"), textIn(line, "type"), numberIn(line, "term")];
+    if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
+      const given = votes.get(`${from} ${term}`) ?? new Map<string, Awaited>();
+      const [other] = given;
+      if (other === undefined || given.has(id)) return null;
+      return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${placeOf(other[1])})`;
+    }
+    const isMessage = line.kind === "higherTerm" && namesLeader(type);
+    if (!isMessage && line.kind !== "becameLeader") return null;
+    const led = isMessage ? numberIn(line, "messageTerm") : term;
+    const other = [...(leaders.get(led) ?? [])].find(
+      ([leader]) => leader !== (isMessage ? from : id),
+    );
+    // If two members became leader of one term, the later line is the contradiction.
+    if (other === undefined || (!isMessage && msOf(other[1]) > msOf(line))) return null;
+    return `${nameOf(other[0])} leads term ${led} (${placeOf(other[1])})`;
+  };
+  return members.flatMap((member) =>
+    (member.lines ?? []).flatMap((line, at) => {
+      const why = against(member.id, line);
+      return why === null ? [] : [{ member, line: at, why }];
+    }),
+  );
+}
+
+function addTo<Key>(
+  all: Map<Key, Map<string, Awaited>>,
+  key: Key,
+  whom: string,
+  line: Awaited,
+): void {
+  const known = all.get(key) ?? new Map<string, Awaited>();
+  all.set(key, known.set(whom, known.get(whom) ?? line));
+}
+
+const msOf = ({ line }: Awaited): number => line.stamp?.ms ?? 0;
+
+const placeOf = ({ line }: Awaited): string => `${line.place.file}:${line.place.line}`;

@@ -1,0 +1,198 @@
+/**
+ * Is a history a behaviour of a variant? It is if the model can print each member's lines, given messages
+ * that the others' lines allow, and if one order of all lines fits both messages and times.
+ */
+
+import type { Rules, VersionRules } from "../../model/raft/rules.ts";
+import type { Validation } from "../../traces/schema/documents.ts";
+import { clocksOf } from "../../traces/logs/history/causal-order.ts";
+import type { Clocks } from "../../traces/logs/history/causal-order.ts";
+import type { History, Member } from "../../traces/logs/history/history.ts";
+import { contradictionsIn, nearMissesOf } from "./near-misses.ts";
+import { watchedMembers } from "./lines.ts";
+import type { Watched } from "./lines.ts";
+import { follow } from "./match-member.ts";
+import type { Followed, Setting, StepOf } from "./match-member.ts";
+import type { NearMiss } from "./near-misses.ts";
+import { leasesLeft, variantFor } from "../../traces/logs/ingest/versions.ts";
+
+export interface RulesTried {
+  readonly variant: { readonly name: string; readonly rules: VersionRules };
+  /** ticks */
+  readonly electionTick: number;
+}
+
+/** The result for one member's log. */
+interface Outcome {
+  readonly member: Watched;
+  readonly followed: Followed;
+  /** The number of the first line that is impossible, and why; null: none is, or the search was cut. */
+  readonly stuck: Stuck | null;
+}
+
+interface Stuck {
+  readonly at: number;
+  readonly misses: readonly NearMiss[];
+  readonly refutedBy: "member" | "others";
+}
+
+export function validate(
+  history: History,
+  { variant, electionTick }: RulesTried,
+  step: StepOf,
+  isTimeUp: () => boolean,
+): Omit<Validation, "explainedBy"> {
+  const members = watchedMembers(history);
+  const rules: Rules = {
+    ...variant.rules,
+    members: members.map(({ node }) => node),
+    electionTick,
+    heartbeatTick: 1,
+    maxInflight: 256,
+    oneEntryPerAppend: false,
+  };
+  const outcomes = outcomesOf(members, { rules, members, step, isTimeUp });
+  const clocks = clocksOf(history);
+  const first = firstStuck(outcomes, clocks);
+  const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");
+  const sum = (count: (one: Outcome) => number): number =>
+    outcomes.reduce((total, one) => total + count(one), 0);
+  return {
+    format: "quorate-validation",
+    version: 2,
+    variant: variant.name,
+    verdict: first !== null ? "unexplained" : isCut ? "unknown" : "explained",
+    electionTick,
+    lines: {
+      raft: sum(({ member }) => member.lines?.length ?? 0),
+      matched: sum(reachOf),
+      missing: sum(({ followed }) => followed.last?.standing.missing ?? 0),
+      ignored: sum(({ member }) => member.ignored),
+    },
+    longestPrefix: outcomes.map((one) => prefixOf(one)),
+    firstUnexplained: first === null ? null : lineAt(first.member, first.stuck.at),
+    nearMisses: first?.stuck.misses ?? [],
+    refutedBy: first?.stuck.refutedBy ?? null,
+    steps: sum(({ followed }) => followed.steps),
+    notes: [...(first === null ? missingNotes(outcomes) : []), ...clockNotes(clocks, history)],
+  };
+}
+
+function outcomesOf(members: readonly Watched[], setting: Setting): readonly Outcome[] {
+  const contradictions = contradictionsIn(members);
+  return members
+    .filter(({ lines }) => lines !== null)
+    .map((member) => {
+      const followed = follow(member, setting);
+      const refuted = contradictions.find((one) => one.member === member);
+      const reached = followed.reached;
+      if (refuted !== undefined && refuted.line < reached) {
+        const misses = [{ action: "what the line tells of", guard: refuted.why }];
+        return { member, followed, stuck: { at: refuted.line, misses, refutedBy: "others" } };
+      }
+      if (followed.outcome !== "unexplained") return { member, followed, stuck: null };
+      const misses = nearMissesOf(followed.refused, member.lines ?? [], setting);
+      return { member, followed, stuck: { at: reached, misses, refutedBy: "member" } };
+    });
+}
+
+type StuckOutcome = Outcome & { readonly stuck: Stuck };
+
+/** The earliest impossible line, by the members' aligned clocks. */
+function firstStuck(outcomes: readonly Outcome[], clocks: Clocks): StuckOutcome | null {
+  const msOf = ({ member, stuck }: StuckOutcome): number =>
+    clocks.msOf(member.id, member.lines?.[stuck.at]?.line.stamp ?? null) ?? 0;
+  const stuck = outcomes.filter((one): one is StuckOutcome => one.stuck !== null);
+  return stuck.toSorted((a, b) => msOf(a) - msOf(b))[0] ?? null;
+}
+
+const reachOf = ({ followed, stuck }: Outcome): number => stuck?.at ?? followed.reached;
+
+function prefixOf(outcome: Outcome): Validation["longestPrefix"][number] {
+  const { name, lines } = outcome.member;
+  const matched = reachOf(outcome);
+  const last = lines?.[matched - 1]?.line.place.line ?? null;
+  return { member: name, lines: matched, of: lines?.length ?? 0, last };
+}
+
+function lineAt({ name, lines }: Watched, at: number): Validation["firstUnexplained"] {
+  const line = lines?.[at]?.line;
+  return line === undefined ? null : { member: name, ...line.place, text: line.text };
+}
+
+/** The first place in each member's log where lines are missing. */
+function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
+  return outcomes.flatMap(({ member, followed }) => {
+    const count = followed.last?.standing.missing ?? 0;
+    let first = followed.last;
+    for (let one = first; one !== null; one = one.before) if (one.standing.missing > 0) first = one;
+    const place = first === null ? undefined : member.lines?.[first.from]?.line.place;
+    if (count === 0 || place === undefined) return [];
+    const lines = count === 1 ? "a line is" : `${count} lines are`;
+    return [
+      `${lines} missing from the log of ${member.name}, the first near ${place.file}:${place.line}`,
+    ];
+  });
+}
+
+const clockNotes = ({ differences }: Clocks, { members }: History): readonly string[] =>
+  differences
+    .filter(({ isContradictory }) => isContradictory)
+    .map(({ member }) => {
+      const name = members.find(({ id }) => id === member)?.name ?? member;
+      return `the stamps of ${name} fit no steady clock: it was set, or lines are out of order`;
+    });
+
+/* What `validate` needs besides the lines: the election timeout, and the variant that ran. */
+
+/** etcd's defaults: 1000 ms and 100 ms. */
+const defaultElectionTick = 10;
+const defaultTickMs = 100;
+
+/**
+ * The election timeout in ticks. If no line says it, the lowest that the leases in the lines allow, by the
+ * ticks that they have left.
+ */
+export function electionTickOf({ members }: Pick<History, "members">): number {
+  const told = members.map(({ settings }) => settings);
+  const tickMs = told.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
+  const electionMs = told.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
+  const set = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
+  return leasesLeft(members).reduce((most, ticks) => Math.max(most, ticks), Math.max(2, set));
+}
+
+/**
+ * The variants that may have written these logs, the likeliest first: that of the logged version, or those
+ * with this wording.
+ */
+export function variantNamesOf({ members }: Pick<History, "members">): readonly string[] {
+  const settings = {
+    preVote: preVoteOf(members),
+    tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
+  };
+  const isSaid = ({ versionFrom }: Member): boolean =>
+    versionFrom !== null && versionFrom !== "wording";
+  const said = members.find(isSaid)?.version ?? null;
+  const worded = members.find(({ version }) => version !== null)?.version ?? null;
+  const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
+    versions.flatMap((version) => variantFor(version, settings) ?? []);
+  const names = said === null ? [] : namesOf([said]);
+  // Other programs have raft without check-quorum.
+  const all = names.length > 0 ? names : [...namesOf([worded, ...everyVersion]), "raft-basic"];
+  return [...new Set(all)];
+}
+
+const everyVersion = ["3.5", "3.4", "3.6", "3.3", "3.1"];
+
+/** From settings or from votes; null: the version's default. */
+function preVoteOf(members: readonly Member[]): boolean | null {
+  const set = members.flatMap(({ settings }) => settings.preVote ?? []);
+  const asksPreVotes = members.some(({ raft }) =>
+    raft.some(({ said }) => said.kind === "castVote" && said.fields.type === "MsgPreVote"),
+  );
+  if (asksPreVotes || set.includes(true)) return true;
+  const campaigns = members.some(({ raft }) =>
+    raft.some(({ said }) => said.kind === "startingElection"),
+  );
+  return campaigns || set.includes(false) ? false : null;
+}

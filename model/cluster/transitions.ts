@@ -1,0 +1,452 @@
+/** Which moves a member can make, by its own state alone, and what each one does. */
+
+import { marks } from "./environment.ts";
+import type { Action, Demand, Spending } from "./environment.ts";
+import {
+  effectOf,
+  crashed,
+  noDemand,
+  noSideEffects,
+  resultOf,
+  spending,
+  environmentMove,
+} from "./effect.ts";
+import type { SideEffects, MemberMove, Result } from "./effect.ts";
+import { freeTicks } from "./free-timers.ts";
+import { aged, deliverable, hasLead, mayTick, withLink, withoutMessage } from "./member.ts";
+import type { Member, Names } from "./member.ts";
+import type { Draws, Input, Step } from "../raft/inputs.ts";
+import type { Message } from "../raft/message.ts";
+import { nextRequest } from "./reads.ts";
+import type { Regime } from "./config.ts";
+import type { Rules } from "../raft/rules.ts";
+import type { Breakages } from "./scenarios.ts";
+import { hasHeard, longestTimeout } from "../raft/election.ts";
+import { lastIndex } from "../raft/log.ts";
+import { mayChange } from "../raft/leader.ts";
+import { membershipOf } from "../raft/membership.ts";
+import { noIndex } from "../raft/node.ts";
+import type { Change, NodeState } from "../raft/node.ts";
+import { step } from "../raft/step.ts";
+
+export interface Context {
+  readonly bySlot: readonly Rules[];
+  readonly regime: Regime;
+  readonly steps: Steps;
+  readonly ampleOf: AmpleOf;
+  /** May the environment crash, cut or restart this slot? */
+  readonly isTarget: (slot: number) => boolean;
+  /** Was there a budget for this from the start? If not, the move is not offered, and counts as no hit. */
+  readonly isPossible: (spending: Spending) => boolean;
+  readonly breakages: Breakages;
+  /** The membership changes that an operator makes, in this order. */
+  readonly changes: readonly Change[];
+}
+
+/** Which of these moves may come before all others (reductions/ample.ts); null: none. */
+export type AmpleOf = (
+  slot: number,
+  member: Member,
+  moves: readonly MemberMove[],
+  context: Context,
+) => number | null;
+
+export interface MemberMoves {
+  readonly moves: readonly MemberMove[];
+  /** The one move that may come before all others (see partial-order.ts), or null. */
+  readonly ample: number | null;
+  readonly refused: readonly string[];
+}
+
+/** Every move that can begin at this slot, in an order that depends on the member alone. */
+export function movesOf(slot: number, member: Member, context: Context): MemberMoves {
+  if (!member.up) return { moves: restarts(slot, member, context), ample: null, refused: [] };
+  if (member.advancing) {
+    const moves = advances(slot, member, context);
+    return { moves, ample: context.ampleOf(slot, member, moves, context), refused: [] };
+  }
+  if (member.stalled !== undefined) return stalledMoves(slot, member, member.stalled);
+  const tickable = mayTick(member, context.regime);
+  const moves = [
+    ...(tickable ? ticks(slot, member, context) : []),
+    ...deliveries(slot, member, context),
+    ...losses(slot, member, context),
+    ...requests(slot, member, context),
+    ...faults(slot, member, context),
+  ];
+  return {
+    moves,
+    ample: context.ampleOf(slot, member, moves, context),
+    refused: tickable ? [] : ["delay"],
+  };
+}
+
+/** One move for each way in which the step's timeouts can be drawn. */
+function movesOfStep(
+  slot: number,
+  member: Member,
+  input: OpenInput,
+  effects: SideEffects,
+  { steps }: Context,
+  action: Undrawn<Action>,
+): readonly MemberMove[] {
+  return steps
+    .outcomes(member.node, input)
+    .map((one) => effectOf({ ...action, draws: one.draws } as Action, slot, member, one, effects));
+}
+
+function ticks(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  if (context.regime.network.timers === "free") return ticksAtAnyTime(slot, member, context);
+  const older = aged(member, context.regime);
+  const effects = { ...noSideEffects, clock: "ticks" } as const;
+  const ticked = expiries(member, context).flatMap((fires) =>
+    movesOfStep(slot, older, { kind: "tick", fires }, effects, context, {
+      kind: "tick",
+      member: member.node.id,
+      fires,
+    }),
+  );
+  const isCounted = member.cut && context.isPossible("soloCampaigns");
+  return isCounted ? ticked.map(spendingSolo) : ticked;
+}
+
+function ticksAtAnyTime(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const all = freeTicks(member, rulesAt(context.bySlot, slot));
+  return all
+    .filter(({ spends }) => context.isPossible(spends))
+    .flatMap(({ member: ready, fires, spends }) =>
+      movesOfStep(slot, ready, { kind: "tick", fires }, { ...noSideEffects, spends }, context, {
+        kind: "tick",
+        member: member.node.id,
+        fires,
+      }),
+    );
+}
+
+/** A campaign of a member that is cut off spends budget; a pre-vote does not. */
+function spendingSolo(move: MemberMove): MemberMove {
+  const { demand } = move;
+  if (demand === null || demand.campaigns === 0) return move;
+  return { ...move, demand: { ...demand, spends: "soloCampaigns" } };
+}
+
+/** The ticks that a restarted server makes up at once, before anything else happens to it. */
+function advances(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const owedTicks = member.owedTicks - 1;
+  const next = { ...member, owedTicks, advancing: owedTicks > 0 };
+  return expiries(member, context).flatMap((fires) =>
+    movesOfStep(slot, next, { kind: "tick", fires }, noSideEffects, context, {
+      kind: "advance",
+      member: member.node.id,
+      fires,
+    }),
+  );
+}
+
+/** Both values of `fires` where an open timeout may expire or not; otherwise the rules decide. */
+function expiries({ node }: Member, { bySlot }: Context): readonly boolean[] {
+  const longest = longestTimeout(rulesAt(bySlot, node.id - 1), hasHeard(node));
+  const reached = node.role !== "leader" && node.electionElapsed + 1 >= node.timeout;
+  const mayWait = node.timeout < longest;
+  return reached && node.timeoutOpen && mayWait ? [false, true] : [false];
+}
+
+function deliveries(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const isTwice = context.isPossible("dups");
+  const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
+  return kinds.flatMap((kind) =>
+    deliverable(member, context.regime).flatMap((position) =>
+      delivery(slot, member, position, kind, context),
+    ),
+  );
+}
+
+function delivery(
+  slot: number,
+  member: Member,
+  position: number,
+  kind: "deliver" | "duplicate",
+  context: Context,
+): readonly MemberMove[] {
+  const message = messageAt(member, position);
+  const isKept = kind === "duplicate";
+  const rest = isKept ? member : withoutMessage(member, position);
+  const effects = {
+    clock: null,
+    spends: isKept ? ("dups" as const) : null,
+    sender: message.from,
+    taken: isKept || context.regime.network.delay !== "sync" ? 0 : 1,
+  };
+  const action = { kind, member: member.node.id, message } as const;
+  return movesOfStep(slot, rest, { kind: "deliver", message }, effects, context, action);
+}
+
+function losses(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  if (!context.isPossible("losses")) return [];
+  const demand = spending(slot, "losses", 1);
+  return deliverable(member, context.regime).map((position) => {
+    const message = messageAt(member, position);
+    const action = { kind: "lose", member: member.node.id, message } as const;
+    return environmentMove(action, withoutMessage(member, position), demand);
+  });
+}
+
+/** Proposals at a member that knows a leader, and transfers at a leader. */
+function requests(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const { node } = member;
+  const mayPropose = context.isPossible("proposals") && hasLead(node);
+  const mayTransfer = context.isPossible("transfers") && node.role === "leader";
+  const targets = rulesAt(context.bySlot, slot).members.filter(
+    (to) => mayTransfer && to !== node.id,
+  );
+  const request = (input: OpenInput, spends: Spending, action: Undrawn<Action>) =>
+    movesOfStep(slot, member, input, { ...noSideEffects, spends }, context, action);
+  const proposed = mayPropose
+    ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
+    : [];
+  const transferred = targets.flatMap((to) =>
+    request({ kind: "transferLeader", to }, "transfers", { kind: "transfer", member: node.id, to }),
+  );
+  const change = nextChange(node, context);
+  const changed =
+    change === null
+      ? []
+      : movesOfStep(slot, member, { kind: "propose", change }, afterMessages, context, {
+          kind: "change",
+          member: node.id,
+          change,
+        });
+  // Like a fault it comes from outside: a cluster that would bear none can still be stable.
+  const disturbing = changed.map((move) => ({ ...move, marks: move.marks | marks.fault }));
+  return [...proposed, ...transferred, ...disturbing, ...readRequests(slot, member, context)];
+}
+
+/** Reads of clients, and a server that asks its leader again. */
+function readRequests(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  if (!context.isPossible("reads")) return [];
+  const asking = nextRequest(member, rulesAt(context.bySlot, slot));
+  const spends = asking?.kind === "readAgain" ? "readRetries" : "reads";
+  if (asking === null || !context.isPossible(spends)) return [];
+  const { kind, context: id, member: after } = asking;
+  const effects = { ...noSideEffects, spends } as const;
+  return movesOfStep(slot, after, { kind: "readIndex", context: id }, effects, context, {
+    kind,
+    member: member.node.id,
+    context: id,
+  });
+}
+
+/** An operator acts only while no message is in flight, if the network is prompt. */
+const afterMessages = { ...noSideEffects, clock: "waits" } as const;
+
+/**
+ * The first of the operator's changes that this leader has not applied, if it would accept one now. As in
+ * etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
+ */
+function nextChange(node: NodeState, { changes, bySlot }: Context): Change | null {
+  const { role, progress, log } = node;
+  if (changes.length === 0 || role !== "leader") return null;
+  const rules = rulesAt(bySlot, node.id - 1);
+  if (!mayChange(node, rules)) return null;
+  const { voters, learners } = membershipOf(node, rules);
+  const isDone = ({ kind, member }: Change): boolean =>
+    kind === "remove"
+      ? ![...voters, ...learners].includes(member)
+      : voters.includes(member) || (kind === "addLearner" && learners.includes(member));
+  const next = changes.find((change) => !isDone(change));
+  if (next === undefined) return null;
+  const learner = learners.includes(next.member)
+    ? progress.find(({ id }) => id === next.member)
+    : undefined;
+  const isReady = learner === undefined || learner.match === lastIndex(log);
+  return isReady || next.kind === "remove" ? next : null;
+}
+
+function faults(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const fault = (
+    kind: "crash" | "isolate" | "heal" | "peersConnect",
+    part: Member,
+    demand: Demand | null,
+  ): MemberMove => environmentMove({ kind, member: member.node.id }, part, demand);
+  const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
+  const isAllowed = (spends: Spending): boolean =>
+    context.isTarget(slot) && context.isPossible(spends);
+  // If single links are loose, only they break and heal for ever.
+  const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
+  const breaking = (spends: "partitions" | "heals", taken: number): Demand => ({
+    ...spending(slot, spends, taken),
+    spends: unlimitedFaults === true ? null : spends,
+  });
+  const mayConnect = member.owedTicks > 0 && !member.cut;
+  const mayCut = mayBreak && !member.cut && isAllowed("partitions");
+  const mayHeal = mayBreak && member.cut && isAllowed("heals");
+  const waiting = member.inbox.length;
+  const stops: Demand = { ...spending(slot, "crashes", waiting), clock: "stops" };
+  const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
+  const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
+  const missing: Demand = { ...breaking("partitions", 0), clock: "ticks" };
+  return [
+    ...(mayConnect
+      ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)]
+      : []),
+    ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
+    ...(mayCut && pauseTicks === undefined
+      ? [fault("isolate", cutOff, breaking("partitions", waiting))]
+      : []),
+    ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
+    ...(mayCut && pauseTicks !== undefined
+      ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
+      : []),
+    ...linkFaults(slot, member, context),
+  ];
+}
+
+/** Loose links of this member break or heal. Messages already in flight on them still arrive. */
+function linkFaults(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  const { flappingLinks = [], unlimitedFaults } = context.breakages;
+  const own = flappingLinks.filter(({ from }) => from === member.node.id);
+  return own.flatMap(({ to, oneWay }) => {
+    const link = { to, oneWay };
+    const isBroken = member.broken?.some((known) => known.to === to) === true;
+    const [kind, spends] = isBroken
+      ? (["heal", "heals"] as const)
+      : (["cut", "partitions"] as const);
+    if (!context.isPossible(spends)) return [];
+    const demand: Demand = {
+      ...noDemand(slot),
+      clock: "waits",
+      spends: unlimitedFaults === true ? null : spends,
+    };
+    const action = { kind, member: member.node.id, link } as const;
+    return [environmentMove(action, withLink(member, link, !isBroken), demand)];
+  });
+}
+
+/**
+ * A stalled member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
+ * the messages that came meanwhile.
+ */
+function stalledMoves(slot: number, member: Member, ticks: number): MemberMoves {
+  const resumed = { ...member, stalled: undefined };
+  const [kind, part, demand]: [MemberMove["kind"], Member, Demand] =
+    ticks > 0
+      ? ["stall", { ...member, stalled: ticks - 1 }, { ...noDemand(slot), clock: "ticks" }]
+      : ["resume", resumed, { ...noDemand(slot), inFlight: member.inbox.length }];
+  const move = environmentMove({ kind, member: member.node.id } as Action, part, demand);
+  return { moves: [move], ample: null, refused: [] };
+}
+
+function restarts(slot: number, member: Member, context: Context): readonly MemberMove[] {
+  // A member that has never run may start at any time.
+  const isNew = member.node.applied === noIndex;
+  if (!isNew && !(context.isTarget(slot) && context.isPossible("restarts"))) return [];
+  const { restartTicks, electionTick } = rulesAt(context.bySlot, slot);
+  const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
+  const owedTicks = restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
+  const up = { ...member, up: true, panic: null, owedTicks };
+  const spends = isNew ? null : ("restarts" as const);
+  const effects = { ...noSideEffects, clock: "starts" as const, spends };
+  const action = { kind: "restart", member: member.node.id, advance } as const;
+  return movesOfStep(slot, up, { kind: "restart", advance }, effects, context, action);
+}
+
+function messageAt(member: Member, position: number): Message {
+  const envelope = member.inbox[position];
+  if (envelope === undefined) throw new Error(`no message at position ${position}`);
+  return envelope.message;
+}
+
+/* Runs the rules once for each distinct node and input, with every way to draw the timeouts. */
+
+/** An input, or an action, whose draws are still to be chosen. */
+type Undrawn<Made> = Made extends { readonly draws: Draws } ? Omit<Made, "draws"> : never;
+export type OpenInput = Undrawn<Input>;
+
+export interface Outcome {
+  readonly draws: Draws;
+  readonly step: Step;
+  readonly result: Result;
+}
+
+export interface Steps {
+  readonly outcomes: (node: NodeState, input: OpenInput) => readonly Outcome[];
+  /** How often the rules ran. */
+  readonly runs: () => number;
+}
+
+/** The rules by slot, with their results memoized; `timeouts` as in the regime. */
+export function stepsOf(bySlot: readonly Rules[], timeouts: "lazy" | "eager", names: Names): Steps {
+  /** By the node's number, then by its input. */
+  const known: Map<number | string, readonly Outcome[]>[] = [];
+  let runs = 0;
+  const rulesOf = ({ id }: NodeState): Rules => rulesAt(bySlot, id - 1);
+  const run: RunStep = (node, input, draws) => {
+    runs += 1;
+    return step(node, { ...input, draws } as Input, rulesOf(node));
+  };
+  return {
+    outcomes: (node, input) => {
+      const ofNode = (known[names.node(node)] ??= new Map());
+      const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
+      const found = ofNode.get(name);
+      if (found !== undefined) return found;
+      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
+      const computed = choices.map((draws) => {
+        const made = run(node, input, draws);
+        return { draws, step: made, result: resultOf(node, made) };
+      });
+      ofNode.set(name, computed);
+      return computed;
+    },
+    runs: () => runs,
+  };
+}
+
+export function rulesAt(bySlot: readonly Rules[], slot: number): Rules {
+  const rules = bySlot[slot];
+  if (rules === undefined) throw new Error(`there is no slot ${slot}`);
+  return rules;
+}
+
+type RunStep = (node: NodeState, input: OpenInput, draws: Draws) => Step;
+
+const openDraws: readonly Draws[] = ["open"];
+
+/** No step draws more than this: a transfer request that deposes, then a sole member's election. */
+const mostDraws = 4;
+
+function everyDraw(
+  node: NodeState,
+  input: OpenInput,
+  rules: Rules,
+  run: RunStep,
+): readonly Draws[] {
+  const first = rules.electionTick;
+  const { drawn } = run(
+    node,
+    input,
+    Array.from({ length: mostDraws }, () => first),
+  );
+  const timeouts = Array.from({ length: first }, (_, at) => first + at);
+  let choices: readonly (readonly number[])[] = [[]];
+  for (let at = 0; at < drawn; at += 1) {
+    choices = choices.flatMap((chosen) => timeouts.map((timeout) => [...chosen, timeout]));
+  }
+  return choices;
+}
+
+/** The key of an input that is no message. */
+function inputKey(input: Exclude<OpenInput, { readonly kind: "deliver" }>): string {
+  switch (input.kind) {
+    case "tick":
+      return `tick ${input.fires}`;
+    case "propose":
+      return `propose ${input.change?.kind ?? ""} ${input.change?.member ?? ""}`;
+    case "transferLeader":
+      return `transfer ${input.to}`;
+    case "restart":
+      return `restart ${input.advance}`;
+    case "readIndex":
+      return `read ${input.context}`;
+  }
+}

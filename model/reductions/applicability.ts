@@ -1,0 +1,196 @@
+/**
+ * What the argument of each reduction covers. Anything else switches the reduction off: a value that is not
+ * listed here by itself, and a new rule, fault or option does not compile until it is listed.
+ */
+
+import type { Budgets, Regime } from "../cluster/config.ts";
+import type { Scenario } from "../cluster/scenarios.ts";
+import type { Rules, VersionRules } from "../raft/rules.ts";
+
+/** "numbers": canonical.ts. "names": symmetry.ts. "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts. */
+export type Reduction = "numbers" | "names" | "ample" | "timers";
+
+type Known<Of> = { readonly [Field in keyof Required<Of>]: readonly Required<Of>[Field][] };
+
+/** The rules of etcd's versions: what is argued of timers is argued for these. */
+const etcds: Known<VersionRules> = {
+  checkQuorum: [true, false],
+  preVote: [true, false],
+  higherTermLead: ["sender", "leadersOnly"],
+  // With "never" a member may fall behind the others' terms without end.
+  answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote", "always"],
+  lowerTermPreVote: ["ignored", "rejected"],
+  preVoteGrantTerm: ["voters", "requests"],
+  preCandidateKeeps: ["votesAndLead", "neither"],
+  voteNeeds: ["noVote", "noVoteAndNoLead"],
+  tally: ["exactly", "atLeast"],
+  newLeader: ["3.1", "3.4", "3.6"],
+  appendsAfterAccept: ["once", "whileRoom"],
+  restartTicks: ["electionTickLess1AtOnce", "electionTickLess2OncePeersConnect", "none"],
+  wording: ["3.1", "3.4", "3.5"],
+  bug: [null],
+  refusalHint: ["lastIndex", "byTerm"],
+  timeoutNow: ["campaigns", "asTimeout"],
+  forwardsAs: ["itself", "sender"],
+  ownVote: ["first", "afterRequests"],
+  commitNews: ["toPaused", "ifItMoves"],
+  fullWindow: ["freesOne", "emptyAppend"],
+  knownMatch: ["ignored", "replicates"],
+  snapshotEnds: ["onceHeld", "onceLogGoesOn"],
+  lateRefusal: ["anyNext", "aboveMatch"],
+  // Only reads are answered by these; without a budget for them, nobody reads.
+  readOnly: ["safe", "leaseBased"],
+  earlyRead: ["postponed", "dropped", "answered"],
+  heartbeatContext: ["request", "number"],
+  repeatedRead: ["newId", "sameId", "none"],
+  preVoteNeeds: ["laterTerm"],
+  preCandidateVote: ["kept"],
+  grantedPreVote: ["changesNothing"],
+  preVoteTerm: ["next"],
+  candidateOnPreVote: ["answers"],
+  candidateOnTimeout: ["asksFirst"],
+  lease: ["withCheckQuorum"],
+  refusedVote: ["silent"],
+  repeatedVote: ["comparesLogs"],
+  deposedTerm: ["higher"],
+  lostCampaign: ["follows"],
+  followersTimer: ["restarts"],
+  timeoutDrawn: ["atReset"],
+  idleFollower: ["ticks"],
+  refusedAppend: ["resetsTimer"],
+  changeCounts: ["onceApplied"],
+  changeNeeds: ["allApplied"],
+  learnerVotes: ["always"],
+  snapshotKeeps: ["nothing"],
+};
+
+/** Those of other libraries too, and planted bugs. */
+const everyones: Known<VersionRules> = {
+  ...etcds,
+  answersOldLeader: [...etcds.answersOldLeader, "never"],
+  preVoteNeeds: ["laterTerm", "freeVote", "noLeader"],
+  preCandidateVote: ["kept", "cleared"],
+  grantedPreVote: ["changesNothing", "resetsTimer"],
+  preVoteTerm: ["next", "present"],
+  candidateOnPreVote: ["answers", "ignores"],
+  candidateOnTimeout: ["asksFirst", "campaigns"],
+  lease: ["withCheckQuorum", "always", "untilTimeout"],
+  refusedVote: ["silent", "answered"],
+  repeatedVote: ["comparesLogs", "granted"],
+  deposedTerm: ["higher", "own"],
+  lostCampaign: ["follows", "waits"],
+  followersTimer: ["restarts", "runsOn"],
+  timeoutDrawn: ["atReset", "once"],
+  idleFollower: ["ticks", "sleepsUntilLed", "sleepsUntilAsked"],
+  refusedAppend: ["resetsTimer", "changesNothing"],
+  changeCounts: ["onceApplied", "onceInLog"],
+  changeNeeds: ["allApplied", "nothing", "ownTermCommitted"],
+  learnerVotes: ["always", "never"],
+  snapshotKeeps: ["nothing", "conflictingEntries"],
+  bug: [
+    null,
+    "voteNotKeptOverRestart",
+    "twoVotesInOneTerm",
+    "noLogComparisonInVotes",
+    "minorityQuorum",
+    "commitsOlderTermByCounting",
+    "preVoteChangesTerm",
+    "leaderOverwritesItsLog",
+    "commitTakenFromMessage",
+  ],
+};
+
+/** With these bugs a term decreases, or an old entry moves to another index, so numbers keep their values. */
+const unnumbered = [
+  "termNotKeptOverRestart",
+  "truncatesCommittedEntries",
+  "appendWithoutConsistencyCheck",
+] as const;
+
+const rulesKnown: Readonly<Record<Reduction, Known<VersionRules>>> = {
+  numbers: everyones,
+  names: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
+  ample: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
+  timers: etcds,
+};
+
+/** By fault or option that a question may have: the reductions that know it. */
+type KnownBy<Names extends string> = Readonly<Record<Names, readonly Reduction[]>>;
+
+/** Every reduction knows these. */
+type StartFields =
+  | "name"
+  | "own"
+  | "description"
+  | "members"
+  | "term"
+  | "electionTick"
+  | "tickMs"
+  | "budgets"
+  | "targets"
+  | "oneEntryPerAppend"
+  | "cluster";
+
+const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
+  broken: ["numbers", "names", "ample"],
+  flappingLinks: ["numbers", "names", "ample"],
+  unlimitedFaults: ["numbers", "names", "ample"],
+  pauseTicks: ["numbers", "names", "ample"],
+  memberOverrides: ["numbers", "names", "ample"],
+  // Logs then name members, and not all members are alike.
+  steps: ["numbers", "ample"],
+  voters: ["numbers", "ample"],
+};
+
+/** What the environment may still do. */
+const budgetsKnownBy: KnownBy<keyof Budgets> = {
+  crashes: ["numbers", "names", "ample"],
+  restarts: ["numbers", "names", "ample"],
+  partitions: ["numbers", "names", "ample"],
+  heals: ["numbers", "names", "ample"],
+  soloCampaigns: ["numbers", "names", "ample"],
+  proposals: ["numbers", "names", "ample"],
+  transfers: ["numbers", "names", "ample"],
+  reads: ["numbers", "names", "ample"],
+  readRetries: ["numbers", "names", "ample"],
+  expiries: ["numbers", "names"],
+  heartbeats: ["numbers", "names"],
+};
+
+/** Every reduction knows these, or looks at them itself. */
+type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
+
+const regimeKnownBy: KnownBy<Exclude<keyof Regime["network"], NetworkFields> | "lockStep"> = {
+  // Members then tick in the order of their names.
+  lockStep: ["numbers"],
+  timers: ["numbers", "names"],
+};
+
+/** Does the argument of this reduction cover the rules of all members, the scenario and the regime? */
+export function covers(
+  reduction: Reduction,
+  bySlot: readonly Rules[],
+  scenario: Scenario,
+  regime: Regime,
+): boolean {
+  const knows = (given: object, knownBy: KnownBy<string>): boolean =>
+    Object.entries(given).every(
+      ([name, value]) => !value || knownBy[name]?.includes(reduction) !== false,
+    );
+  const knowsRules = bySlot.every((rules) => ruleUnknownTo(reduction, rules) === null);
+  const { budgets } = scenario;
+  return (
+    knowsRules &&
+    knows(scenario, scenarioKnownBy) &&
+    knows(budgets, budgetsKnownBy) &&
+    knows({ ...regime.network, lockStep: regime.network.delay === "lockstep" }, regimeKnownBy)
+  );
+}
+
+/** The first rule whose value the argument of this reduction does not cover, or null. */
+export function ruleUnknownTo(reduction: Reduction, rules: VersionRules): string | null {
+  const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];
+  const isUnknown = ([name, value]: readonly [string, unknown]): boolean =>
+    value !== undefined && known[name]?.includes(value) === false;
+  return Object.entries(rules).find(isUnknown)?.[0] ?? null;
+}

@@ -1,0 +1,222 @@
+/**
+ * Members at rest: differences between states that a search of safety can ignore in a member that waits
+ * (`reductions.abstraction`). A counterexample is searched for again without this reduction.
+ *
+ *  1. An ample delivery (partial-order.ts) is made at once, as part of the step that makes it possible. A state in
+ *     which one waits has only that step, and no property sees a difference. A search of progress does so
+ *     too; for the rest it has an exact form of 3 alone (`withoutDeadTimer`).
+ *  2. A random timeout may be any number of ticks from electionTick on; etcd's are below twice that. So all
+ *     executions with etcd's timeouts are included. No safety property reads a timer. A violation that
+ *     needs a longer timeout does not count: the second search uses etcd's own.
+ *  3. A member that knows no leader reads its timer only at ticks. If every message arrives before the next
+ *     tick, a message of a higher term, or from the leader of its term, resets the timer first.
+ *  4. With PreVote, a member is *outdated* if it knows no leader and every other member holds its whole log
+ *     and more, and no append in flight could change that. It gets no pre-vote until a leader appends to
+ *     its log, so it raises no term. Its requests change nobody else. A rejection can change only the member
+ *     itself, by a higher term. Nobody has one yet, and whoever gets one later also asks the outdated
+ *     member for its vote, before that ticks. So its timer may as well never expire.
+ *  5. In a settled cluster (stable-leader.ts) the leader's log no longer grows, and only it spreads. So messages
+ *     are delivered in one order, before time passes. Another order changes when members learn what is
+ *     committed, but not how the entries of a log are replaced: deliveries to different members commute,
+ *     and the leader counts each follower's answers apart. Commit indexes only grow, so what a lower one
+ *     violates, a higher one violates too. Two logs that disagree do so where one disagrees with the
+ *     leader's, or did when the cluster settled.
+ *
+ * All this needs what stable-leader.ts needs: no budget left, no planted bug, no link that may break.
+ */
+
+import { maxDelayTicks } from "../cluster/config.ts";
+import { atLeast } from "../raft/election.ts";
+import { messageTo } from "../raft/message.ts";
+import type { Message } from "../raft/message.ts";
+import { lastIndex, lastTerm, termAt } from "../raft/log.ts";
+import type { Log } from "../raft/node.ts";
+import { quorum } from "../raft/membership.ts";
+import { index, noIndex, noNode, noTerm, term } from "../raft/node.ts";
+import { freshNode } from "../raft/restart.ts";
+import type { Rules } from "../raft/rules.ts";
+import { step } from "../raft/step.ts";
+import type { Member } from "../cluster/member.ts";
+import type { MemberMoves } from "../cluster/transitions.ts";
+import type { Regime } from "../cluster/config.ts";
+import { isSettled } from "./stable-leader.ts";
+
+/** Makes ample deliveries until none is left. `nameOf`: equal for equal members. */
+export function withAmpleDeliveries(
+  movesOf: (slot: number, member: Member) => MemberMoves,
+  nameOf: (member: Member) => string,
+): (slot: number, member: Member) => Member {
+  const known = new Map<string, Member>();
+  return (slot, member) => {
+    const passed: string[] = [];
+    let rested = member;
+    for (;;) {
+      const key = `${slot} ${nameOf(rested)}`;
+      const found = known.get(key);
+      if (found !== undefined) {
+        rested = found;
+        break;
+      }
+      passed.push(key);
+      const { moves, ample } = movesOf(slot, rested);
+      const move = ample === null ? undefined : moves[ample];
+      if (move === undefined || move.demand !== null || move.messages.length > 0) break;
+      rested = move.part;
+    }
+    for (const key of passed) known.set(key, rested);
+    return rested;
+  };
+}
+
+/** Does every message arrive before its receiver ticks? */
+export const isPunctual = ({ network }: Regime): boolean =>
+  maxDelayTicks(network) === 0 && network.loss === 0;
+
+/** Forgets which timeout was drawn, and resets a timer that a message will reset. */
+export function withIdleTimer(member: Member, rules: Rules, regime: Regime): Member {
+  const { node, up, owedTicks, advancing, inbox } = member;
+  if (!up || node.role === "leader" || owedTicks > 0 || advancing || isSettled(member, rules))
+    return member;
+  const resetsTimer =
+    isPunctual(regime) &&
+    node.lead === noNode &&
+    inbox.some((one) => resetsTimerOf(one.message, node.term));
+  const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
+  const { timeout, timeoutOpen } = atLeast(rules.electionTick, rules);
+  const isSame =
+    node.electionElapsed === electionElapsed &&
+    node.timeout === timeout &&
+    node.timeoutOpen === timeoutOpen;
+  return isSame ? member : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
+}
+
+/** Does this message reset the timer of a member of this term that knows no leader? Pre-votes may not. */
+function resetsTimerOf({ type, term }: Message, own: number): boolean {
+  if (type === "MsgPreVote" || type === "MsgPreVoteResp") return false;
+  return term > own || (term === own && (type === "MsgApp" || type === "MsgHeartbeat"));
+}
+
+/**
+ * For progress: the timer of a member that will be reset before it ticks, as the messages in flight to it
+ * arrive first. A message of the leader of its term resets the ticks; one that raises its term also draws a
+ * new timeout, and so do both if it campaigns. Until then the ticks only decide whether a lease holds, so
+ * they stay once it does not. A vote request raises no term during a lease, so it counts only if none can
+ * begin before.
+ */
+export function withoutDeadTimer(member: Member, rules: Rules): Member {
+  const { node, up, owedTicks, advancing, inbox } = member;
+  const isLeaseOver = node.lead !== noNode && node.electionElapsed >= rules.electionTick;
+  const isRead = !up || node.role === "leader" || owedTicks > 0 || advancing || isLeaseOver;
+  if (isRead || inbox.length === 0 || rules.timeoutDrawn === "once") return member;
+  const isCampaigning = node.role !== "follower";
+  const mayHaveLease = !isCampaigning || node.lead !== noNode;
+  const isOfLeader = ({ type, term }: Message): boolean =>
+    (type === "MsgApp" || type === "MsgHeartbeat") && term >= node.term;
+  const raisesTerm = ({ type, term, reject }: Message): boolean =>
+    term > node.term &&
+    type !== "MsgPreVote" &&
+    (type !== "MsgPreVoteResp" || reject) &&
+    (type !== "MsgVote" || !mayHaveLease);
+  const isHeard = inbox.some(({ message }) => isOfLeader(message));
+  const isDrawnAnew =
+    (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
+  if (!isHeard && !isDrawnAnew) return member;
+  const timer = isDrawnAnew ? atLeast(rules.electionTick, rules) : {};
+  return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
+}
+
+/** May the messages of a settled cluster be delivered in one order? */
+export const isOrderly = ({ network: { loss, order } }: Regime): boolean =>
+  loss === 0 && order === "fifo";
+
+/** In a settled cluster the first delivery comes before all other moves. */
+export function deliveringFirst(found: MemberMoves, member: Member, rules: Rules): MemberMoves {
+  if (found.ample !== null || !isSettled(member, rules)) return found;
+  const first = found.moves.findIndex(({ kind }) => kind === "deliver");
+  return first === -1 ? found : { ...found, ample: first };
+}
+
+/**
+ * Do these rules reject a pre-vote for a shorter log, and does a campaign need other votes? Found by running
+ * them.
+ */
+export function rejectsOutdated(rules: Rules): boolean {
+  const [voter, asker] = rules.members;
+  if (voter === undefined || asker === undefined || !rules.preVote) return false;
+  const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: term(1), last: index(2) }] };
+  const node = freshNode(
+    voter,
+    { term: term(1), vote: noNode, commit: noIndex, log },
+    rules,
+    "open",
+  );
+  if (quorum(node, rules) < 2) return false;
+  const asked = { term: term(2), logTerm: term(1), index: index(1) };
+  const message = messageTo(voter, "MsgPreVote", { ...node, id: asker }, asked);
+  return step(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
+    ({ reject }) => reject,
+  );
+}
+
+/** What decides whether a member is outdated. */
+export interface Standing {
+  readonly log: Log;
+  readonly term: number;
+  /** Does it know no leader, not lead, and have no pre-vote but its own? */
+  readonly isAlone: boolean;
+  /** The lowest index after which an append in flight may change its log; null: none is in flight. */
+  readonly appendsAfter: number | null;
+}
+
+export function standingOf({ node, up, cut, owedTicks, inbox }: Member): Standing {
+  const isGranted =
+    node.votes.some(({ from, granted }) => granted && from !== node.id) ||
+    inbox.some(({ message }) => message.type === "MsgPreVoteResp" && !message.reject);
+  const isIdle = node.role === "follower" || node.role === "preCandidate";
+  const appends = inbox.flatMap(({ message }) =>
+    message.type === "MsgApp" ? [message.index] : [],
+  );
+  return {
+    log: node.log,
+    term: node.term,
+    isAlone: up && !cut && owedTicks === 0 && isIdle && node.lead === noNode && !isGranted,
+    appendsAfter: appends.length === 0 ? null : Math.min(...appends),
+  };
+}
+
+/** The slots of all outdated members. */
+export const outdatedOf = (standings: readonly Standing[]): readonly number[] =>
+  standings.flatMap((own, slot) => {
+    const others = standings.filter((other) => other !== own);
+    return own.isAlone && others.every((other) => isBehind(own, other)) ? [slot] : [];
+  });
+
+function isBehind({ log, term }: Standing, other: Standing): boolean {
+  const last = lastIndex(log);
+  const isHeld = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
+  const staysHeld = other.appendsAfter === null || other.appendsAfter >= last;
+  return isHeld && staysHeld && other.term <= term;
+}
+
+/** A member of a cluster with these outdated members, without their pre-votes. */
+export function withoutOutdated(
+  slot: number,
+  member: Member,
+  outdated: readonly number[],
+  rules: Rules,
+): Member {
+  const isOutdated = outdated.includes(slot);
+  const inbox = member.inbox.filter(({ message: { type, from } }) =>
+    isOutdated
+      ? type !== "MsgPreVoteResp"
+      : !(type === "MsgPreVote" && outdated.includes(from - 1)),
+  );
+  const idle = {
+    role: "follower",
+    electionElapsed: 0,
+    votes: [],
+    ...atLeast(rules.electionTick, rules),
+  } as const;
+  const node = isOutdated ? { ...member.node, ...idle } : member.node;
+  return { ...member, node, inbox };
+}

@@ -1,0 +1,110 @@
+/**
+ * Deliveries that may come first: a partial-order reduction. A delivery is *ample* if it sends nothing, no
+ * property can see it, and it commutes with everything that may happen before it. The explorer then takes
+ * it at once: what an execution does before the delivery, it can do after it, with the same campaigns,
+ * elections and depositions at the same ticks. This ends, as each ample delivery leaves one message less.
+ *
+ *  1. An ignored message of a lower term. Terms never decrease, so it stays ignored whatever comes first. A
+ *     loss in its place only leaves less to lose later.
+ *  2. With fifo channels, delay 0, and nobody who proposes or transfers: an answer of the member's own term
+ *     that changes nothing but `recentActive` of its sender. Only ticks read `recentActive`, and the member
+ *     cannot tick before the delivery. Another message that comes first may
+ *      - raise the term or end the leadership: the answer is then ignored, and `recentActive` is gone in
+ *        either order;
+ *      - advance another member's progress, which the answer does not touch;
+ *      - elect the member, where answers to a decided campaign do not count. Only the sender's own messages
+ *        change its progress, and they come later. If the answer may be lost, alone or with the member's
+ *        links, it must change nothing at all: a loss leaves `recentActive` as it was.
+ *  3. With delay 0: a granted pre-vote at a member that is not asking for pre-votes. It carries a higher
+ *     term but raises none. Only a tick could make the member ask, and that cannot come first. If another
+ *     message raises the term, this one is ignored.
+ *
+ * While a restarted member has ticks to make up, the delay does not hold them back: only messages of the
+ * first kind are ample then.
+ */
+
+import { produce } from "immer";
+
+import { maxDelayTicks } from "../cluster/config.ts";
+import type { Step } from "../raft/inputs.ts";
+import type { Message, MessageType } from "../raft/message.ts";
+import type { MemberMove } from "../cluster/effect.ts";
+import { nodeKey } from "../cluster/member.ts";
+import type { Member } from "../cluster/member.ts";
+import type { Context } from "../cluster/transitions.ts";
+import type { NodeState } from "../raft/node.ts";
+
+const answers: readonly MessageType[] = [
+  "MsgAppResp",
+  "MsgHeartbeatResp",
+  "MsgVoteResp",
+  "MsgPreVoteResp",
+];
+
+/** Which conditions of kinds 2 and 3 hold in the regime and the scenario. */
+export interface AmpleWhere {
+  readonly hasQuietAnswers: boolean;
+  readonly ticksWait: boolean;
+  readonly mayLose: boolean;
+}
+
+/** The first ample move. */
+export function ampleOf(
+  slot: number,
+  member: Member,
+  moves: readonly MemberMove[],
+  { regime, isPossible, isTarget, steps, changes }: Context,
+): number | null {
+  // Nothing else can happen to a member that makes up its ticks, so one that does nothing is ample.
+  if (member.advancing) {
+    const isQuiet = moves.every(({ sent, demand }) => sent.length === 0 && demand === null);
+    return moves.length === 1 && isQuiet ? 0 : null;
+  }
+  const mayChangeMembers = changes.length > 0 && regime.network.delay !== "sync";
+  // An answer to a heartbeat may confirm a read that comes later (etcd#20418).
+  const mayBeAsked =
+    isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
+  const ticksWait = maxDelayTicks(regime.network) === 0 && member.owedTicks === 0;
+  const mayLose = isPossible("losses") || (isTarget(slot) && isPossible("partitions"));
+  const hasQuietAnswers = regime.network.order === "fifo" && ticksWait && !mayBeAsked;
+  const found = moves.findIndex(({ action }) => {
+    if (action.kind !== "deliver") return false;
+    const [outcome, ...others] = steps.outcomes(member.node, {
+      kind: "deliver",
+      message: action.message,
+    });
+    if (outcome === undefined || others.length > 0) return false;
+    return isAmple(member.node, action.message, outcome.step, {
+      hasQuietAnswers,
+      ticksWait,
+      mayLose,
+    });
+  });
+  return found === -1 ? null : found;
+}
+
+export function isAmple(
+  node: NodeState,
+  message: Message,
+  step: Step,
+  { hasQuietAnswers, ticksWait, mayLose }: AmpleWhere,
+): boolean {
+  if (step.sent.length > 0 || step.panic !== null) return false;
+  const isLocal = message.term === 0;
+  if (!isLocal && message.term < node.term) return nodeKey(step.node) === nodeKey(node);
+  const isGrantedPreVote = message.type === "MsgPreVoteResp" && !message.reject;
+  if (message.term > node.term && isGrantedPreVote && node.role !== "preCandidate") {
+    return ticksWait && nodeKey(step.node) === nodeKey(node);
+  }
+  const isOwnAnswer = message.term === node.term && answers.includes(message.type);
+  const after = mayLose ? node : heardFrom(node, message);
+  return isOwnAnswer && hasQuietAnswers && nodeKey(step.node) === nodeKey(after);
+}
+
+/** The member after it heard from the sender, if it records that. */
+const heardFrom = (node: NodeState, { from, type }: Message): NodeState =>
+  produce(node, (draft) => {
+    const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";
+    const progress = draft.progress.find(({ id }) => id === from);
+    if (isCounted && progress !== undefined) progress.recentActive = true;
+  });

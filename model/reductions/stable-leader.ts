@@ -1,0 +1,224 @@
+/**
+ * Settled clusters: the leader stays for ever. A search of progress keeps one state for each such leader. A
+ * search of safety keeps the logs and messages, which may still change, and forgets the timers: no timeout
+ * expires, and a lease only decides on pre-votes that nobody waits for (`reductions.abstraction`).
+ *
+ * A cluster is settled if one member leads at term T, every other one follows it at T or has a message from
+ * it at T in flight, no restarted member has ticks to make up, no message could raise a term above T, and
+ *  - each follower hears from the leader before its timeout expires. From one heartbeat to the next it ticks
+ *    at most `silence` times: clocks differ by at most `skew`, either way, and a message takes at most
+ *    `delay` ticks. Each possible loss costs one more heartbeat;
+ *  - the leader hears from a quorum before it checks. From one answer of a member to the next it ticks at
+ *    most `roundTrip` times.
+ * Then no timeout expires, nobody campaigns, no term rises, and the leader stays. A message of a lower term
+ * is ignored, or answered at T. A pre-vote changes no term; it matters only if a pre-candidate may still be
+ * granted one. No term has two leaders (ElectionSafety).
+ *
+ * Nothing more may fail, so a budget that is left rules this out. applicability.ts lists the rules and faults for
+ * which all this is argued.
+ */
+
+import { maxDelayTicks } from "../cluster/config.ts";
+import { index, noIndex, noNode, noTerm, nodeId, quorumOf, term } from "../raft/node.ts";
+import { isUpToDate } from "../raft/log.ts";
+import type { Message } from "../raft/message.ts";
+import type { Rules } from "../raft/rules.ts";
+import { memberOf } from "../cluster/member.ts";
+import type { Envelope, Member } from "../cluster/member.ts";
+import type { Budgets, Regime } from "../cluster/config.ts";
+import { memoizedByText } from "../memoize.ts";
+import { follower, leading, replicating } from "../cluster/scenarios.ts";
+
+export interface Settling {
+  /** What one member's state says about whether the cluster is settled; "": it is not. */
+  readonly localView: (member: Member) => string;
+  /** The leader, if the members' views show that the cluster is settled; otherwise null. */
+  readonly leaderOf: (localViews: readonly string[]) => number | null;
+  /** The member of the one settled cluster with that leader. */
+  readonly memberOf: (slot: number, leader: number) => Member;
+  /** For safety: a member of a settled cluster, without the timers that will never expire. */
+  readonly withoutTimers: (member: Member) => Member;
+}
+
+interface LocalView {
+  readonly id: number;
+  readonly lead: number;
+  readonly term: number;
+  readonly isLeader: boolean;
+  /** The members to which it may still grant a pre-vote. */
+  readonly mayGrantTo: readonly number[];
+  readonly isPreCandidate: boolean;
+}
+
+/** The longest times, in ticks, without a message from another member; see above. */
+interface Waits {
+  readonly silence: number;
+  readonly roundTrip: number;
+}
+
+/** The waits from now on. */
+interface Network extends Waits {
+  readonly delay: number;
+  readonly loss: number;
+  /** The waits since the last message, which include losses that have already happened. */
+  readonly sinceLast: Waits;
+}
+
+/** `lossMax`: how many messages might be lost from the start. null: this regime has no settled clusters. */
+export function settlingOf(
+  rules: Rules,
+  regime: Regime,
+  budgets: Budgets,
+  lossMax = regime.network.loss,
+): Settling | null {
+  const { skew, loss, dup } = regime.network;
+  const delay = maxDelayTicks(regime.network);
+  const isQuiet = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
+  if (!isQuiet || delay === null || skew === "async") return null;
+  const waitsWith = (lost: number): Waits => {
+    const silence = 2 * skew + delay + rules.heartbeatTick * (1 + lost) - 1;
+    return { silence, roundTrip: silence + delay };
+  };
+  const network = { ...waitsWith(loss), delay, loss, sinceLast: waitsWith(lossMax) };
+  if (network.silence >= rules.electionTick || network.roundTrip > rules.electionTick) return null;
+  const read = memoizedByText((text) => JSON.parse(text) as LocalView);
+  return {
+    localView: (member) => {
+      const found = localViewOf(member, network, rules);
+      return found === null ? "" : JSON.stringify(found);
+    },
+    leaderOf: (texts) => (texts.includes("") ? null : leaderOf(texts.map(read))),
+    memberOf: (slot, leader) => settledMember(slot, leader, rules),
+    withoutTimers: (member) => withoutTimers(member, rules),
+  };
+}
+
+/** The leader that all agree on; null if a pre-candidate may still be granted a pre-vote. */
+function leaderOf(localViews: readonly LocalView[]): number | null {
+  const leader = localViews.find(({ isLeader }) => isLeader);
+  if (leader === undefined) return null;
+  const isShared = localViews.every(
+    ({ lead, term: at }) => lead === leader.id && at === leader.term,
+  );
+  const granted = localViews.flatMap(({ mayGrantTo }) => mayGrantTo);
+  const mayCampaign = localViews.some(
+    ({ id, isPreCandidate }) => isPreCandidate && granted.includes(id),
+  );
+  return isShared && !mayCampaign ? leader.id : null;
+}
+
+/** null: with this member the cluster is not settled. */
+function localViewOf(member: Member, network: Network, rules: Rules): LocalView | null {
+  const { node, up, cut, owedTicks, advancing, inbox } = member;
+  if (!up || cut || owedTicks > 0 || advancing) return null;
+  const leaderMessage = node.role === "leader" ? null : leaderMessageTo(member);
+  const { term: leaderTerm, from: lead } = leaderMessage?.message ?? {
+    term: node.term,
+    from: node.lead,
+  };
+  const isHarmless = inbox.every(({ message }) => raisesNothing(message, leaderTerm));
+  const stays =
+    node.role === "leader"
+      ? keepsQuorum(member, network, rules)
+      : leaderMessage === null
+        ? followsInTime(member, network)
+        : hearsInTime(member, leaderMessage, network);
+  if (lead === noNode || !isHarmless || !stays) return null;
+  const isFollowing = node.term === leaderTerm && node.lead === lead;
+  const mayGrantTo = inbox
+    .filter(({ message }) => message.type === "MsgPreVote" && message.from !== lead)
+    .filter((envelope) => !isFollowing || mayGrant(member, envelope, network, rules))
+    .map(({ message }) => message.from);
+  return {
+    id: node.id,
+    lead,
+    term: leaderTerm,
+    isLeader: node.role === "leader",
+    mayGrantTo: [...new Set(mayGrantTo)],
+    isPreCandidate: node.role === "preCandidate",
+  };
+}
+
+/** Its quorum is active already, or a round trip fits in before the next check. */
+const keepsQuorum = ({ node }: Member, { roundTrip, sinceLast }: Network, rules: Rules): boolean =>
+  !rules.checkQuorum ||
+  sinceLast.roundTrip < rules.electionTick ||
+  node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
+    quorumOf(rules.members.length) ||
+  rules.electionTick - node.electionElapsed - 1 >= roundTrip;
+
+/** The leader's last message began its timer. */
+const followsInTime = ({ node }: Member, { silence }: Network): boolean =>
+  node.role === "follower" &&
+  node.lead !== node.id &&
+  node.electionElapsed + silence < node.timeout;
+
+/** Does the leader's message arrive before its timeout expires, and before it can win an older election? */
+function hearsInTime({ node, inbox }: Member, leaderMessage: Envelope, network: Network): boolean {
+  const leaderTerm = leaderMessage.message.term;
+  const wait = network.loss > 0 ? network.silence : network.delay - leaderMessage.age;
+  const mayWin =
+    node.term < leaderTerm && inbox.some((one) => isOfOldElection(one.message, leaderTerm));
+  const isGranted = inbox.some((one) => isGrant(one.message));
+  const mayCampaign = node.role === "preCandidate" && isGranted;
+  return node.electionElapsed + wait < node.timeout && !mayWin && !mayCampaign;
+}
+
+/** The oldest message in flight from the latest leader, which makes or keeps this member a follower. */
+function leaderMessageTo({ node, inbox }: Member): Envelope | null {
+  let found: Envelope | null = null;
+  for (const envelope of inbox) {
+    const { type, term: at } = envelope.message;
+    if ((type !== "MsgApp" && type !== "MsgHeartbeat") || at < node.term) continue;
+    const latest = found?.message.term ?? noTerm;
+    if (at > latest || (at === latest && envelope.age > (found?.age ?? 0))) found = envelope;
+  }
+  return found;
+}
+
+/** A vote that may still decide an election before this term. */
+const isOfOldElection = ({ type, term: at, reject }: Message, latest: number): boolean =>
+  at < latest && (type === "MsgVote" || (type === "MsgVoteResp" && !reject));
+
+const isGrant = ({ type, reject }: Message): boolean => type === "MsgPreVoteResp" && !reject;
+
+/** Does this message raise no term above this one, and start no campaign? */
+function raisesNothing(message: Message, own: number): boolean {
+  const { type, term: at } = message;
+  if (type === "MsgProp" || type === "MsgTransferLeader" || type === "MsgTimeoutNow") return false;
+  return at <= own || type === "MsgPreVote" || isGrant(message);
+}
+
+/** May it grant this pre-vote, as the present leader or its follower? */
+function mayGrant(
+  { node }: Member,
+  { message, age }: Envelope,
+  { delay }: Network,
+  rules: Rules,
+): boolean {
+  if (message.term < node.term || !isUpToDate(node.log, message.logTerm, message.index))
+    return false;
+  if (message.term === node.term) return node.vote === noNode || node.vote === message.from;
+  const isInLease =
+    node.role === "leader" || node.electionElapsed + delay - age < rules.electionTick;
+  return !(rules.checkQuorum && isInLease);
+}
+
+/** Its timeout, longer than any real one, marks it as a member of a settled cluster. */
+function withoutTimers(member: Member, rules: Rules): Member {
+  const { node } = member;
+  const progress = node.progress.map((peer) => ({ ...peer, recentActive: true }));
+  const timer = { electionElapsed: 0, timeout: 2 * rules.electionTick, timeoutOpen: false };
+  return { ...member, node: { ...node, ...timer, progress } };
+}
+
+/** In a search of safety: is it a member of a settled cluster? */
+export const isSettled = ({ node }: Member, { electionTick }: Rules): boolean =>
+  node.timeout === 2 * electionTick;
+
+function settledMember(slot: number, leader: number, rules: Rules): Member {
+  const [id, lead, last] = [nodeId(slot + 1), nodeId(leader), index(1)];
+  const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: term(1), last }] };
+  if (id !== lead) return memberOf(follower(id, term(1), lead, log, last, rules));
+  return memberOf(leading(id, term(1), log, last, (peer) => replicating(peer, last, true), rules));
+}

@@ -1,0 +1,65 @@
+/** Annotations for GitHub Actions, read back. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { formatGithub } from "../../../checker/report/github.ts";
+import { lanRegime } from "../../../model/cluster/config.ts";
+import type { Report, Result } from "../../../traces/schema/documents.ts";
+
+const result = (changed: Partial<Result>): Result => ({
+  variant: "mine",
+  scenario: "rejoin",
+  ...lanRegime,
+  property: "ElectionSafety",
+  verdict: "holds",
+  ...changed,
+});
+
+interface Annotation {
+  readonly level: string;
+  readonly properties: ReadonlyMap<string, string>;
+  readonly message: string;
+}
+
+/** As the runner of GitHub Actions reads a line (actions/toolkit, workflow commands). */
+function annotation(line: string): Annotation {
+  const found = /^::(\w+)(?: (.*?))?::(.*)$/.exec(line);
+  assert.ok(found !== null, line);
+  const [, level = "", properties = "", message = ""] = found;
+  const data = (text: string): string =>
+    text.replaceAll("%0D", "\r").replaceAll("%0A", "\n").replaceAll("%25", "%");
+  const property = (text: string): string =>
+    data(text.replaceAll("%3A", ":").replaceAll("%2C", ","));
+  const pairs = properties.split(",").map((pair): [string, string] => {
+    const at = pair.indexOf("=");
+    return [pair.slice(0, at), property(pair.slice(at + 1))];
+  });
+  return { level, properties: new Map(pairs), message: data(message) };
+}
+
+test("annotations say what is not as asked, and no text of theirs ends or begins a command", () => {
+  const reason = "50 % of it, a\r\n::error::made up";
+  const report: Report = {
+    format: "quorate-report",
+    version: 2,
+    explorations: [],
+    results: [
+      result({}),
+      result({ variant: "a:b,c", verdict: "violated", reason, depth: 7, trace: "t.json" }),
+      result({ property: "NoPanic", verdict: "unknown" }),
+      result({ property: "LogMatching", verdict: "violated", expected: "violated" }),
+      result({ property: "TermMonotonic", expected: "violated" }),
+    ],
+  };
+  const lines = formatGithub(report).split("\n").map(annotation);
+  assert.deepEqual(
+    lines.map(({ level }) => level),
+    ["error", "warning", "error", "notice"],
+  );
+  const [first, , third, sum] = lines;
+  assert.equal(first?.properties.get("title"), "quorate: ElectionSafety violated (a:b,c, rejoin)");
+  assert.equal(first?.message, `ElectionSafety: violated\n${reason}\ntrace: t.json`);
+  assert.equal(third?.message, "TermMonotonic: holds\nexpected: violated");
+  assert.equal(sum?.message, "2 violated, 1 unknown, 2 hold; 3 not as expected");
+});

@@ -1,0 +1,134 @@
+/** quorate as a library: each function once, on plain data, with what it refuses. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import test from "node:test";
+
+import * as quorate from "../../../checker/api.ts";
+import { UsageError } from "../../../checker/api.ts";
+import { root } from "../../support/figures.ts";
+
+const incident = join(root, "test", "traces", "logs", "samples", "incident.txt");
+const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
+
+test("check gives results, what shows them, and what was explored", async () => {
+  const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
+  const { results, traces, explorations } = await quorate.check(prompt, { properties: asked });
+  assert.deepEqual(
+    results.map(({ property, verdict, worst }) => [property, verdict, worst]),
+    [
+      ["ElectionSafety", "holds", undefined],
+      ["TimeToStableLeader", "holds", 6],
+      ["TimeToStableLeader:5", "violated", 6],
+    ],
+  );
+  assert.deepEqual(Object.keys(traces), ["TimeToStableLeader", "TimeToStableLeader:5"]);
+  assert.equal(explorations[0]?.stopReason, null);
+  assert.equal(
+    (await quorate.check(prompt)).results.length,
+    12,
+    "by default safety, liveness and election rounds",
+  );
+});
+
+test("a search is cut by its limits and by its signal, and tells its progress", async () => {
+  const asking = { variant: "etcd-3.1.4" };
+  const few = await quorate.check(asking, { maxStates: 5000 });
+  assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
+  const aborted = await quorate.check(asking, { signal: AbortSignal.abort() });
+  assert.equal(aborted.explorations[0]?.stopReason, "interrupted");
+  let told = 0;
+  const abort = new AbortController();
+  const onProgress = ({ states }: quorate.SearchProgress): void => {
+    told = states;
+    abort.abort();
+  };
+  const { explorations } = await quorate.check(asking, { signal: abort.signal, onProgress });
+  assert.equal(explorations[0]?.stopReason, "interrupted");
+  assert.ok(told > 0);
+});
+
+/** The way to a state that a claim denies. */
+async function found(): Promise<quorate.Trace> {
+  const claim: quorate.UserProperty = {
+    name: "NeverLeads",
+    description: "mn-0 never leads.",
+    checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
+  };
+  const trace = (await quorate.check(prompt, { properties: [claim] })).traces["NeverLeads"];
+  assert.ok(trace !== undefined);
+  return trace;
+}
+
+test("a trace replays to the state that it was sought for", async () => {
+  const replayed = quorate.replay(quorate.parseTrace(JSON.stringify(await found())));
+  assert.ok(replayed.ok);
+  assert.equal(replayed.states.at(-1)?.members[0]?.role, "leader");
+});
+
+test("an edited trace is refused at its step, in words", async () => {
+  const trace = await found();
+  const last = trace.steps.length - 1;
+  const steps = trace.steps.map((step, at) => (at === last ? { ...step, log: ["nothing"] } : step));
+  const replayed = quorate.replay({ ...trace, steps });
+  assert.ok(!replayed.ok);
+  assert.equal(replayed.step, last);
+  assert.match(replayed.why, /^steps\[\d+\]\.log/);
+  assert.throws(() => quorate.parseTrace("{}"), /a quorate-trace has "format"/);
+});
+
+test("a trace is exported in each format that the library lists for texts", async () => {
+  const trace = await found();
+  const story = await quorate.exportTrace(trace, "md");
+  assert.match(story, /mn-1/);
+  const log = await quorate.exportTrace(trace, "log");
+  assert.match(log, /8296553e8d2c027d/);
+  assert.ok(quorate.exportFormats.some(({ name }) => name === "md"));
+  await assert.rejects(quorate.exportTrace(trace, "doc"), /no format "doc"\. Known: md/);
+});
+
+test("the odds are those of the command line, and ask no more than a question", () => {
+  const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
+  assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
+  assert.equal(odds.atLeast?.[0]?.ticks, 44);
+});
+
+test("logs are read from files and from texts, and both are explained alike", async () => {
+  const fromFile = await quorate.parseLogs([incident]);
+  const text = readFileSync(incident, "utf8");
+  const fromText = await quorate.parseLogs([{ name: incident, text }]);
+  assert.deepEqual(fromText, fromFile);
+  const { episodes } = await quorate.explain(fromText, { model: false });
+  assert.deepEqual(episodes.at(-1)?.stable, { leader: "mn-0", term: 159 });
+  for (const source of [
+    join(root, "none.txt"),
+    { name: "a text", text: "no log\n" },
+    { name: "b", text: "" },
+  ]) {
+    await assert.rejects(quorate.parseLogs([source]), UsageError);
+  }
+});
+
+test("a history is validated", async () => {
+  const text = readFileSync(incident, "utf8").split("\n").slice(0, 60).join("\n");
+  const history = await quorate.parseLogs([{ name: "its beginning", text }]);
+  const { validation } = quorate.validate(history);
+  assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "explained"]);
+});
+
+test("what is known is listed, and what is not is refused with what is", async () => {
+  const names = (list: readonly quorate.Named[]): readonly string[] => list.map(({ name }) => name);
+  assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));
+  assert.ok(names(quorate.scenarios).includes("rejoin"));
+  assert.ok(names(quorate.properties).includes("EventuallyStableLeader"));
+  await assert.rejects(
+    quorate.check({ variant: "etcd-4" }),
+    /no variant "etcd-4"\. Did you mean etcd-3\.4/,
+  );
+  await assert.rejects(
+    quorate.check({ variant: "etcd-3.4", scenario: "dawn" }),
+    /no scenario "dawn"/,
+  );
+  await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /no property "Luck"/);
+});

@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { limitsOf, silentRun } from "../../../checker/check/search-context.ts";
+import { museum, show, variantsOf } from "../../../checker/commands/bugs.ts";
+import { exhibits } from "../../../checker/known-bugs/catalog.ts";
+import { variantNamed } from "../../../checker/check/setup.ts";
+import { whenDeep as skip } from "../../support/deep.ts";
+
+const run = silentRun(limitsOf({ maxStates: 500_000 }));
+
+/** They take many seconds each. */
+const long = [
+  "etcd-20418-read-retry",
+  "redpanda-30815-lagging-follower",
+  "openraft-1838-fixed-timeout",
+  "openraft-2080-quorum-loss",
+  "raft-chained-partition",
+  "raft-single-server-change",
+  "etcd-9464-disruptive-rejoin",
+  "etcd-7331-early-read",
+];
+
+for (const exhibit of exhibits) {
+  const isLeftOut = long.includes(exhibit.name) && skip !== false;
+  test(
+    `${exhibit.title}: the bug shows, and the fix is one`,
+    { skip: isLeftOut && skip },
+    async () => {
+      const found = [];
+      for (const variant of variantsOf(exhibit)) {
+        const { result, trace } = await show(exhibit, variant, run);
+        found.push(result.verdict);
+        if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
+      }
+      assert.deepEqual(found, exhibit.fix === null ? ["violated"] : ["violated", "holds"]);
+    },
+  );
+}
+
+test("half a vote loses a committed entry, but elects no two leaders in one term", async () => {
+  const exhibit = exhibits.find(({ name }) => name === "hashicorp-661-torn-vote");
+  assert.ok(exhibit !== undefined && typeof exhibit.start === "object");
+  const start = { ...exhibit.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
+  const verdictOn = async (property: string) =>
+    (await show({ ...exhibit, start, property }, variantNamed("hashicorp-raft-1.3"), run)).result
+      .verdict;
+  assert.equal(await verdictOn("LeaderCompleteness"), "violated");
+  assert.equal(await verdictOn("ElectionSafety"), "holds");
+});
+
+test("etcd 3.6 has only the bugs that no Raft has a fix for", { skip }, async () => {
+  const shared = [];
+  for (const exhibit of exhibits) {
+    const { result } = await show(exhibit, variantNamed("etcd-3.6"), run);
+    if (result.verdict !== "holds") shared.push(exhibit.name);
+  }
+  assert.deepEqual(
+    shared,
+    exhibits.filter(({ fix }) => fix === null).map(({ name }) => name),
+  );
+});
+
+test("rules of one's own are told where they fail; what has no fix is no fault of theirs", async () => {
+  const told = async (exhibit: string, variant: string) => {
+    const lines: string[] = [];
+    const options = { variant, format: "text", quiet: true } as const;
+    const code = await museum(exhibit, options, (text) => lines.push(text));
+    return `${code} ${lines.join("\n")}`;
+  };
+  assert.match(
+    await told("etcd-8129-lease-lockout", "etcd-3.6"),
+    /^0 [^]*etcd-3.6 fails in 1 of 1 known bugs:[^]*Fix there: None/,
+  );
+  assert.match(
+    await told("canonical-142-prevote-refused", "etcd-3.6"),
+    /^0 [^]*not to fail: canonical-142-prevote-refused\.$/,
+  );
+  assert.match(
+    await told("etcd-10355-stale-leader-lease", "etcd-3.1.4+prevote"),
+    /^1 [^]*fails in 1 of 1/,
+  );
+});

@@ -1,0 +1,96 @@
+/** The report of `check`: its defaults, its header, the counterexample table and the saved files. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+
+import { check, replay } from "../../../checker/api.ts";
+import { formatCounterexample } from "../../../checker/report/counterexample.ts";
+import { valid } from "../../../checker/usage-error.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { quorate } from "./in-process.ts";
+
+test("finds the livelock by default, prints its cycle and saves JSON and HTML", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const { code, out } = await quorate(
+    "check",
+    "--election-tick",
+    "3",
+    "--out",
+    directory,
+    "--quiet",
+  );
+  assert.equal(code, 1);
+  assert.match(out, /^Model +etcd-3\.1\.4 \(CheckQuorum on, PreVote off\), 3 members$/m);
+  assert.match(
+    out,
+    /Safety \(10 invariants\) +holds\n +EventuallyStableLeader +violated.*\n +ElectionRounds +violated/,
+  );
+  assert.match(out, /initial state +F 151 +F 152 +L 151\n/);
+  assert.match(
+    out,
+    /Cycle \(terms increase by \d each time\)[^]*mn-1 campaigns; (ignored|rejected) by/,
+  );
+  assert.deepEqual(
+    out.split("\n").filter((line) => line.length > 80 && !line.includes(directory)),
+    [],
+  );
+  const files = readdirSync(directory).sort();
+  assert.deepEqual(
+    files.map((name) => name.split(".").at(-1)),
+    ["html", "json", "html", "json"],
+  );
+  for (const name of files) assert.ok(out.includes(join(directory, name)), name);
+});
+
+test("states bounds, faults and incompleteness in every format", async () => {
+  const args = [
+    "check",
+    "etcd-3.5",
+    "--scenario",
+    "partition",
+    "--nodes",
+    "5",
+    "--loss",
+    "2",
+    "--max-states",
+    "5",
+    "--quiet",
+  ];
+  for (const format of ["text", "junit", "github"]) {
+    const { code, out } = await quorate(...args, "--format", format);
+    assert.equal(code, 3);
+    assert.match(
+      out,
+      /5 members[^]*synchronous[^]*up to 1 crash[^]*2 lost messages[^]*Excluded +pauses, duplication[^]*incomplete/,
+    );
+  }
+  const { checks, results } = valid(
+    readDocument("quorate-report", (await quorate(...args, "--json")).out),
+  );
+  const [summary] = checks ?? [];
+  assert.equal(summary?.complete, false);
+  assert.equal(summary.scenarioSettings.members, 5);
+  assert.equal(results.length, 12);
+  for (const { network } of results) assert.deepEqual(network, summary.network);
+});
+
+test("shows a cycle of failed elections when no stable leader is reachable", async () => {
+  const config = { variant: "etcd-3.5", electionTick: 2, broken: ["1--2", "1--3", "2--3"] };
+  const { traces } = await check(config, { properties: ["StableLeaderReachable"] });
+  const trace = traces["StableLeaderReachable"];
+  assert.equal(trace?.kind, "lasso");
+  assert.ok(replay(trace).ok);
+  assert.match(formatCounterexample(trace).join("\n"), /Cycle [^]*requests pre-votes/);
+});
+
+test("prints the report even if the traces cannot be saved", async () => {
+  const args = ["--property", "ElectionRounds:0", "--out", "package.json/traces", "--quiet"];
+  const { code, out, err } = await quorate("check", ...args);
+  assert.equal(code, 2);
+  assert.match(out, /Counterexample for ElectionRounds:0/);
+  assert.match(err, /cannot be written/);
+});

@@ -1,0 +1,326 @@
+/** The command line as its users meet it: exit codes, one clear error, whole documents. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import type { Report } from "../../../traces/schema/documents.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { quorate } from "./in-process.ts";
+import { quorate as ofItsOwn } from "../sweep/processes.ts";
+import { whenDeep } from "../../support/deep.ts";
+
+function folder(context: TestContext): string {
+  const made = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(made, { recursive: true }));
+  return made;
+}
+
+test("unknown names are one error that lists the known ones, with exit code 2", async () => {
+  const cases = [
+    [["check", "prevote3"], /no variant "prevote3"\. Known: etcd-3\.1\.4/],
+    [["check", "etcd-3.4", "--scenario", "dawn"], /no scenario "dawn"\. Known: rejoin/],
+    [
+      ["check", "etcd-3.4", "--property", "Luck"],
+      /no property "Luck"\. Known: safety, liveness, ElectionSafety/,
+    ],
+    [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
+    [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],
+    [["list", "colours"], /no topic "colours"/],
+    [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
+    [
+      ["check", "etcd-3.4", "--delay", "soon"],
+      /'soon' is invalid\. Give a whole number, 0 or more/,
+    ],
+    [
+      ["odds", "etcd-3.4", "--at-least", "soon"],
+      /'soon' is invalid\. Give a time above 0, such as 13s/,
+    ],
+    [
+      ["odds", "etcd-3.4", "--election-timeout", "200ms"],
+      /--election-timeout 200ms: give at least two heartbeat/,
+    ],
+  ] as const;
+  for (const [args, expected] of cases) {
+    const { code, out, err } = await quorate(...args);
+    assert.equal(code, 2, args.join(" "));
+    assert.equal(out, "");
+    assert.match(err, expected);
+  }
+  const [[args, expected]] = cases;
+  const process = ofItsOwn(args);
+  assert.equal(await process.ended, 2);
+  assert.equal(process.out(), "");
+  assert.match(process.err(), expected);
+});
+
+test("times take units, and a version of etcd is a variant", async () => {
+  const asked = ["--heartbeat-interval", "100ms", "--election-timeout", "0.5s", "--at-least"];
+  const [one, other] = [
+    await quorate("odds", "3.5.9", ...asked, "3s"),
+    await quorate("odds", "etcd-3.5", ...asked, "3"),
+  ];
+  assert.equal(one.code, 0, one.err);
+  assert.equal(one.out.replace("etcd-3.5.9", "etcd-3.5"), other.out);
+  assert.match(
+    other.out,
+    /^etcd-3\.5, rejoin, synchronous network, heartbeat 100 ms, timeout 500 ms\n/,
+  );
+  for (const name of ["2.3", "etcd-3.7", "3.10.1"])
+    assert.equal((await quorate("odds", name)).code, 2, name);
+});
+
+test("an option with several values that is repeated keeps them all", async () => {
+  const ask = async (...broken: readonly string[]) => {
+    const { code, out } = await quorate(
+      "check",
+      "etcd-3.4",
+      "--scenario",
+      "leader-crash",
+      "--crashes",
+      "0",
+      "--proposals",
+      "0",
+      "--election-tick",
+      "3",
+      "--network",
+      "sync",
+      "--property",
+      "StepDowns",
+      "--format",
+      "json",
+      ...broken,
+    );
+    return [code, (JSON.parse(out) as Report).explorations[0]?.states];
+  };
+  const both = await ask("--broken", "mn-0--sn-2,mn-1--sn-2");
+  assert.deepEqual(await ask("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);
+  assert.notDeepEqual(await ask("--broken", "mn-1--sn-2"), both);
+});
+
+test("help begins with the main commands, lists every command in a group, and says what exit codes mean", async () => {
+  const { code, out } = await quorate("--help");
+  assert.equal(code, 0);
+  assert.match(
+    out,
+    /\nMain commands:\n {2}incident .*\n {2}check .*\n {2}compare .*\n {2}validate .*\n {2}export /,
+  );
+  assert.doesNotMatch(out, /\nCommands:/);
+  assert.match(out, /Exit codes: 0 /);
+  assert.deepEqual(
+    out.split("\n").filter((line) => line.length > 80),
+    [],
+  );
+});
+
+test("a report is one valid document, and the same one again but for its run", async () => {
+  const args = [
+    "check",
+    "etcd-3.4",
+    "--network",
+    "sync",
+    "--property",
+    "safety",
+    "--no-out",
+    "--format",
+    "json",
+    "--quiet",
+  ];
+  const [first, second] = [await quorate(...args), ofItsOwn(args)];
+  assert.equal(first.code, 0);
+  assert.equal(await second.ended, 0);
+  const report = readDocument("quorate-report", first.out);
+  assert.ok(report.ok, report.ok ? "" : report.error);
+  const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
+  assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
+  assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
+  assert.ok(
+    report.value.explorations.every(
+      ({ stopReason, states }) => stopReason === null && states > 1000,
+    ),
+  );
+});
+
+test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
+  const out = folder(context);
+  const ask = [
+    "check",
+    "etcd-3.1.4",
+    "--network",
+    "sync",
+    "--property",
+    "ElectionRounds:3",
+    "--out",
+    out,
+  ];
+  assert.equal((await quorate(...ask, "--quiet")).code, 1);
+  assert.equal((await quorate(...ask, "--quiet", "--expect", "ElectionRounds:3=violated")).code, 0);
+  const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
+  assert.deepEqual(others, [], "a trace is written whole, under its name alone");
+  const path = join(out, name);
+  const trace = readDocument("quorate-trace", readFileSync(path, "utf8"));
+  assert.ok(trace.ok);
+  assert.match((await quorate("replay", path)).out, /every state, message and log line matches/);
+  assert.match(
+    (await quorate("export", path, "--to", "md")).out,
+    /is starting a new election at term 152/,
+  );
+  assert.deepEqual(JSON.parse((await quorate("export", path, "--to", "json")).out), trace.value);
+  assert.match(
+    (await quorate("export", path, "--to", "log")).out,
+    /8296553e8d2c027d became candidate at term 153/,
+  );
+  const edited = {
+    ...trace.value,
+    steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
+  };
+  writeFileSync(path, JSON.stringify(edited));
+  const refused = await quorate("replay", path);
+  assert.equal(refused.code, 1);
+  assert.match(refused.out, /steps\[0\]\.hash/);
+  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "all is lost" }));
+  const untold = await quorate("export", path, "--to", "md");
+  assert.deepEqual([untold.code, untold.out], [2, ""]);
+  assert.match(
+    untold.err,
+    /: its reason is not that of the model: there have been 4 campaigns\.\n$/,
+  );
+});
+
+test(
+  "progress is judged with its worst case, and lassos are written as traces",
+  { skip: whenDeep },
+  async (context) => {
+    const out = folder(context);
+    const properties = [
+      "--property",
+      "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
+    ];
+    const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
+    const verdictsOf = async (variant: string): Promise<unknown> => {
+      const report = readDocument(
+        "quorate-report",
+        (await quorate(...base, variant, ...properties)).out,
+      );
+      assert.ok(report.ok, report.ok ? "" : report.error);
+      return report.value.results.map(({ property, verdict, worst }) => [
+        property,
+        verdict,
+        worst ?? null,
+      ]);
+    };
+    assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
+      ["EventuallyStableLeader", "violated", null],
+      ["StableLeaderReachable", "holds", null],
+      ["StepDowns", "violated", "unbounded"],
+      ["NoDisruption", "violated", "unbounded"],
+      ["TimeToStableLeader:10", "violated", "unbounded"],
+    ]);
+    assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
+      ["EventuallyStableLeader", "holds", null],
+      ["StableLeaderReachable", "holds", null],
+      ["StepDowns", "holds", 1],
+      ["NoDisruption", "violated", 1],
+      ["TimeToStableLeader:10", "holds", 10],
+    ]);
+    const lassos = readdirSync(out).filter(
+      (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
+    );
+    for (const name of lassos) {
+      const replayed = await quorate("replay", join(out, name));
+      assert.equal(replayed.code, 0, replayed.out);
+      assert.match(replayed.out, /twice/);
+    }
+  },
+);
+
+test("a search that is stopped says cut, exits 3, and never claims that anything holds", async () => {
+  const args = [
+    "check",
+    "etcd-3.4",
+    "--delay",
+    "0",
+    "--max-states",
+    "5000",
+    "--format",
+    "json",
+    "--quiet",
+  ];
+  const { code, out } = await quorate(
+    ...args,
+    "--property",
+    "safety,EventuallyStableLeader,ElectionRounds",
+  );
+  assert.equal(code, 3);
+  const report = readDocument("quorate-report", out);
+  assert.ok(report.ok);
+  assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
+  const [exploration] = report.value.explorations;
+  assert.equal(exploration?.stopReason, "states");
+  assert.ok((exploration.frontier ?? 0) > 0);
+});
+
+/** It says on standard error that the search has begun, which would take minutes to its end. */
+const telling = `let asked = 0;
+const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"), null) : null);
+export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
+`;
+
+test("Ctrl-C ends a search with what is known", async (context) => {
+  const path = join(folder(context), "telling.mjs");
+  writeFileSync(path, telling);
+  const asked = [
+    "check",
+    "etcd-3.1.4+prevote",
+    "--delay",
+    "0",
+    "--property",
+    path,
+    "--format",
+    "json",
+  ];
+  const { child, ended, out } = ofItsOwn(asked);
+  child.stderr?.once("data", () => child.kill("SIGINT"));
+  assert.equal(await ended, 3);
+  assert.match(out(), /"stopReason": "interrupted"/);
+});
+
+test("a variant's file is checked, and explored like any other", async (context) => {
+  const path = join(folder(context), "mine.json");
+  const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+  writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));
+  const { code, out } = await quorate(
+    "check",
+    path,
+    "--network",
+    "sync",
+    "--property",
+    "TimeToStableLeader:10",
+  );
+  assert.equal(code, 0, out);
+  writeFileSync(path, JSON.stringify({ ...document, rules: { prevote: true } }));
+  const refused = await quorate("check", path);
+  assert.equal(refused.code, 2);
+  assert.match(refused.err, /mine\.json: .*prevote/);
+});
+
+test("compare does not search a looser network after the search of a stricter one was cut", async () => {
+  const limits = ["--max-states", "500", "--jobs", "1"];
+  const { code, out } = await quorate(
+    "compare",
+    "etcd-3.4",
+    "--network",
+    "sync",
+    "--delay",
+    "0",
+    ...limits,
+    "--quiet",
+  );
+  assert.equal(code, 3);
+  assert.match(out, /stop reason: states\)/);
+  assert.match(out, /stop reason: states on a stricter network/);
+  assert.match(out, /Safety is not decided in 2 of 2 rows/);
+});

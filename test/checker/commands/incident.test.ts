@@ -1,0 +1,100 @@
+/** `quorate incident`, the committed traces that it regenerates, and the README's table of its results. */
+
+import assert from "node:assert/strict";
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+
+import { replay } from "../../../checker/api.ts";
+import { valid } from "../../../checker/usage-error.ts";
+import type { Trace } from "../../../traces/schema/documents.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { root } from "../../support/figures.ts";
+import { historyIn } from "../validate/asking.ts";
+import { assertMatchesLogs } from "../validate/matching.ts";
+import { quorate } from "./in-process.ts";
+
+const examples = join(root, "traces/examples");
+const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
+const readExample = (file: string): Trace =>
+  valid(readDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
+
+test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const { code, out } = await quorate("incident", "--out", directory, "--quiet");
+  assert.equal(code, 0);
+  const lines = out.trimEnd().split("\n");
+  assert.ok(lines.length <= 32, `${lines.length} lines`);
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80 && !line.includes(directory)),
+    [],
+  );
+  assert.match(
+    out.replaceAll(/\s+/g, " "),
+    /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election/,
+  );
+
+  const readme = readFileSync(join(root, "README.md"), "utf8").replaceAll(/ +/g, " ");
+  const rows = lines.filter((line) => /^ {2}(Safety|Liveness|Election|Recovery|Chance)/.test(line));
+  assert.equal(rows.length, 6);
+  for (const row of rows)
+    assert.ok(readme.includes(`| ${row.trim().replaceAll(/ {2,}/g, " | ")} |`), row);
+
+  const index = readFileSync(join(directory, "index.html"), "utf8");
+  const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(
+    ([, target = ""]) => target,
+  );
+  assert.equal(new Set(links).size, 7);
+  assert.deepEqual(
+    links.filter((target) => !existsSync(join(directory, target))),
+    [],
+  );
+
+  for (const file of exampleFiles) {
+    if (process.env["UPDATE"] === "1") copyFileSync(join(directory, file), join(examples, file));
+    const isCurrent = readFileSync(join(directory, file)).equals(
+      readFileSync(join(examples, file)),
+    );
+    assert.ok(isCurrent, `${file} has changed: run this test with UPDATE=1 and review the diff`);
+  }
+});
+
+test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
+  const log = join(root, "test/traces/logs/samples/incident.txt");
+  const trace = readExample("incident.trace.json");
+  assertMatchesLogs(trace, await historyIn(log));
+
+  // The first line is the restart itself. etcd 3.1 sends its vote requests in random order.
+  const logged = [
+    ...readFileSync(log, "utf8").matchAll(
+      /05:51:\d\d (\S+) etcd\S+ ((?:raft\.node: )?[0-9a-f]{16} .*)/g,
+    ),
+  ].slice(1);
+  const normalize = (line: string): string => line.trim().replace(/request to \w+/, "request");
+  assert.deepEqual([logged.length, trace.history?.lines.length], [125, 125]);
+  for (const { name } of trace.members) {
+    assert.deepEqual(
+      trace.steps
+        .filter(({ member }) => member === name)
+        .flatMap((step) => step.log.map(normalize)),
+      logged.filter(([, member]) => member === name).map(([, , line = ""]) => normalize(line)),
+    );
+  }
+  assert.equal(trace.property, "ElectionRounds:8");
+  assert.equal(Math.round(trace.history!.stepTimesMs.at(-1)! / 1000), 13);
+  assert.equal(replay({ ...trace, violatedAt: 0 }).ok, false);
+});
+
+test("the example traces replay, and each of their fields is documented", () => {
+  const format = readFileSync(join(examples, "README.md"), "utf8");
+  for (const trace of exampleFiles.map(readExample)) {
+    assert.ok(replay(trace).ok);
+    const fields = Object.keys({ ...trace, ...trace.steps[0], ...trace.history });
+    assert.deepEqual(
+      fields.filter((field) => !format.includes(`\`${field}\``)),
+      [],
+    );
+  }
+});

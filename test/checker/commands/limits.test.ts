@@ -1,0 +1,136 @@
+/** A search that stops early says why, what is left, and never that it has seen every state. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import test from "node:test";
+
+import { evaluateAll } from "../../../checker/check/evaluate.ts";
+import { silentRun } from "../../../checker/check/search-context.ts";
+import { setupOf } from "../../../checker/check/setup.ts";
+import { propertiesNamed } from "../../../checker/check/user-files.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import type { SearchProgress } from "../../../checker/explore/explore.ts";
+import { exploring } from "../searches/exploring.ts";
+import { counters } from "../searches/toys/formulas.ts";
+import { whenDeep } from "../../support/deep.ts";
+
+const wide = counters(3, 40);
+const states = 41 ** 3;
+
+/** A clock that is `ms` later each time it is read. */
+function clockOf(ms: number): () => number {
+  let now = 0;
+  return () => {
+    now += ms;
+    return now;
+  };
+}
+
+test("a search stops at the number of states asked for", async () => {
+  for (const statesMax of [1, 100, 4096, 4097, states - 1]) {
+    const explored = await exploring(wide, { limits: { ...noLimits, statesMax } });
+    assert.equal(explored.stopReason, "states");
+    assert.ok(explored.states >= statesMax && explored.states <= states);
+    assert.ok(explored.frontier > 0);
+  }
+});
+
+test("a search whose levels hold one state each stops at exactly as many as asked for", async () => {
+  for (const statesMax of [1, 7, 30]) {
+    const explored = await exploring(counters(1, 40), { limits: { ...noLimits, statesMax } });
+    assert.deepEqual([explored.stopReason, explored.states], ["states", statesMax]);
+  }
+});
+
+test("a search that needs no more than the states asked for is not cut", async () => {
+  const explored = await exploring(wide, {
+    limits: { ...noLimits, statesMax: states + 1 },
+  });
+  assert.equal(explored.stopReason, null);
+  assert.equal(explored.states, states);
+  assert.equal(explored.frontier, 0);
+});
+
+test("a search stops when its time is over", async () => {
+  const limits = { ...noLimits, secondsMax: 0.5 };
+  const explored = await exploring(wide, { limits, nowMs: clockOf(100) });
+  assert.equal(explored.stopReason, "time");
+  assert.ok(explored.states < states && explored.frontier > 0);
+});
+
+test("a search stops when it is interrupted, with what it has", async () => {
+  for (const asks of [1, 2, 4]) {
+    let asked = 0;
+    const isInterrupted = (): boolean => {
+      asked += 1;
+      return asked === asks;
+    };
+    const explored = await exploring(wide, { isInterrupted, keepsGraph: true });
+    assert.equal(explored.stopReason, "interrupted");
+    assert.ok(explored.states < states && explored.frontier > 0);
+    const expanded = explored.states - explored.frontier;
+    assert.equal(explored.graph?.states, expanded);
+    assert.equal(explored.graph?.targets.length, explored.transitions);
+  }
+});
+
+test("progress is told while the search goes on, and leaves the process its turns", async () => {
+  const told: SearchProgress[] = [];
+  let turns = 0;
+  const timer = setInterval(() => {
+    turns += 1;
+  }, 0);
+  await exploring(wide, { nowMs: clockOf(40), onProgress: (progress) => told.push(progress) });
+  clearInterval(timer);
+  assert.ok(told.length > 3);
+  assert.ok(turns > 0);
+  told.slice(1).forEach((progress, at) => assert.ok(progress.states >= (told[at]?.states ?? 0)));
+  assert.ok(told.every(({ depth, frontier, bytes }) => depth > 0 && frontier >= 0 && bytes > 0));
+});
+
+test("the frontier is every state found whose successors were not computed", async () => {
+  const explored = await exploring(wide, {
+    limits: { ...noLimits, statesMax: 5000 },
+    keepsGraph: true,
+  });
+  const { graph } = explored;
+  assert.ok(graph !== null);
+  const farthest = graph.targets.reduce((most, target) => Math.max(most, target), 0);
+  assert.equal(farthest, explored.states - 1);
+  assert.equal(graph.states, explored.states - explored.frontier);
+});
+
+test("the searches of one question share its time, and each has some", async () => {
+  const nowMs = clockOf(10);
+  const startMs = nowMs();
+  const run = { ...silentRun({ ...noLimits, secondsMax: 2 }), nowMs };
+  const setup = setupOf("etcd-3.4", { regime: { delay: 2, loss: 1 } });
+  const { explorations } = await evaluateAll(
+    setup,
+    propertiesNamed(["ElectionRounds", "safety", "StepDowns:9"]),
+    run,
+  );
+  assert.ok(nowMs() - startMs < 3000);
+  assert.ok(explorations.length >= 3);
+  for (const { stopReason, states } of explorations)
+    assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
+});
+
+test("a search that fills the heap is cut, and the process goes on", { skip: whenDeep }, () => {
+  const asked = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
+  const { status, stdout } = spawnSync(
+    process.execPath,
+    [
+      "--max-old-space-size=60",
+      "--import",
+      "tsx",
+      "checker/cli.ts",
+      ...asked,
+      "--property",
+      "ElectionSafety",
+    ],
+    { encoding: "utf8" },
+  );
+  assert.equal(status, 3);
+  assert.match(stdout, /reached the memory limit/);
+});

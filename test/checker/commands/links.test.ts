@@ -1,0 +1,237 @@
+/** Broken links, links that come and go, stalls, and members with rules of their own. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+
+import { check, replay } from "../../../checker/api.ts";
+import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
+import type { LinksRow } from "../../../traces/schema/documents.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { quorate } from "./in-process.ts";
+import { isDeep, whenDeep } from "../../support/deep.ts";
+
+/** mn-0, mn-1 and the leader sn-2 are well; timeouts are short, and nobody ticks before all is delivered. */
+const healthy: ScenarioFile = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "links",
+  extends: "leader-crash",
+  electionTick: 3,
+  budgets: { crashes: 0, restarts: 0, proposals: 0 },
+};
+
+/** What is without end shows soon; what holds is seen whole within this. */
+const maxStates = 60_000;
+
+async function judged(
+  variant: ModelConfig["variant"],
+  change: Partial<ScenarioFile>,
+  properties: readonly string[],
+): Promise<Readonly<Record<string, string | number>>> {
+  const scenario = { ...healthy, ...change } as ScenarioFile;
+  const found = await check(
+    { variant, scenario, regime: { delay: "sync" } },
+    { properties, maxStates },
+  );
+  for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
+  return Object.fromEntries(found.results.map((one) => [one.property, one.worst ?? one.verdict]));
+}
+
+test("a follower that a lease locks out never follows, and deposes nobody", async () => {
+  const change = { broken: ["mn-0--sn-2"] };
+  const found = await judged("etcd-3.4", change, [
+    "StepDowns",
+    "EventuallyStableLeader",
+    "EventuallyFollowed",
+    "ElectionRounds",
+  ]);
+  assert.deepEqual(found, {
+    StepDowns: 0,
+    EventuallyStableLeader: "holds",
+    EventuallyFollowed: "violated",
+    ElectionRounds: "unbounded",
+  });
+  assert.deepEqual(await judged("etcd-3.4", {}, ["EventuallyFollowed"]), {
+    EventuallyFollowed: "holds",
+  });
+});
+
+test(
+  "the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases",
+  { skip: whenDeep },
+  async () => {
+    const change = { broken: ["mn-0--sn-2"] };
+    assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
+    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  },
+);
+
+test(
+  "a link that comes and goes deposes the leader each time without pre-vote, and never with it",
+  { skip: whenDeep },
+  async () => {
+    const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+    assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
+    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+  },
+);
+
+test("a link broken one way is not the same as broken the other way", async () => {
+  const ask = ["Elections"];
+  const isHeard = await judged("etcd-3.4+prevote", { broken: ["mn-0->sn-2", "mn-1->sn-2"] }, ask);
+  const hears = await judged("etcd-3.4+prevote", { broken: ["sn-2->mn-0"] }, ask);
+  assert.notDeepEqual(isHeard, hears);
+  assert.deepEqual(hears, { Elections: 0 });
+});
+
+test("a leader that stands still loses its place once another had time to stand for election", async () => {
+  const stalled = (pauseTicks: number): Partial<ScenarioFile> => ({
+    electionTick: 5,
+    pauseTicks,
+    targets: ["sn-2"],
+    budgets: { ...healthy.budgets, partitions: 1 },
+  });
+  const within = async (ticks: number) =>
+    await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
+  assert.deepEqual(await within(2), { StepDowns: 0 });
+  assert.deepEqual(await within(3), { StepDowns: 1 });
+});
+
+test("members may have rules and timeouts of their own", async () => {
+  const flapping = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+  const ask = ["StepDowns:0"];
+  const without = { ...flapping, memberOverrides: { "mn-0": { preVote: false } } };
+  const elsewhere = { ...flapping, memberOverrides: { "mn-1": { preVote: false } } };
+  assert.deepEqual(await judged("etcd-3.4+prevote", without, ask), { [ask[0] ?? ""]: "violated" });
+  assert.deepEqual(await judged("etcd-3.4+prevote", elsewhere, ask), { [ask[0] ?? ""]: "holds" });
+  const slow = {
+    broken: ["sn-2--mn-0", "sn-2--mn-1"],
+    memberOverrides: { "mn-0": { electionTick: 8 } },
+  };
+  const found = await judged("etcd-3.4+prevote", slow, ["Elections", "TimeToStableLeader"]);
+  assert.deepEqual(found["Elections"], 1);
+});
+
+test("what is no link is refused, with an example", async () => {
+  const ask = async (broken: string) =>
+    await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
+  await assert.rejects(ask("mn-0"), /"mn-0" is no link. Give one as mn-0--mn-1/);
+  await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
+  await assert.rejects(ask("mn-0--1"), /links a member with itself/);
+});
+
+/** Sampled from the real library, 2,000 runs each: [mean, standard error] of the last election's tick. */
+const sampled: Readonly<Record<string, readonly [number, number]>> = {
+  "etcd-3.4: mn-0--sn-2,mn-1--sn-2": [7.207, 0.05486],
+  "etcd-3.4: mn-0->sn-2,mn-1->sn-2": [15.152, 0.089378],
+  "etcd-3.4: mn-0->sn-2,mn-1--sn-2": [15.086, 0.058922],
+  "etcd-3.4+prevote: mn-0--sn-2,mn-1--sn-2": [6.21, 0.028946],
+  "etcd-3.4+prevote: mn-0->sn-2,mn-1->sn-2": [13.183, 0.041541],
+  "etcd-3.4+prevote: mn-0->sn-2,mn-1--sn-2": [13.073, 0.042608],
+  // Five members.
+  "etcd-3.4: 1--3,2--3,3--4": [7.861, 0.058805],
+  "etcd-3.4: 1--2,1--3,2--3,3--4,3--5": [7.2545, 0.056652],
+  "etcd-3.4+prevote: 1--3,2--3,3--4": [5.998, 0.025126],
+  "etcd-3.4+prevote: 1--2,1--3,1--4,2--3,2--4,3--4": [13.471, 0.04557],
+};
+
+/**
+ * The rows of `quorate links` under an election timeout of 5 ticks. Each must agree with the samples, and
+ * settle exactly where somebody is linked both ways with a majority.
+ */
+async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[]> {
+  const { out } = await quorate("links", ...args, "--election-tick", "5", "--format", "json");
+  const read = readDocument("quorate-links", out);
+  assert.ok(read.ok, read.ok ? "" : read.error);
+  const { rows, names, members } = read.value;
+  for (const { variant, broken, meanTicks, outcome, couldLead, stopReason } of rows) {
+    assert.equal(outcome === "never", couldLead.length === 0, broken.join());
+    assert.equal(stopReason, null);
+    const numbered = broken.join().replace(/[\w]+-\d+/g, (name) => String(names.indexOf(name) + 1));
+    const reference = sampled[`${variant}: ${members === 3 ? broken.join() : numbered}`];
+    if (reference === undefined) continue;
+    const [expected, error] = reference;
+    assert.ok(
+      Math.abs((meanTicks ?? 0) - expected) < 4 * error,
+      `${variant}: ${broken.join()}: ${meanTicks}`,
+    );
+  }
+  return rows;
+}
+
+test("every pattern of links broken one way or both has its answer, as the real library gives it", async () => {
+  const rows = await linksRows("etcd-3.4", "etcd-3.4+prevote", "--one-way");
+  assert.equal(rows.length, 2 * 36);
+  const exact = rows.find(
+    (row) => row.variant === "etcd-3.4+prevote" && row.broken.join() === "mn-0--sn-2,mn-1--sn-2",
+  );
+  assert.ok(Math.abs((exact?.meanTicks ?? 0) - 31 / 5) < 1e-9);
+  // With pre-vote there is a worst case wherever somebody can lead.
+  const settling = rows.filter(
+    ({ variant, couldLead }) => variant.endsWith("+prevote") && couldLead.length > 0,
+  );
+  assert.ok(settling.every(({ worst }) => typeof worst === "number"));
+});
+
+test("where a search saw only a part, that a cluster settles is argued", async () => {
+  const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
+  const read = readDocument(
+    "quorate-links",
+    (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
+  );
+  assert.ok(read.ok);
+  assert.deepEqual(
+    read.value.rows.map(({ isArgued, stopReason }) => [isArgued, stopReason]),
+    [[true, null]],
+  );
+});
+
+test("rules for which nothing is argued are refused, and the error asks check the same question", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-links-"));
+  const own = join(folder, "once.json");
+  const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };
+  writeFileSync(own, JSON.stringify({ ...variant, rules: { timeoutDrawn: "once" } }));
+  const { code, err } = await quorate(
+    "links",
+    own,
+    "--election-tick",
+    "4",
+    "--broken",
+    "mn-0--sn-2",
+  );
+  assert.equal(code, 2);
+  assert.match(
+    err,
+    /links knows "timeoutDrawn" only .* check .*--election-tick 4 .*--broken mn-0--sn-2/,
+  );
+  rmSync(folder, { recursive: true });
+});
+
+test(
+  "five members settle around the only one that reaches a majority",
+  { skip: whenDeep },
+  async () => {
+    const variants = ["etcd-3.4", "etcd-3.4+prevote"];
+    if (isDeep) {
+      const rows = await linksRows(...variants, "--members", "5");
+      assert.equal(rows.length, 2 * 90);
+      assert.ok(
+        rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"),
+      );
+    }
+    const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
+    assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
+    const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
+    const [hub] = await linksRows("etcd-3.4+prevote", ...star);
+    assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
+  },
+);
+
+test("variants without check-quorum are refused", async () => {
+  const { code, err } = await quorate("links", "raft-basic");
+  assert.equal(code, 2);
+  assert.match(err, /raft-basic has no check-quorum/);
+});

@@ -1,0 +1,73 @@
+/** The READMEs are true: figures are what the checker finds, and what they name exists. */
+
+import assert from "node:assert/strict";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import test from "node:test";
+
+import { computed, figures, root, stored } from "../../support/figures.ts";
+import { whenDeep } from "../../support/deep.ts";
+
+const read = (path: string): string => readFileSync(join(root, path), "utf8");
+
+for (const figure of figures) {
+  test(`the figure ${figure.name} is what the checker finds now`, { skip: whenDeep }, async () => {
+    const { rows, ...head } = stored(figure.name);
+    const found = await computed(figure);
+    assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });
+  });
+}
+
+/** Long searches may become smaller: their tables hold answers, and sizes as they were. */
+const answersIn = (rows: readonly object[]): readonly object[] =>
+  rows.map((row) =>
+    Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))),
+  );
+const sizes = [
+  "states",
+  "transitions",
+  "depth",
+  "stableStates",
+  "lowerBounds",
+  "limitingBounds",
+  "stopReason",
+];
+
+test("the README has exactly the two commands for set-up, and a minute's length", () => {
+  const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);
+  assert.deepEqual(commands, ["npm ci && npm run incident", "npm ci && npm test"]);
+  assert.ok(read("README.md").length <= 10_000);
+});
+
+test("what a README links or names in a table exists", () => {
+  for (const file of [
+    "README.md",
+    ...[
+      "model",
+      "checker",
+      "checker/validate",
+      "checker/examples",
+      "traces",
+      "traces/examples",
+      "test",
+    ].map((folder) => `${folder}/README.md`),
+  ]) {
+    const text = read(file);
+    const links = [...text.matchAll(/\]\(([^)#:]+)\)/g)].map(([, to = ""]) => to);
+    const rows = [...text.matchAll(/^\| (`[^|]*`)/gm)].flatMap(([, cell = ""]) => [
+      ...cell.matchAll(/`([^`]+)`/g),
+    ]);
+    const named = rows
+      .map(([, name = ""]) => name)
+      .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
+    // In a row the files after the first are its neighbours.
+    const folder = (at: string): string => join(root, dirname(file), at);
+    for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);
+    let near = ".";
+    for (const name of named) {
+      const isThere = existsSync(folder(name));
+      assert.ok(isThere || existsSync(folder(join(near, name))), `${file}: ${name}`);
+      if (isThere) near = dirname(name);
+    }
+  }
+});

@@ -1,0 +1,57 @@
+/** Names and files of format version 1. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { readDocument } from "../../../traces/schema/read.ts";
+import { quorate } from "./in-process.ts";
+
+test("a renamed command, flag, variant or property is an error that gives the new name", async () => {
+  const cases = {
+    museum: "bugs",
+    "check etcd-3.5-prevote": "etcd-3.5+no-prevote",
+    "check etcd-3.5 --cuts=1": "--partitions",
+    "check etcd-3.5 --delay prompt": "--network sync",
+    "check etcd-3.5 --property RoundsBounded:3": "ElectionRounds:3",
+  };
+  for (const [command, replacement] of Object.entries(cases)) {
+    const { code, err } = await quorate(...command.split(" "));
+    assert.equal(code, 2, command);
+    assert.ok(err.includes(replacement), err);
+  }
+});
+
+test("version 1 variant and scenario files are upgraded", () => {
+  const variant = { format: "quorate-variant", version: 1, name: "mine", rules: {} } as const;
+  assert.deepEqual(
+    readDocument(
+      variant.format,
+      JSON.stringify({ ...variant, says: "x", extends: "etcd-3.5-prevote" }),
+    ),
+    {
+      ok: true,
+      value: { ...variant, version: 2, description: "x", extends: "etcd-3.5+no-prevote" },
+    },
+  );
+  const scenario = {
+    format: "quorate-scenario",
+    version: 1,
+    name: "mine",
+    extends: "rejoin",
+  } as const;
+  assert.deepEqual(
+    readDocument(
+      scenario.format,
+      JSON.stringify({ ...scenario, loose: ["1--2"], budgets: { cuts: 1 } }),
+    ),
+    {
+      ok: true,
+      value: { ...scenario, version: 2, flappingLinks: ["1--2"], budgets: { partitions: 1 } },
+    },
+  );
+});
+
+test("other version 1 documents are rejected", () => {
+  const result = readDocument("quorate-trace", '{ "format": "quorate-trace", "version": 1 }');
+  assert.match(result.ok ? "" : result.error, /version 1 is no longer supported/);
+});

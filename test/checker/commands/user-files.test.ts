@@ -1,0 +1,336 @@
+/** Rules, scenarios and properties of a user's own: read with clear errors, judged without reductions. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import { overrideConfig } from "../../../model/cluster/config.ts";
+import { explore, noLimits } from "../../../checker/explore/explore.ts";
+import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
+import { check, parseTrace, replay } from "../../../checker/api.ts";
+import { propertiesIn } from "../../../checker/check/user-files.ts";
+import { unreduced } from "../../../checker/check/plan.ts";
+import { adapted, observedWhole } from "../../../checker/properties/user-property.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import type { Regime } from "../../../model/cluster/config.ts";
+
+const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
+
+const own = (
+  name: string,
+  isBroken: (members: readonly MemberView[]) => boolean,
+): UserProperty => ({
+  name,
+  description: "A claim.",
+  checkState: ({ members }) => (isBroken(members) ? "it is broken" : null),
+});
+
+/** Terms by their number: a canonical label is not one. */
+const termsBelow153 = own("TermsBelow153", (members) => members.some(({ term }) => term >= 153));
+
+/** Two answers under way to one member: with ample deliveries first there is never more than one. */
+const oneAnswer = own("OneAnswerAtATime", (members) =>
+  members.some(({ inbox }) => inbox.filter(({ type }) => type === "MsgHeartbeatResp").length > 1),
+);
+
+/** Does a search under this regime find what breaks it? It visits every state. */
+async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
+  const question = { ...setupOf(prompt.variant, prompt), regime };
+  const explored = await explore(observedWhole(clusterOf(question)), {
+    properties: [adapted(property, "test")],
+    limits: noLimits,
+    keepsGraph: false,
+    exploresAll: false,
+    nowMs: () => 0,
+    isInterrupted: () => false,
+    onProgress: () => undefined,
+  });
+  assert.equal(explored.stopReason, null);
+  return explored.violations[0] !== null;
+}
+
+test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
+  const { regime } = setupOf(prompt.variant, { budgets: {}, regime: prompt.regime });
+  const full = unreduced(regime);
+  assert.equal(
+    await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
+    false,
+  );
+  assert.equal(await finds(oneAnswer, overrideConfig(full, { por: true })), false);
+  const { results, explorations } = await check(prompt, { properties: [termsBelow153, oneAnswer] });
+  assert.deepEqual(
+    results.map(({ property, verdict }) => [property, verdict]),
+    [
+      ["TermsBelow153", "violated"],
+      ["OneAnswerAtATime", "violated"],
+    ],
+  );
+  assert.equal(explorations.length, 1);
+  for (const result of results) assert.deepEqual(overrideConfig(result), { ...full });
+});
+
+test("a reduction that is asked for together with a property of one's own is refused", async () => {
+  const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
+  for (const reduction of reductions) {
+    const asking = { ...prompt, regime: { delay: "sync", ...reduction } } as const;
+    await assert.rejects(
+      check(asking, { properties: [oneAnswer] }),
+      /could hide what OneAnswerAtATime asks/,
+    );
+  }
+});
+
+test("built-in properties keep their reductions beside one of one's own", async () => {
+  const asked = { properties: ["ElectionSafety", termsBelow153] };
+  const { results, explorations } = await check(prompt, asked);
+  const labels = results.map(({ property, reductions }) => [
+    property,
+    reductions.termNormalization,
+  ]);
+  assert.deepEqual(labels, [
+    ["ElectionSafety", true],
+    ["TermsBelow153", false],
+  ]);
+  assert.equal(explorations.length, 2);
+});
+
+test("a verdict that a bound on campaigns limits says so", async () => {
+  const calm = own("NoPanicHere", (members) => members.some(({ panic }) => panic !== null));
+  const asking = {
+    ...prompt,
+    variant: "etcd-3.1.4",
+    regime: { delay: "sync", maxCampaigns: 1 },
+  } as const;
+  const { results } = await check(asking, { properties: [calm] });
+  assert.equal(results[0]?.verdict, "unknown");
+  assert.match(
+    results[0].notes?.join() ?? "",
+    /^no violation within 1 campaign; the limit was reached [\d,]+ times/,
+  );
+});
+
+test("a trace of one's own property replays, and is judged again where the property is given", async () => {
+  const { traces } = await check(prompt, { properties: [termsBelow153] });
+  const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
+  assert.equal(trace.propertyFrom, "TermsBelow153");
+  assert.equal(replay(trace).ok, true);
+  assert.equal(replay(trace, termsBelow153).ok, true);
+  const other = replay(
+    trace,
+    own("TermsBelow153", () => false),
+  );
+  assert.deepEqual(other, {
+    ok: false,
+    step: -1,
+    why: "every step replays, but none violates TermsBelow153.",
+  });
+});
+
+test("what goes wrong in a property is an error of the property, with the step", async () => {
+  const candidate = (members: readonly MemberView[]): boolean =>
+    members.some(({ role }) => role === "preCandidate");
+  const noMember = undefined as unknown as MemberView;
+  const failing: readonly (readonly [RegExp, (members: readonly MemberView[]) => unknown])[] = [
+    [/checkState threw TypeError: .*term.*Fix the property/, () => noMember.term],
+    [
+      /checkState threw TypeError: .*read only/,
+      (members) => Object.assign(members[0] ?? {}, { term: 1 }),
+    ],
+    [/checkState returned nothing; give a sentence, or null/, () => undefined],
+    [/checkState returned true; give a sentence/, () => true],
+    [/checkState returned a promise/, () => Promise.resolve(null)],
+    [/checkState returned an empty text/, () => " "],
+  ];
+  for (const [expected, ask] of failing) {
+    const checkState = (({ members }) => (candidate(members) ? ask(members) : null)) as NonNullable<
+      UserProperty["checkState"]
+    >;
+    const property = { name: "Failing", description: "It fails.", checkState };
+    await assert.rejects(check(prompt, { properties: [property] }), expected);
+  }
+});
+
+function folder(context: TestContext): string {
+  const made = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(made, { recursive: true }));
+  return made;
+}
+
+test("a property's file is TypeScript or JavaScript, and what is wrong with it is one error", async (context) => {
+  const base = folder(context);
+  const sources: readonly (readonly [string, string, RegExp | string])[] = [
+    [
+      "a.ts",
+      "export const property: object = { name: 'A', description: 's', checkState: (s: object) => null };",
+      "A",
+    ],
+    [
+      "b.mjs",
+      "export const properties = [{ name: 'B', description: 's', checkTransition: () => null }];",
+      "B",
+    ],
+    [
+      "c.cjs",
+      "module.exports = { property: { name: 'C', description: 's', checkState: () => null } };",
+      "C",
+    ],
+    ["e.ts", "export const propertty = 1;", /e\.ts: exports no property\. Export one/],
+    ["f.ts", "export const property = (;", /f\.ts: cannot be imported \(.*Fix the file/],
+    ["g.ts", "throw new Error('no luck');", /g\.ts: cannot be imported \(Error: no luck\)/],
+    ["h.ts", "export const property = () => null;", /h\.ts: is no object with name/],
+    [
+      "i.ts",
+      "export const property = { name: 'I', description: 's', broken: () => null };",
+      /broken: is not one of name/,
+    ],
+    [
+      "j.ts",
+      "export const property = { name: 'J', description: 's', checkState: true };",
+      /J: checkState.* must be functions/,
+    ],
+    [
+      "k.ts",
+      "export const property = { name: 'K', description: 's' };",
+      /K: lacks checkState and checkTransition/,
+    ],
+    [
+      "l.ts",
+      "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };",
+      /of quorate's own/,
+    ],
+    [
+      "m.ts",
+      "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };",
+      /of quorate's own/,
+    ],
+    [
+      "n.ts",
+      "export const property = { name: 'N', checkState: () => null };",
+      /description: is no sentence/,
+    ],
+    [
+      "o.ts",
+      "export const property = { name: 'a,b', description: 's', checkState: () => null };",
+      /name: is "a,b"/,
+    ],
+  ];
+  for (const [name, source, expected] of sources) {
+    const path = join(base, name);
+    writeFileSync(path, source);
+    if (typeof expected !== "string") await assert.rejects(propertiesIn(path), expected, name);
+    else
+      assert.deepEqual(
+        (await propertiesIn(path)).map((property) => property.name),
+        [expected],
+        name,
+      );
+  }
+  await assert.rejects(propertiesIn(join(base, "none.ts")), /none\.ts: there is no such file/);
+});
+
+const asRejoin: ScenarioFile = {
+  format: "quorate-scenario",
+  version: 2,
+  name: "as-rejoin",
+  extends: "rejoin",
+  electionTick: 3,
+  cluster: [
+    {
+      name: "sn-2",
+      role: "leader",
+      term: 151,
+      log: [{ term: 151, last: 2603551 }],
+      commit: 2603551,
+    },
+    { name: "mn-0", term: 151, vote: "sn-2", log: [{ term: 151, last: 2603551 }], commit: 2603551 },
+    {
+      name: "mn-1",
+      condition: "restarted",
+      term: 152,
+      vote: "mn-1",
+      log: [{ term: 151, last: 2602517 }],
+      commit: 2602517,
+    },
+  ],
+};
+
+test("a scenario that begins member by member as rejoin does has rejoin's states and answers", async () => {
+  const asked = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
+  const named = await check(prompt, asked);
+  const { results, explorations, traces } = await check({ ...prompt, scenario: asRejoin }, asked);
+  const verdicts = (found: typeof results): unknown =>
+    found.map(({ property, verdict, worst }) => [property, verdict, worst]);
+  assert.deepEqual(verdicts(results), verdicts(named.results));
+  assert.equal(explorations[0]?.states, named.explorations[0]?.states);
+  const trace = traces["TimeToStableLeader"];
+  assert.equal(trace?.scenario, "as-rejoin");
+  assert.equal(replay(parseTrace(JSON.stringify(trace))).ok, true);
+});
+
+test("a scenario that cannot be is refused with the member and what is wrong with it", async () => {
+  const [first, second, third] = asRejoin.cluster ?? [];
+  assert.ok(first !== undefined && second !== undefined && third !== undefined);
+  const withThird = (change: object): object => ({
+    cluster: [first, second, { ...third, ...change }],
+  });
+  const cases: readonly (readonly [object, RegExp])[] = [
+    [{ extends: "rejoins" }, /no scenario "rejoins"\. Did you mean rejoin\?/],
+    [{ name: "rejoin" }, /"rejoin" is a scenario of quorate's own/],
+    [{ term: 7 }, /each member in "cluster" has its own/],
+    [{ targets: ["mn-9"] }, /targets\[0\]: no member "mn-9"/],
+    [{ budgets: { crash: 1 } }, /no field "crash" is known; did you mean "crashes"/],
+    [{ cluster: [first, second, second] }, /give each of mn-0, mn-1, sn-2 once/],
+    [withThird({ name: "mn-7" }), /cluster\[2\]\.name: no member "mn-7"/],
+    [withThird({ commit: 2602518 }), /\(mn-1\)\.commit: is 2602518, but the log ends/],
+    [withThird({ term: 150 }), /\(mn-1\)\.term: is 150, but the log has an entry of term 151/],
+    [
+      withThird({
+        log: [
+          { term: 2, last: 5 },
+          { term: 1, last: 9 },
+        ],
+      }),
+      /\(mn-1\)\.log\[1\]: give entries by/,
+    ],
+    [withThird({ role: "leader" }), /\(mn-1\)\.role: a member that is restarted does not lead/],
+    [withThird({ lead: "mn-1" }), /\(mn-1\)\.lead: is the member itself/],
+    [withThird({ condition: "asleep" }), /condition: is "asleep"; give one of "up"/],
+  ];
+  for (const [change, expected] of cases) {
+    const scenario = { ...asRejoin, ...change } as ScenarioFile;
+    await assert.rejects(check({ ...prompt, scenario }), expected, JSON.stringify(change));
+  }
+  await assert.rejects(
+    check({ ...prompt, scenario: asRejoin, members: 3 }),
+    /gives every member itself/,
+  );
+});
+
+test("a variant of one's own has a name of its own and extends a known one", async () => {
+  const variant = {
+    format: "quorate-variant",
+    version: 2,
+    name: "mine",
+    extends: "etcd-3.4",
+  } as const;
+  const rules = { preVote: true };
+  const { traces } = await check(
+    { ...prompt, variant: { ...variant, rules } },
+    { properties: ["TimeToStableLeader"] },
+  );
+  const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
+  assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
+  assert.equal(replay(trace).ok, true);
+  const refused: readonly (readonly [object, RegExp])[] = [
+    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant of quorate's own/],
+    [{ extends: "etcd-3.3" }, /no variant "etcd-3\.3"\. Did you mean etcd-3\.4/],
+    [{ extends: undefined }, /lacks "extends"/],
+    [{ rules: { prevote: true } }, /no field "prevote" is known; did you mean "preVote"/],
+  ];
+  for (const [change, expected] of refused) {
+    await assert.rejects(check({ ...prompt, variant: { ...variant, rules, ...change } }), expected);
+  }
+});

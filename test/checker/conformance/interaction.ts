@@ -1,0 +1,540 @@
+/**
+ * The library's own tests (etcd-io/raft, testdata/*.txt) on the model: what each member prints, sends and
+ * receives, in order. How that is split into Readys does not count, as the model writes, votes and commits in
+ * one step. Nor does what an entry says.
+ */
+
+import type { Event } from "../../../model/raft/events.ts";
+import { acting } from "../../../model/raft/inputs.ts";
+import type { Input, Raft, Step } from "../../../model/raft/inputs.ts";
+import { becomeFollower, startElection } from "../../../model/raft/election.ts";
+import { lastIndex, termAt } from "../../../model/raft/log.ts";
+import { compacted, membershipOf } from "../../../model/raft/membership.ts";
+import { messageTo, snapshotOf } from "../../../model/raft/message.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import { index, noIndex, noNode, noTerm, nodeId, term } from "../../../model/raft/node.ts";
+import type {
+  Change,
+  Log,
+  Membership,
+  NodeId,
+  NodeState,
+  Progress,
+} from "../../../model/raft/node.ts";
+import { isPaused, isWindowFull, probing } from "../../../model/raft/progress.ts";
+import { freshNode } from "../../../model/raft/restart.ts";
+import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
+import { step } from "../../../model/raft/step.ts";
+import { logLine } from "../../../traces/logs/etcd/raft-lines.ts";
+
+/** By member, or by command and line: what is printed there. */
+type Facts = Map<string, string[]>;
+
+export interface Played {
+  /** What the model lacks: the file is played up to there. */
+  readonly lacks: string | null;
+  /** The first fact that differs; null: all agree. */
+  readonly difference: string | null;
+  readonly facts: number;
+}
+
+class Lacking extends Error {}
+
+/* The format of the files: a command with options and lines of input, then what it prints. */
+
+interface Command {
+  readonly line: number;
+  readonly name: string;
+  readonly words: readonly string[];
+  readonly options: Readonly<Record<string, readonly string[]>>;
+  readonly input: readonly string[];
+  readonly printed: readonly string[];
+}
+
+function commandsIn(text: string): readonly Command[] {
+  const lines = text.split("\n");
+  const found: Command[] = [];
+  for (let at = 0; at < lines.length; at += 1) {
+    const first = lines[at] ?? "";
+    if (first.trim() === "" || first.startsWith("#")) continue;
+    const rule = lines.indexOf("----", at);
+    const end = [...lines, ""].indexOf("", rule);
+    const [name = "", ...rest] = first.match(/[^\s=]+=\([^)]*\)|\S+/g) ?? [];
+    const options = rest
+      .filter((word) => word.includes("="))
+      .map((word) => {
+        const [key = "", value = ""] = word.split("=");
+        return [
+          key,
+          value
+            .replace(/^\(|\)$/g, "")
+            .split(",")
+            .map((one) => one.trim()),
+        ] as const;
+      });
+    found.push({
+      line: at + 1,
+      name,
+      words: rest.filter((word) => !word.includes("=")),
+      options: Object.fromEntries(options),
+      input: lines.slice(at + 1, rule),
+      printed: onOneLine(lines.slice(rule + 1, end)),
+    });
+    at = end;
+  }
+  return found;
+}
+
+/** From 3.6 on a message with a snapshot or several entries takes several lines. */
+const onOneLine = (lines: readonly string[]): readonly string[] =>
+  lines
+    .join("\n")
+    .replace(/\n\s*Snapshot: /g, " Snapshot: ")
+    .replace(
+      /Entries:\[\n([^\]]*)\]/g,
+      (_, entries: string) => `Entries:[${entries.trim().split(/\n\s*/).join(", ")}]`,
+    )
+    .split("\n");
+
+const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
+const levelOf = { D: 0, I: 1, W: 2, E: 3 } as const;
+
+const isSaid = (text: string): boolean =>
+  /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
+const isMessage = (text: string): boolean => /^(dropped: )?\d+->\d+ Msg/.test(text);
+
+/** Without what entries say, and two numbers of the log that only 3.6 prints. */
+const compared = (text: string): string =>
+  text
+    .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
+    .replace(/ applying=\d+,| unstable\.offsetInProgress=\d+,/g, "");
+
+const addFact = (facts: Facts, of: string, text: string): void =>
+  void facts.set(of, [...(facts.get(of) ?? []), compared(text)]);
+
+const shownWhole = ["status", "raft-state", "raft-log", "compact"];
+
+function addPrinted(facts: Facts, { name, words, line, printed }: Command): void {
+  let member = words.find((word) => /^\d+$/.test(word)) ?? "";
+  for (const text of printed.map((one) => one.trim())) {
+    if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
+    // Whoever takes a message prints what follows.
+    const taken = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
+    const [, isDropped, named] = taken.exec(text) ?? [];
+    if (named !== undefined) member = isDropped ? "" : named;
+    if (shownWhole.includes(name)) {
+      // What a leader knows of itself depends on its next Ready.
+      if (name !== "status" || !text.startsWith(`${member}:`))
+        addFact(facts, `${name} in line ${line}`, text);
+    } else if (isSaid(text))
+      addFact(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
+    else if (isMessage(text)) addFact(facts, `${member} sends and receives`, text);
+  }
+}
+
+/* A member with what its server holds for it. */
+
+interface Server {
+  node: NodeState;
+  readonly rules: Rules;
+  readonly stepsDown: boolean;
+  readonly ignoresForgetting: boolean;
+  messages: readonly Message[];
+  /** What it prints once its own vote is on disk (3.6). */
+  later: readonly Event[];
+}
+
+const draws = [5, 5, 5, 5];
+const answers = ["MsgAppResp", "MsgVoteResp", "MsgPreVoteResp"];
+const roles = {
+  follower: "StateFollower",
+  candidate: "StateCandidate",
+  preCandidate: "StatePreCandidate",
+  leader: "StateLeader",
+} as const;
+const progressStates = {
+  probe: "StateProbe",
+  replicate: "StateReplicate",
+  snapshot: "StateSnapshot",
+} as const;
+const changeKinds: Readonly<Record<string, Change["kind"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "remove",
+};
+
+/** Plays a file under the rules of its version. */
+export function played(text: string, version: VersionRules): Played {
+  const expected: Facts = new Map();
+  const cluster = new Cluster(version);
+  let lacks: string | null = null;
+  for (const command of commandsIn(text)) {
+    try {
+      cluster.run(command);
+    } catch (error) {
+      if (!(error instanceof Lacking)) throw error;
+      lacks = `${error.message} (line ${command.line})`;
+      break;
+    }
+    addPrinted(expected, command);
+  }
+  const all = [...expected.values()].reduce((sum, own) => sum + own.length, 0);
+  return { lacks, difference: differenceOf(expected, cluster.facts), facts: all };
+}
+
+class Cluster {
+  readonly facts: Facts = new Map();
+  readonly #version: VersionRules;
+  readonly #servers: Server[] = [];
+  #inFlight: readonly Message[] = [];
+  #level = 0;
+
+  constructor(version: VersionRules) {
+    this.#version = version;
+  }
+
+  run(command: Command): void {
+    const { name, words } = command;
+    const [one = 0, other = 0] = words.map(Number).filter((word) => !Number.isNaN(word));
+    const act = this.#commands[name];
+    if (act === undefined) throw new Lacking(name);
+    act(command, one, other);
+  }
+
+  /** Each with the command and its first two numbers. */
+  readonly #commands: Readonly<
+    Record<string, (command: Command, one: number, other: number) => void>
+  > = {
+    "log-level": ({ words }) => void (this.#level = levelNamed(words[0])),
+    "add-nodes": ({ options }, count) => {
+      for (let made = 0; made < count; made += 1) {
+        const { server, events } = newServer(
+          nodeId(this.#servers.length + 1),
+          options,
+          this.#version,
+        );
+        this.#servers.push(server);
+        this.#tell("new", events);
+      }
+    },
+    campaign: (_, one) => this.#act(this.#serverOf(one), (raft) => startElection(raft, "timeout")),
+    propose: (_, one) => this.#give(one, { kind: "propose", draws }),
+    "propose-conf-change": ({ input, options }, one) =>
+      this.#give(one, { kind: "propose", change: changeIn(input, options), draws }),
+    "transfer-leadership": ({ options: { from = [], to = [] } }) =>
+      this.#give(Number(from[0]), { kind: "transferLeader", to: nodeId(Number(to[0])), draws }),
+    "process-ready": ({ words }) => words.forEach((id) => this.#ready(Number(id))),
+    "deliver-msgs": ({ words, options: { drop = [], type = [] } }) => {
+      for (const id of words) this.#deliver(Number(id), false, type[0]);
+      for (const id of drop) this.#deliver(Number(id), true);
+    },
+    stabilize: ({ words, options }) => {
+      const before = this.#level;
+      const [level] = options["log-level"] ?? [];
+      if (level !== undefined) this.#level = levelNamed(level);
+      this.#stabilize(
+        words.length > 0 ? words.map(Number) : this.#servers.map(({ node }) => node.id),
+      );
+      this.#level = before;
+    },
+    "tick-heartbeat": (_, one) => this.#tick(one, 1),
+    "tick-election": (_, one) => this.#tick(one, 3),
+    status: (command, one) => {
+      const { node, rules } = this.#serverOf(one);
+      const others = node.progress.filter(({ id }) => id !== node.id);
+      this.#show(
+        command,
+        others.map((peer) => `${peer.id}: ${progressText(peer, node, rules)}`),
+      );
+    },
+    "raft-state": (command) => this.#show(command, this.#servers.map(stateText)),
+    "raft-log": (command, one) => this.#show(command, logText(this.#serverOf(one).node.log)),
+    compact: (command, one, to) => {
+      const server = this.#serverOf(one);
+      server.node = { ...server.node, log: compacted(server.node.log, index(to)) };
+      this.#show(command, logText(server.node.log));
+    },
+    "send-snapshot": (_, one, to) => {
+      const { node } = this.#serverOf(one);
+      const { base } = compacted(node.log, node.applied ?? node.commit);
+      const message = messageTo(nodeId(to), "MsgSnap", node, snapshotOf(base));
+      this.#inFlight = [...this.#inFlight, message];
+      this.#say(`${one} sends and receives`, messageText(message));
+    },
+    "set-randomized-election-timeout": ({ options: { timeout = [] } }, one) => {
+      const server = this.#serverOf(one);
+      server.node = { ...server.node, timeout: Number(timeout[0]), timeoutOpen: false };
+    },
+    "report-unreachable": (_, one, of) =>
+      reportUnreachable(this.#serverOf(one), of, (text) => this.#say(`${one} prints`, text, 0)),
+    "forget-leader": (_, one) =>
+      forgetLeader(this.#serverOf(one), (text, level) => this.#say(`${one} prints`, text, level)),
+  };
+
+  readonly #serverOf = (id: number): Server => this.#servers[id - 1] ?? missing(`no member ${id}`);
+
+  /** `level`: from which log level on it is left out. */
+  #say(of: string, text: string, level = 4): void {
+    if (this.#level <= level) addFact(this.facts, of, text);
+  }
+
+  #show({ name, line }: Command, lines: readonly string[]): void {
+    for (const text of lines) this.#say(`${name} in line ${line}`, text);
+  }
+
+  #tell(of: string, events: readonly Event[]): void {
+    for (const event of events) {
+      const line = logLine(event, this.#version.wording, (id) => id.toString(16));
+      if (line?.source !== "raft") continue;
+      const level = levelOf[line.level as keyof typeof levelOf];
+      this.#say(`${of} prints`, `${levels[level]} ${line.text}`, level);
+    }
+  }
+
+  #take(server: Server, take: (node: NodeState, rules: Rules) => Step): void {
+    const { node, sent, events, error, panic } = take(server.node, server.rules);
+    if (panic !== null) throw new Error(panic);
+    server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
+    const isOwnVote = (event: Event): boolean =>
+      event.kind === "receivedVote" && event.from === node.id;
+    const own = this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
+    this.#tell(String(node.id), own === -1 ? events : events.slice(0, own));
+    server.later = [...server.later, ...(own === -1 ? [] : events.slice(own))];
+    if (error !== null) this.#say(`${node.id} prints`, error);
+    server.messages = [...server.messages, ...sent];
+  }
+
+  /** The server applies what is committed later, in `#ready`. */
+  #give(id: number, input: Input): void {
+    this.#take(this.#serverOf(id), (node, rules) => step(node, input, rules, true));
+  }
+
+  #act(server: Server, act: (raft: Raft) => void): void {
+    this.#take(server, (node, rules) => acting(node, rules, act));
+  }
+
+  #tick(id: number, ticks: number): void {
+    for (let tick = 0; tick < ticks; tick += 1)
+      this.#give(id, { kind: "tick", fires: false, draws });
+  }
+
+  /** Sends, and applies what is committed. Was there anything to do? */
+  #ready(id: number): boolean {
+    const server = this.#serverOf(id);
+    const { node, messages, later } = server;
+    // From 3.6 on answers wait for the disk.
+    const waits = this.#version.ownVote === "afterRequests" ? answers : [];
+    const isLate = ({ type }: Message): boolean => waits.includes(type);
+    const sent = [...messages.filter((one) => !isLate(one)), ...messages.filter(isLate)];
+    [server.messages, server.later] = [[], []];
+    for (const message of sent) this.#say(`${id} sends and receives`, messageText(message));
+    const isBehind = (node.applied ?? node.commit) < node.commit;
+    // An answer of a stranger changes nothing, but after it the model applies what is committed.
+    const message = messageTo(node.id, "MsgAppResp", node, { from: nodeId(99), term: noTerm });
+    if (isBehind)
+      this.#take(server, (before, rules) =>
+        step(before, { kind: "deliver", message, draws }, rules),
+      );
+    const { voters } = membershipOf(server.node, server.rules);
+    const isRemoved = server.node.role === "leader" && !voters.includes(node.id);
+    if (isRemoved && server.stepsDown) {
+      this.#act(server, (raft) => becomeFollower(raft, raft.node.term, noNode));
+    }
+    this.#tell(String(id), later);
+    this.#inFlight = [...this.#inFlight, ...sent];
+    return isBehind || sent.length > 0;
+  }
+
+  #deliver(to: number, isDropped: boolean, type?: string): boolean {
+    const isTaken = (one: Message): boolean =>
+      one.to === to && (type === undefined || one.type === type);
+    const taken = this.#inFlight.filter(isTaken);
+    this.#inFlight = this.#inFlight.filter((one) => !isTaken(one));
+    for (const message of taken) {
+      const text = messageText(message);
+      if (isDropped) this.#say(" sends and receives", `dropped: ${text}`);
+      else {
+        this.#say(`${to} sends and receives`, text);
+        this.#give(to, { kind: "deliver", message, draws });
+      }
+    }
+    return taken.length > 0;
+  }
+
+  #stabilize(ids: readonly number[]): void {
+    for (let round = 0; round < 1000; round += 1) {
+      const isBusy = [
+        ...ids.map((id) => this.#ready(id)),
+        ...ids.map((id) => this.#deliver(id, false)),
+      ];
+      if (!isBusy.includes(true)) return;
+    }
+    missing("it does not become stable");
+  }
+}
+
+const levelNamed = (name = ""): number => levels.findIndex((level) => level === name.toUpperCase());
+
+const missing = (what: string): never => {
+  throw new Error(what);
+};
+
+function differenceOf(expected: Facts, facts: Facts): string | null {
+  for (const of of new Set([...expected.keys(), ...facts.keys()])) {
+    const [wanted, found] = [expected.get(of) ?? [], facts.get(of) ?? []];
+    const count = Math.max(wanted.length, found.length);
+    const at = Array.from({ length: count }).findIndex(
+      (_, place) => wanted[place] !== found[place],
+    );
+    if (at !== -1)
+      return `${of}, ${at + 1}.: "${wanted[at] ?? ""}", but the model has "${found[at] ?? ""}"`;
+  }
+  return null;
+}
+
+/* Options and changes. */
+
+const known = [
+  "voters",
+  "learners",
+  "index",
+  "inflight",
+  "prevote",
+  "checkquorum",
+  "read-only",
+  "step-down-on-removal",
+  "content",
+];
+
+function newServer(
+  id: NodeId,
+  options: Command["options"],
+  version: VersionRules,
+): { readonly server: Server; readonly events: readonly Event[] } {
+  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  if (unknown !== undefined) throw new Lacking(`the option ${unknown}`);
+  const list = (key: string): readonly NodeId[] =>
+    (options[key] ?? []).map((one) => nodeId(Number(one)));
+  const isOn = (key: string): boolean => options[key]?.[0] === "true";
+  const rules: Rules = {
+    ...version,
+    preVote: isOn("prevote"),
+    checkQuorum: isOn("checkquorum"),
+    restartTicks: "none",
+    electionTick: 3,
+    heartbeatTick: 1,
+    maxInflight: Number(options["inflight"]?.[0] ?? 2 ** 31),
+    oneEntryPerAppend: false,
+    members: list("voters"),
+  };
+  const last = index(Number(options["index"]?.[0] ?? 0));
+  const membership = { voters: list("voters"), learners: list("learners") };
+  const log: Log = { base: { term: term(last === noIndex ? 0 : 1), last, membership }, runs: [] };
+  const disk = { term: noTerm, vote: noNode, commit: last, log };
+  const { node, events } = step(
+    freshNode(id, disk, rules, 5),
+    { kind: "restart", advance: 0, draws },
+    rules,
+    true,
+  );
+  const ignoresForgetting = options["read-only"]?.[0] === "lease-based";
+  return {
+    server: {
+      node,
+      rules,
+      stepsDown: isOn("step-down-on-removal"),
+      ignoresForgetting,
+      messages: [],
+      later: [],
+    },
+    events,
+  };
+}
+
+function changeIn(input: readonly string[], options: Command["options"]): Change {
+  const changes = input
+    .join(" ")
+    .split(/\s+/)
+    .filter((one) => one !== "");
+  const [change = ""] = changes;
+  const kind = changeKinds[change[0] ?? ""];
+  const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
+  if (kind === undefined || !isSimple) throw new Lacking("joint consensus");
+  return { kind, member: nodeId(Number(change.slice(1))) };
+}
+
+/* Two inputs of the library that no server of etcd gives; the members' rules then go on from there. */
+
+function reportUnreachable(server: Server, of: number, print: (text: string) => void): void {
+  const { node, rules } = server;
+  const progress = node.progress.map((peer) =>
+    peer.id === of && peer.state === "replicate" ? probing(peer) : peer,
+  );
+  server.node = { ...node, progress };
+  const peer = progress.find(({ id }) => id === of) ?? missing(`no progress of ${of}`);
+  const why = `DEBUG ${node.id} failed to send message to ${of} because it is unreachable`;
+  print(`${why} [${progressText(peer, server.node, rules)}]`);
+}
+
+function forgetLeader(server: Server, print: (text: string, level: number) => void): void {
+  const { id, role, lead, term: at } = server.node;
+  if (role !== "follower" || lead === noNode) return;
+  if (server.ignoresForgetting)
+    return print("ERROR ignoring MsgForgetLeader due to ReadOnlyLeaseBased", 3);
+  print(`INFO ${id} forgetting leader ${lead} at term ${at}`, 1);
+  server.node = { ...server.node, lead: noNode };
+}
+
+/* How rafttest prints. */
+
+function messageText(message: Message): string {
+  const { type, from, to, term: sentAt, logTerm, index: at } = message;
+  const { reject, rejectHint, commit, entries, membership } = message;
+  const isSnapshot = type === "MsgSnap";
+  const log: Log = { base: { term: logTerm, last: at }, runs: entries };
+  const sent = type === "MsgProp" ? ["0/0"] : type === "MsgApp" ? entriesText(log) : [];
+  return [
+    `${from}->${to} ${type} Term:${sentAt} Log:${isSnapshot ? "0/0" : `${logTerm}/${at}`}`,
+    ...(reject ? [`Rejected (Hint: ${rejectHint})`] : []),
+    ...(commit > 0 ? [`Commit:${commit}`] : []),
+    ...(sent.length > 0 ? [`Entries:[${sent.join(", ")}]`] : []),
+    ...(isSnapshot
+      ? [`Snapshot: Index:${at} Term:${logTerm} ConfState:${membershipText(membership)}`]
+      : []),
+  ].join(" ");
+}
+
+const membershipText = ({ voters, learners }: Membership = { voters: [], learners: [] }): string =>
+  `Voters:[${voters.join(" ")}] VotersOutgoing:[] Learners:[${learners.join(" ")}] LearnersNext:[] AutoLeave:false`;
+
+const entriesText = (log: Log): readonly string[] =>
+  Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
+    const at = index(log.base.last + 1 + offset);
+    return `${termAt(log, at)}/${at}`;
+  });
+
+function logText(log: Log): readonly string[] {
+  const [first, last] = [log.base.last + 1, lastIndex(log)];
+  return last < first
+    ? [`log is empty: first index=${first}, last index=${last}`]
+    : entriesText(log);
+}
+
+function stateText({ node, rules }: Server): string {
+  const isVoter = membershipOf(node, rules).voters.includes(node.id);
+  const { id, role, term: at, lead } = node;
+  return `${id}: ${roles[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${at} Lead:${lead}`;
+}
+
+function progressText(peer: Progress, node: NodeState, rules: Rules): string {
+  const { state, match, next, pendingSnapshot = noIndex, recentActive, inflights } = peer;
+  const full = isWindowFull(peer, rules) ? "[full]" : "";
+  return [
+    `${progressStates[state]} match=${match} next=${next}`,
+    ...(membershipOf(node, rules).learners.includes(peer.id) ? ["learner"] : []),
+    ...(isPaused(peer, rules) ? ["paused"] : []),
+    ...(pendingSnapshot > 0 ? [`pendingSnap=${pendingSnapshot}`] : []),
+    ...(recentActive ? [] : ["inactive"]),
+    ...(inflights.length > 0 ? [`inflight=${inflights.length}${full}`] : []),
+  ].join(" ");
+}

@@ -1,0 +1,57 @@
+/** What clients see in a drill, without servers. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { readsIn } from "../../../checker/drill/clients.ts";
+import type { Operation } from "../../../checker/drill/clients.ts";
+import { lateMessages } from "../../../checker/drill/late-acknowledgements.ts";
+import type { MemberName } from "../../../checker/drill/network.ts";
+
+test("a read is stale if somebody had been told something newer before it was asked", () => {
+  const at = (
+    process: number,
+    f: Operation["f"],
+    [from, to]: readonly [number, number],
+    revision: number,
+  ) => {
+    const one = { process, f, value: null, member: "mn-0", isSerializable: f === "read" } as const;
+    return [
+      { ...one, type: "invoke", time: from * 1e6, revision: null },
+      { ...one, type: "ok", time: to * 1e6, revision },
+    ] as const;
+  };
+  const seen = (...operations: readonly (readonly Operation[])[]) =>
+    readsIn([operations.flat().toSorted((one, other) => one.time - other.time)], true);
+  const written = at(0, "write", [0, 10], 2);
+  assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), { reads: 1, stale: 1, behindMs: 5 });
+  assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
+  assert.equal(seen(written, at(1, "read", [15, 20], 2)).stale, 0);
+  // Another read tells it too, before the write has ended.
+  assert.equal(
+    seen(at(0, "write", [0, 90], 2), at(1, "read", [5, 20], 2), at(2, "read", [30, 40], 1)).stale,
+    1,
+  );
+});
+
+test("what followers send is late from the first request to read on, and goes on in order", () => {
+  const { gate, delay, isBegun, release, end } = lateMessages();
+  const arrived: string[] = [];
+  const sent = (from: MemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
+    gate(from, toId, bytes, () => arrived.push(name));
+  const readIndex = Buffer.from([0, 0, 0, 0, 0, 0, 0, 3, 0x08, 15, 0x10]);
+  delay("mn-0", "sn-2", "c2");
+  sent("mn-0", "c2", "before");
+  sent("mn-1", "c2", "of another", readIndex);
+  assert.equal(isBegun(), false);
+  sent("mn-0", "c2", "request", readIndex);
+  assert.equal(isBegun(), true);
+  for (const name of ["first", "second"]) sent("mn-0", "c2", name);
+  sent("mn-1", "c2", "late too");
+  sent("mn-1", "a0", "to another");
+  assert.deepEqual(arrived.splice(0), ["before", "of another", "request", "to another"]);
+  release("mn-0", performance.now());
+  assert.deepEqual(arrived.splice(0), ["first", "second"]);
+  end();
+  assert.deepEqual(arrived, ["late too"]);
+});

@@ -1,0 +1,562 @@
+/** What was measured is held against the model, and each way in which it can be wrong is found. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { TestContext } from "node:test";
+import { spawn, spawnSync } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { createServer, request } from "node:http";
+import type { Server } from "node:http";
+import { connect } from "node:net";
+import { once } from "node:events";
+
+import fc from "fast-check";
+
+import { oddsOf } from "../../../checker/check/odds.ts";
+import { silentRun } from "../../../checker/check/search-context.ts";
+import { setupOf } from "../../../checker/check/setup.ts";
+import { agreementOf, agrees } from "../../../checker/drill/ks-test.ts";
+import { checksOf, predicted } from "../../../checker/drill/checks.ts";
+import { faults } from "../../../checker/drill/faults.ts";
+import type { FaultName } from "../../../checker/drill/faults.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { checkTimes, programAt, settingsOf } from "../../../checker/commands/drill.ts";
+import { drillTable, drillText, failedChecks } from "../../../checker/report/drill.ts";
+import { markdownTable } from "../../../checker/report/table.ts";
+import { machineNetwork } from "../../../checker/drill/netns.ts";
+import type { MemberName, Network } from "../../../checker/drill/network.ts";
+import { relays } from "../../../checker/drill/proxy.ts";
+import type { IsBroken, Relays } from "../../../checker/drill/proxy.ts";
+import type { Setting } from "../../../checker/drill/servers.ts";
+import type {
+  Drill,
+  DrillModel,
+  DrillRun,
+  JudgedLogs,
+} from "../../../traces/schema/sweep.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { UsageError } from "../../../checker/usage-error.ts";
+import { whenDeep } from "../../support/deep.ts";
+import { seeded } from "../../support/seeded.ts";
+import { running, until } from "../sweep/processes.ts";
+
+const setting: Setting = {
+  variant: "etcd-3.4",
+  heartbeatMs: 100,
+  electionMs: 500,
+  preVote: false,
+  tickAdvance: true,
+  logger: "zap",
+};
+
+const run: DrillRun = {
+  campaigns: 2,
+  preCampaigns: 0,
+  elections: 1,
+  stepDowns: 1,
+  timeToStableMs: 900,
+  soloCampaigns: 1,
+  wroteMeanwhile: true,
+  wasBusy: false,
+};
+
+const logs: JudgedLogs = {
+  variant: "etcd-3.4",
+  variantTold: "etcd-3.4",
+  verdict: "explained",
+  raftLines: 60,
+  unexplained: 0,
+  first: null,
+  unparsed: 0,
+  episodes: 1,
+  withoutCause: 0,
+  brokenChecks: [],
+};
+
+/** The leader stays. */
+const stayed: DrillRun = {
+  ...run,
+  campaigns: 0,
+  elections: 0,
+  stepDowns: 0,
+  timeToStableMs: 0,
+  soloCampaigns: 0,
+};
+
+/** Half of the times are 0.8 s, half 1.0 s. */
+const model: DrillModel = {
+  scenario: "rejoin",
+  odds: {
+    format: "quorate-odds",
+    version: 2,
+    variant: "etcd-3.4",
+    electionTick: 5,
+    tickMs: 100,
+    distribution: [
+      [8, 0.5],
+      [10, 0.5],
+    ],
+    meanTicks: 9,
+    medianTicks: 8,
+    p90Ticks: 10,
+    p99Ticks: 10,
+    expectedCampaigns: 2,
+    expectedStepDowns: 1,
+    truncatedProbability: 0,
+  },
+  campaignsMax: "unbounded",
+  electionsMin: 1,
+  electionsMax: "unbounded",
+  maxStepDowns: 1,
+  maxStepDownsSync: 1,
+  ticksMax: "unbounded",
+};
+
+const never: DrillModel = {
+  ...model,
+  odds: null,
+  campaignsMax: 0,
+  maxStepDowns: 0,
+  ticksMax: 0,
+  electionsMin: 0,
+  electionsMax: 0,
+};
+
+const failing = (
+  runs: readonly DrillRun[],
+  expected: DrillModel,
+  asked = setting,
+  judged: readonly JudgedLogs[] = [logs],
+): readonly string[] =>
+  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(
+    ({ description, holds }) => (holds ? [] : [description]),
+  );
+
+test("what the model allows passes every check", () => {
+  assert.deepEqual(failing([run, { ...run, timeToStableMs: 750 }], model), []);
+  assert.deepEqual(failing([stayed], never, { ...setting, preVote: true }), []);
+});
+
+test("a run that the model does not allow fails the check that it should", () => {
+  const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
+    ["the leader loses its place", { elections: 0 }],
+    ["step-downs: at most 1", { stepDowns: 2 }],
+    ["each time is one that the model has", { timeToStableMs: 650 }],
+    ["each time is one that the model has", { timeToStableMs: 1250 }],
+  ];
+  for (const [says, change] of wrong) {
+    assert.deepEqual(failing([run, { ...run, ...change }], model), [says], JSON.stringify(change));
+  }
+});
+
+test("logs that no server of this version writes fail the check that they should", () => {
+  const wrong: readonly (readonly [string, Partial<JudgedLogs>])[] = [
+    ["every line of raft is explained", { verdict: "unexplained" }],
+    ["every line of raft is explained", { verdict: "unknown" }],
+    ["every line is read, and no safety rule broken", { unparsed: 1 }],
+    ["every line is read, and no safety rule broken", { brokenChecks: ["x"] }],
+    ["every episode has a cause", { withoutCause: 1 }],
+    ["the logs tell the variant", { variantTold: "etcd-3.4+prevote" }],
+  ];
+  for (const [says, change] of wrong) {
+    assert.deepEqual(failing([run], model, setting, [logs, { ...logs, ...change }]), [says]);
+  }
+});
+
+test("where the leader stays in the model, no campaign and no time is too little", () => {
+  const moved = { ...stayed, campaigns: 1, timeToStableMs: 5 };
+  const found = failing([stayed, moved], never, { ...setting, preVote: true });
+  assert.deepEqual(found, ["campaigns: at most 0", "stable within 0 ticks"]);
+});
+
+test("a member that campaigned twice alone is another start: it is counted, not compared", () => {
+  const twice = { ...run, soloCampaigns: 2, depositions: 2, timeToStableMs: 9000 };
+  assert.deepEqual(failing([run, twice], model), []);
+  const slow = { ...run, depositions: 2, wasBusy: true };
+  assert.deepEqual(failing([run, slow], model), [], "nor one in which the machine was too busy");
+  assert.equal(failing([run, twice], model, setting, [{ ...logs, unparsed: 1 }]).length, 1);
+});
+
+/* Many runs: are their times spread as in the odds? */
+
+/** So many runs of each length, in ticks. */
+const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =>
+  Object.entries(counts).flatMap(([ticks, count]) =>
+    Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
+  );
+
+const notSpread = ["the times are spread as in the model's odds"];
+
+test("times that are spread otherwise than the odds fail, though each is possible", () => {
+  assert.deepEqual(failing(runsOf({ 8: 200, 10: 200 }), model), []);
+  assert.deepEqual(failing(runsOf({ 8: 180, 10: 220 }), model), [], "so much is chance");
+  assert.deepEqual(failing(runsOf({ 8: 140, 10: 260 }), model), notSpread);
+  assert.deepEqual(failing(runsOf({ 11: 400 }), model), notSpread);
+  assert.deepEqual(
+    failing(runsOf({ 8: 7, 10: 13 }), model),
+    [],
+    "20 runs show nothing of the kind",
+  );
+  const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, wasBusy: true }));
+  assert.deepEqual(
+    failing([...runsOf({ 10: 400 }), ...busy], model),
+    [],
+    "those left out may be the short ones",
+  );
+});
+
+test("thousands of rejoins on real servers took as long as the model says", () => {
+  const file = new URL("../../golden/rejoins.json", import.meta.url);
+  const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as Rejoins;
+  const odds = oddsOf(setupOf("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
+  const runs = Object.entries(ticks).flatMap(([at, count]) =>
+    Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(at) * heartbeatMs })),
+  );
+  assert.equal(runs.length, rejoins);
+  assert.ok(agrees(agreementOf(runs, odds)));
+  const slower = runs.map((one) => ({ ...one, timeToStableMs: one.timeToStableMs + heartbeatMs }));
+  assert.ok(!agrees(agreementOf(slower, odds)), "one tick more shows");
+});
+
+interface Rejoins {
+  readonly heartbeatMs: number;
+  readonly rejoins: number;
+  readonly ticks: Readonly<Record<string, number>>;
+}
+
+test("servers that do as the model says hardly ever fail the comparison", (context) => {
+  const { odds } = model;
+  assert.ok(odds !== null);
+  const drawn = fc.sample(
+    fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
+    seeded(context, 1000),
+  );
+  const failed = drawn.filter((isShort) => {
+    const short = isShort.filter(Boolean).length;
+    return !agrees(agreementOf(runsOf({ 8: short, 10: 50 - short }), odds));
+  });
+  assert.ok(failed.length <= 20, `${failed.length} of 1000`);
+});
+
+test("the model is asked what is done to the servers", async () => {
+  const silent = silentRun(noLimits);
+  const most = async (fault: FaultName, preVote: boolean) => {
+    const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
+    const found = await predicted(faults[fault], { ...setting, variant, preVote }, silent);
+    return [found.electionsMin, found.electionsMax, found.campaignsMax];
+  };
+  assert.deepEqual(
+    await most("link", false),
+    [0, 0, "unbounded"],
+    "one is locked out, the leader stays",
+  );
+  assert.deepEqual(await most("flapping", true), [0, 0, 0]);
+  assert.deepEqual(await most("short-pause", false), [0, 0, 0]);
+});
+
+const drill: Drill = {
+  format: "quorate-drill",
+  version: 2,
+  etcd: "3.4.23",
+  heartbeatMs: 100,
+  electionMs: 500,
+  relaysBecause: null,
+  rows: [
+    {
+      fault: "rejoin",
+      variant: "etcd-3.4",
+      preVote: false,
+      tickAdvance: true,
+      logger: "zap",
+      runs: [run, { ...run, soloCampaigns: 2 }],
+      logs: [{ ...logs, raftLines: 120 }],
+      model,
+      checks: [{ description: "all is well", holds: false }],
+    },
+  ],
+  assumptions: ["none"],
+};
+
+test("a drill fits its schema, and one that does not is refused with where", () => {
+  assert.ok(readDocument("quorate-drill", JSON.stringify(drill)).ok);
+  const without = readDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
+  assert.ok(!without.ok && without.error.includes("etcd"));
+  const lacking = readDocument(
+    "quorate-drill",
+    JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }),
+  );
+  assert.ok(!lacking.ok && lacking.error.includes("rows"));
+});
+
+test("the table has a line per setting, and says what does not hold", () => {
+  const [, , row = ""] = markdownTable(drillTable(drill.rows)).split("\n");
+  assert.equal(
+    row,
+    "| rejoin | etcd-3.4 | 1 of 2 | 2 of 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
+  );
+  assert.deepEqual(failedChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
+});
+
+test("many runs are told as a table of their own, with what they cannot show", () => {
+  const [row] = drill.rows;
+  assert.ok(row !== undefined);
+  const textOf = (runs: readonly DrillRun[]): string =>
+    drillText({ ...drill, rows: [{ ...row, runs, checks: [] }] });
+  const agreed = textOf(runsOf({ 8: 104, 10: 96 }));
+  assert.match(agreed, /within 0\.8 s +52 % +50 %/);
+  assert.match(agreed, /^Servers and model agree, as far as 200 runs can show\.\n/);
+  assert.match(agreed, /so a smaller difference would not show/);
+  assert.match(textOf(runsOf({ 8: 20, 10: 180 })), /so this is a real difference/);
+  assert.match(textOf([run]), /^Servers and model agree, as far as 1 run can show\.\n/);
+  const other = textOf([{ ...run, soloCampaigns: 2 }]);
+  assert.match(
+    other,
+    /^Not everything could be compared[^]*1 run not compared, because the member returned/,
+  );
+});
+
+/* What a drill refuses: anything that could lead it to a cluster that is not its own. */
+
+test("times that etcd or the model would refuse are refused before anything starts", () => {
+  checkTimes(100, 500);
+  assert.throws(() => checkTimes(100, 400), /at least 5 times/);
+  assert.throws(() => checkTimes(3000, 60_000), /up to 50000/);
+  assert.throws(() => checkTimes(10, 500), /more than 20 heartbeats/);
+});
+
+/** A program that says this when it is asked its version. */
+function program(context: TestContext, says: string): string {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, "etcd");
+  writeFileSync(path, `#!/bin/sh\necho '${says}'\n`);
+  chmodSync(path, 0o755);
+  return path;
+}
+
+test("a program that is missing, no etcd, or too old is one clear error", (context) => {
+  const refused = (path: string, why: RegExp): void => {
+    assert.throws(
+      () => programAt(path),
+      (error: unknown) => {
+        assert.ok(error instanceof UsageError);
+        assert.match(error.message, why);
+        assert.doesNotMatch(error.message, /\n/);
+        return true;
+      },
+    );
+  };
+  refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
+  refused(program(context, "hello"), /does not say that it is an etcd/);
+  refused(program(context, "etcd Version: 2.3.8"), /version 2\.3\.8; .* 3\.1 or newer/);
+  assert.equal(programAt(program(context, "etcd Version: 3.5.16")).version, "3.5.16");
+});
+
+test("each version is asked only for what it can do, and has its own rules in the model", () => {
+  const asked = {
+    heartbeatMs: 100,
+    electionMs: 500,
+    preVote: "both",
+    tickAdvance: "both",
+    logger: "zap",
+    clients: false,
+  } as const;
+  const variantsFor = (version: string, more: Partial<Parameters<typeof settingsOf>[0]> = {}) =>
+    settingsOf({ ...asked, ...more }, { path: "etcd", version }, faults.rejoin).map(
+      ({ variant }) => variant,
+    );
+  assert.deepEqual(variantsFor("3.1.12"), ["etcd-3.1.4"]);
+  assert.deepEqual(variantsFor("3.2.26"), ["etcd-3.1.4+late-tick-advance"]);
+  assert.deepEqual(variantsFor("3.5.9", { tickAdvance: "on" }), [
+    "etcd-3.5+no-prevote",
+    "etcd-3.5",
+  ]);
+  assert.equal(variantsFor("3.4.23").length, 4);
+  assert.throws(
+    () => variantsFor("3.1.12", { preVote: "on" }),
+    /--pre-vote on: etcd 3\.1\.12 cannot/,
+  );
+  assert.throws(
+    () => variantsFor("3.3.15", { tickAdvance: "off" }),
+    /--tick-advance off: .*3\.4 is the first/,
+  );
+  assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /zap only/);
+});
+
+/* The relays of a drill: who is cut off neither calls nor is called, and nobody else notices. */
+
+interface Fake {
+  readonly net: Relays;
+  /** The port through which each member is reached. */
+  readonly ports: Readonly<Record<string, number>>;
+}
+
+/** Members that answer every request with their own name. */
+async function members(context: TestContext, names: readonly string[]): Promise<Fake> {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  const net = relays();
+  const ports: Record<string, number> = {};
+  const servers: Server[] = [];
+  for (const name of names) {
+    const server = createServer((_, answer) => answer.end(name));
+    servers.push(server);
+    await new Promise<void>((listening) => server.listen(join(folder, name), listening));
+    ports[name] = await net.relay(name, join(folder, name));
+  }
+  context.after(() => {
+    net.close();
+    for (const server of servers) server.close();
+    rmSync(folder, { recursive: true });
+  });
+  return { net, ports };
+}
+
+/** The member "one", whose id is 1. */
+const cutOff: IsBroken = (from, to) => from === null || from === "1" || to === "one";
+
+/** What a member answers to one who says this of itself; null: no answer. */
+const asked = (port: number | undefined, from: string | null): Promise<string | null> =>
+  new Promise((done) => {
+    const headers = from === null ? {} : { "X-Server-From": from };
+    const call = request({ host: "127.0.0.1", port, headers, agent: false }, (answer) => {
+      answer.on("data", (data) => done(String(data)));
+    });
+    call.on("error", () => done(null));
+    call.end();
+  });
+
+test("a member that is cut off neither reaches its peers nor is reached, until it heals", async (context) => {
+  const { net, ports } = await members(context, ["one", "two"]);
+  assert.equal(await asked(ports["two"], "1"), "two");
+  net.breakLinks(cutOff);
+  assert.equal(await asked(ports["two"], "1"), null, "from the one that is cut off");
+  assert.equal(await asked(ports["one"], "2"), null, "to the one that is cut off");
+  assert.equal(await asked(ports["two"], null), null, "from one that does not say who it is");
+  assert.equal(await asked(ports["two"], "3"), "two", "from another");
+  net.heal();
+  assert.equal(await asked(ports["two"], "1"), "two");
+  assert.equal(await asked(ports["one"], "2"), "one");
+  assert.equal(await asked(ports["one"], null), "one");
+});
+
+/** A connection that stays: each call is one request on it, answered or ended (null). */
+function held(port: number | undefined): (from: string | null) => Promise<string | null> {
+  const socket = connect(port ?? 0, "127.0.0.1");
+  socket.on("error", () => undefined);
+  return (from) =>
+    new Promise((done) => {
+      if (socket.destroyed) return done(null);
+      socket.once("data", (data) => done(String(data).split("\r\n\r\n").at(1) ?? ""));
+      socket.once("close", () => done(null));
+      const says = from === null ? "" : `X-Server-From: ${from}\r\n`;
+      socket.write(`GET / HTTP/1.1\r\nHost: x\r\n${says}\r\n`);
+    });
+}
+
+test("a cut ends the connections that there are, those of others stay", async (context) => {
+  const { net, ports } = await members(context, ["one", "two"]);
+  const [cut, other] = [held(ports["two"]), held(ports["two"])];
+  assert.deepEqual([await cut("1"), await other("3")], ["two", "two"]);
+  net.breakLinks(cutOff);
+  assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
+});
+
+test("a prober's connection is cut once a member uses it", async (context) => {
+  const { net, ports } = await members(context, ["two"]);
+  net.breakLinks((from) => from === "1");
+  const ask = held(ports["two"]);
+  assert.deepEqual([await ask(null), await ask("1")], ["two", null]);
+});
+
+/* Machines of their own, where the kernel allows them. */
+
+/** On the machine of `from`, reads what `to` sends to whoever connects. */
+const readFrom = (net: Network, from: MemberName, to: MemberName): string => {
+  const { hostname, port } = new URL(net.urlsOf(to).peer);
+  const script = `
+    const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(late));
+    const late = setTimeout(() => process.exit(1), 300);
+    call.on("error", () => process.exit(1)).pipe(process.stdout);
+  `;
+  const [program = "", ...args] = net.commandOn(from, [process.execPath, "-e", script]);
+  return spawnSync(program, args, { encoding: "utf8" }).stdout;
+};
+
+test(
+  "a machine is cut off, loses one link, or reboots, and comes back as it was",
+  { skip: whenDeep },
+  async (context) => {
+    const net = await machineNetwork().catch((error: Error) =>
+      context.skip(`no namespaces here: ${error.message}`),
+    );
+    if (net === undefined) return;
+    const servers: ChildProcess[] = [];
+    context.after(() => {
+      for (const server of servers) server.kill();
+      net.close();
+    });
+    const serve = async (name: MemberName): Promise<void> => {
+      const { hostname, port } = new URL(net.urlsOf(name).listen);
+      const script = `require("net").createServer((call) => call.end("${name}"))
+      .listen(${port}, "${hostname}", () => console.log("ready"))`;
+      const [program = "", ...args] = net.commandOn(name, [process.execPath, "-e", script]);
+      const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+      servers.push(server);
+      await once(server.stdout, "data");
+    };
+    await Promise.all((["mn-0", "mn-1"] as const).map(serve));
+    const heard = (): readonly string[] => [
+      readFrom(net, "sn-2", "mn-0"),
+      readFrom(net, "sn-2", "mn-1"),
+      readFrom(net, "mn-1", "mn-0"),
+    ];
+    const all = ["mn-0", "mn-1", "mn-0"];
+    assert.deepEqual(heard(), all);
+    await net.breakLinks("mn-0", null);
+    assert.deepEqual(heard(), ["", "mn-1", ""]);
+    await net.heal();
+    await net.breakLinks("mn-0", "mn-1");
+    assert.deepEqual(heard(), ["mn-0", "mn-1", ""]);
+    await net.heal();
+    assert.deepEqual(heard(), all);
+    await net.breakLinks("mn-0", null);
+    await net.reboot("mn-0");
+    await net.heal();
+    assert.deepEqual(heard(), ["", "mn-1", ""], "its server is gone");
+    await serve("mn-0");
+    assert.deepEqual(heard(), all);
+  },
+);
+
+/* However a drill ends, its servers end with it. */
+
+/** Starts a server that says its number and sleeps, and is killed before it can clean up. */
+async function killedWithServer(folder: string): Promise<number> {
+  const script = `
+    import { guardedFolder, serverOf } from "./checker/drill/servers.ts";
+    guardedFolder(${JSON.stringify(folder)});
+    serverOf(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
+  `;
+  const drill = await running(script);
+  const [said] = (await once(drill.stdout, "data")) as [Buffer];
+  drill.kill("SIGKILL");
+  return Number(said.toString());
+}
+
+const runs = (pid: number): boolean => {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+};
+
+test("when a drill is killed, its servers are ended, and its folder is removed", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-drill-"));
+  const pid = await killedWithServer(folder);
+  await until("the server ends", 10, () => !runs(pid));
+  await until("its folder is removed", 10, () => !existsSync(folder));
+});

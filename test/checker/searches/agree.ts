@@ -1,0 +1,146 @@
+/** The same question by several searches, and with each reduction on and off: where do they disagree? */
+
+import assert from "node:assert/strict";
+
+import { overrideConfig } from "../../../model/cluster/config.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import type { Explored } from "../../../checker/explore/explore.ts";
+import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import { plainSearch, reducedSuccessors } from "./plain-search.ts";
+import { progressOf } from "../../../checker/analysis/progress.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { clusterOf } from "../../../checker/check/setup.ts";
+import type { Setup } from "../../../checker/check/setup.ts";
+import type { Cluster } from "../../../model/cluster/system.ts";
+import type { Environment } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import { countsOf, edgesFrom, exploring } from "./exploring.ts";
+
+type Found = Explored<Member, Environment>;
+
+const upTo = (statesMax: number) => ({ limits: { ...noLimits, statesMax } });
+
+const withGraph = (question: Setup, statesMax: number): Promise<Found> =>
+  exploring(clusterOf(question), {
+    properties: safetyProperties,
+    keepsGraph: true,
+    ...upTo(statesMax),
+  });
+
+const nonZero = (counts: Readonly<Record<string, number>>) =>
+  Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+
+/** "whole": compared to the end; "beginning": the graph is larger, and its beginning was compared. */
+export async function assertPlain(
+  question: Setup,
+  statesMax: number,
+): Promise<"whole" | "beginning"> {
+  const system = clusterOf(question);
+  const first = await withGraph(question, statesMax);
+  const isWhole = first.stopReason === null;
+  if (isWhole) {
+    const plain = plainSearch(system);
+    assert.deepEqual(countsOf(first), countsOf(plain));
+    // The plain search knows no numbers, so it cannot tell that a gap's length was forgotten.
+    assert.deepEqual(nonZero({ ...first.boundHits, farGap: 0 }), plain.refused);
+  }
+  assertEdges(system, first, isWhole ? first.states : statesMax / 4);
+  const found = await exploring(clusterOf(question), {
+    properties: safetyProperties,
+    ...upTo(statesMax),
+  });
+  assert.deepEqual(toldOf(system, found), toldOf(system, first), "without the graph");
+  return isWhole ? "whole" : "beginning";
+}
+
+/** All that no way to search may change. */
+function toldOf(system: Cluster, found: Found): unknown {
+  const { stopReason, frontier, boundHits, actions, relevant } = found;
+  const violations = found.violations.map((violation) =>
+    violation === null
+      ? null
+      : [violation.depth, violation.path().map((state) => stateKey(system, state))],
+  );
+  return { ...countsOf(found), stopReason, frontier, boundHits, actions, relevant, violations };
+}
+
+/** What leaves each of the first states, by the plain rules. */
+function assertEdges(system: Cluster, { graph, states, stateAt }: Found, statesMax: number): void {
+  assert.ok(graph !== null);
+  const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
+  for (let number = 0; number < Math.min(graph.states, statesMax); number += 1) {
+    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, marks]) => [
+      keys[to],
+      marks,
+    ]);
+    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
+      stateKey(system, canonicalOf(system, after)),
+      marks,
+    ]);
+    assert.deepEqual(found, plain, `state ${number}`);
+  }
+}
+
+const depthsOf = ({ violations }: Found): readonly (number | null)[] =>
+  violations.map((violation) => violation?.depth ?? null);
+
+/** The reductions that leave depths as they are; the third makes them no less. */
+const off: readonly ConfigOverrides[] = [
+  { termNormalization: false },
+  { timeouts: "eager" },
+  { por: false },
+];
+
+/** How many reductions were compared: a graph that is too large without one is left out. */
+export async function assertReductions(question: Setup, statesMax: number): Promise<number> {
+  const reduced = await wholeSearch(question, statesMax);
+  if (reduced === null) return 0;
+  let compared = 0;
+  for (const regime of off) {
+    const unreduced = { ...question, regime: overrideConfig(question.regime, regime) };
+    const full = await wholeSearch(unreduced, 8 * statesMax);
+    if (full === null) continue;
+    const name = JSON.stringify(regime);
+    assert.deepEqual(answersOf(full), answersOf(reduced), name);
+    if (regime.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
+    else assertNoLess(depthsOf(reduced), depthsOf(full));
+    if (regime.termNormalization !== undefined) assertMerged(question, full, reduced);
+    compared += 1;
+  }
+  return compared;
+}
+
+/** null: the graph is too large, or a bound was hit that may hide something. */
+async function wholeSearch(question: Setup, statesMax: number): Promise<Found | null> {
+  const found = await withGraph(question, statesMax);
+  if (found.stopReason !== null) return null;
+  const isHiding = (found.boundHits["farGap"] ?? 0) > 0 || (found.boundHits["capacity"] ?? 0) > 0;
+  return isHiding ? null : found;
+}
+
+function answersOf(found: Found): unknown {
+  const { worst, liveness } = progressOf(found);
+  return [
+    worst.map(({ name, worst: most, atLeast }) => [name, most ?? atLeast]),
+    liveness.map(({ name, verdict }) => [name, verdict]),
+  ];
+}
+
+function assertNoLess(reduced: readonly (number | null)[], full: readonly (number | null)[]): void {
+  reduced.forEach((depth, at) => {
+    const least = full[at] ?? null;
+    assert.equal(depth === null, least === null, "a violation is found with both or with neither");
+    assert.ok((depth ?? 0) >= (least ?? 0), "none is found at a lesser depth by leaving steps out");
+  });
+}
+
+/** The canonical forms of all states are the states of the reduced graph. */
+function assertMerged(question: Setup, full: Found, reduced: Found): void {
+  const system = clusterOf(question);
+  const keysOf = ({ states, stateAt }: Found): ReadonlySet<string> =>
+    new Set(
+      Array.from({ length: states }, (_, at) => stateKey(system, canonicalOf(system, stateAt(at)))),
+    );
+  assert.deepEqual(keysOf(full), keysOf(reduced));
+}

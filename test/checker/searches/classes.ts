@@ -1,0 +1,90 @@
+/** How many kinds of states a graph has that progress tells apart: an exact reduction leaves as many. */
+
+import type { Explored } from "../../../checker/explore/explore.ts";
+import { isDisturber } from "../../../checker/properties/invariants.ts";
+import type { Environment } from "../../../model/cluster/environment.ts";
+import { marks, senderOf } from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+
+type Found = Explored<Member, Environment>;
+
+/** An edge as progress sees it, and where it leads. */
+interface Edge {
+  readonly shows: number;
+  readonly to: number;
+}
+
+const disturbance = 1 << 5;
+
+function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
+  if (graph === null) throw new Error("the search kept no graph");
+  const { states, starts, targets, marks: all } = graph;
+  const shown = (source: number, own: number): number => {
+    const isDeposed = (own & marks.deposition) !== 0 && senderOf(own) !== 0;
+    const isDisturbance = isDeposed && isDisturber(stateAt(source).parts, senderOf(own));
+    // What is settled is one state, whatever may still be lost there.
+    return (own & (disturbance - 1) & ~marks.fault) | (isDisturbance ? disturbance : 0);
+  };
+  return Array.from({ length: states }, (_, source) =>
+    Array.from({ length: (starts[source + 1] ?? 0) - (starts[source] ?? 0) }, (_none, at) => {
+      const edge = (starts[source] ?? 0) + at;
+      return { shows: shown(source, all[edge] ?? 0), to: targets[edge] ?? 0 };
+    }),
+  );
+}
+
+/**
+ * The classes of branching bisimilarity, by refinement with signatures (Blom and Orzan, 2003): states are
+ * alike if what they can come to show is, after steps that show nothing and stay in their class. The
+ * graph must be whole, and have no cycle of steps that show nothing.
+ */
+export function classesOf(found: Found): number {
+  const edges = edgesOf(found);
+  let classes: readonly number[] = Array.from(
+    found.flagStates((_slot, { up, node }) => up && node.role === "leader"),
+  );
+  const order = silentTargetsFirst(edges, classes);
+  for (let count = new Set(classes).size; ;) {
+    const [before, signatures] = [classes, new Map<string, number>()];
+    const sets: (readonly string[])[] = [];
+    const next: number[] = [];
+    for (const state of order) {
+      const own = (edges[state] ?? []).flatMap(({ shows, to }) =>
+        shows === 0 && before[to] === before[state] ? (sets[to] ?? []) : [`${shows}.${before[to]}`],
+      );
+      const set = [...new Set(own)].sort();
+      const signature = `${before[state]} ${set.join()}`;
+      sets[state] = set;
+      next[state] = signatures.get(signature) ?? signatures.size;
+      signatures.set(signature, next[state] ?? 0);
+    }
+    if (signatures.size === count) return count;
+    count = signatures.size;
+    classes = next;
+  }
+}
+
+/** Every state after those to which it has a step that shows nothing. */
+function silentTargetsFirst(
+  edges: readonly (readonly Edge[])[],
+  flags: readonly number[],
+): readonly number[] {
+  const order: number[] = [];
+  const sources: number[][] = edges.map(() => []);
+  const left = edges.map((own, state) => {
+    const silent = own.filter(({ shows, to }) => shows === 0 && flags[to] === flags[state]);
+    for (const { to } of silent) sources[to]?.push(state);
+    return silent.length;
+  });
+  left.forEach((count, state) => {
+    if (count === 0) order.push(state);
+  });
+  for (const state of order) {
+    for (const source of sources[state] ?? []) {
+      left[source] = (left[source] ?? 0) - 1;
+      if (left[source] === 0) order.push(source);
+    }
+  }
+  if (order.length < edges.length) throw new Error("a cycle of steps that show nothing");
+  return order;
+}

@@ -1,0 +1,58 @@
+/** The fast explorer against the plain rules on the cluster itself: the beginning of each graph. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import { reducedSuccessors } from "./plain-search.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import type { SetupOptions } from "../../../checker/check/setup.ts";
+import { scenarioNames } from "../../../model/cluster/scenarios.ts";
+import { edgesFrom, exploring } from "./exploring.ts";
+import { isDeep } from "../../support/deep.ts";
+
+type Options = Pick<SetupOptions, "budgets" | "regime">;
+
+const settings: Readonly<Record<string, Options>> = {
+  "by default": { budgets: {}, regime: {} },
+  "with loss and copies, in any order": {
+    budgets: {},
+    regime: { loss: 1, dup: 1, order: "any", delay: 1 },
+  },
+  "with every draw at its reset": { budgets: {}, regime: { timeouts: "eager" } },
+  "with no bound on delay and skew": { budgets: {}, regime: { delay: "async", skew: "async" } },
+  "with every fault and request": {
+    budgets: { crashes: 1, restarts: 1, partitions: 1, heals: 1, proposals: 1, transfers: 1 },
+    regime: { countedStepDowns: 2, maxCampaigns: 3 },
+  },
+};
+
+/** Compares what leaves each of the first states, in order, with its marks. */
+async function assertPlain(variant: string, scenario: string, options: Options): Promise<void> {
+  const system = clusterOf(setupOf(variant, { scenario, ...options }));
+  const limits = { ...noLimits, statesMax: isDeep ? 250 : 100 };
+  const explored = await exploring(system, { limits, keepsGraph: true });
+  const { graph, states, stateAt } = explored;
+  assert.ok(graph !== null && graph.states > 0);
+  const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
+  for (let number = 0; number < graph.states; number += 1) {
+    const edges = edgesFrom(graph, number);
+    const found: readonly unknown[] = edges.map(([target, marks]) => [keys[target], marks]);
+    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
+      stateKey(system, canonicalOf(system, after)),
+      marks,
+    ]);
+    assert.deepEqual(found, plain, `${variant}, ${scenario}, state ${number}`);
+  }
+}
+
+for (const [name, options] of Object.entries(settings)) {
+  test(`the cluster's graph is what its rules say ${name}`, async () => {
+    for (const scenario of scenarioNames) {
+      for (const variant of ["etcd-3.1.4", "etcd-3.4+prevote"]) {
+        await assertPlain(variant, scenario, options);
+      }
+    }
+  });
+}

@@ -1,0 +1,59 @@
+/** Explorations as tests ask for them: no clock, no limits, nothing to show, unless they say so. */
+
+import type { ExploreOptions, Explored } from "../../../checker/explore/explore.ts";
+import type { Graph } from "../../../checker/explore/graph.ts";
+import { explore, noLimits } from "../../../checker/explore/explore.ts";
+import type { System } from "../../../checker/explore/system.ts";
+import { randomWalk } from "../../../checker/check/simulate.ts";
+import type { Action } from "../../../model/cluster/environment.ts";
+import type { Machine } from "../../../traces/trace/record.ts";
+
+export const exploring = <Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
+  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
+  options: Partial<ExploreOptions<Seen, SharedSeen>> = {},
+): Promise<Explored<Part, Shared>> =>
+  explore(system, {
+    properties: [],
+    limits: noLimits,
+    keepsGraph: false,
+    exploresAll: true,
+    nowMs: () => 0,
+    isInterrupted: () => false,
+    onProgress: () => undefined,
+    ...options,
+  });
+
+/** What must agree between searches. */
+export const countsOf = ({
+  states,
+  transitions,
+  depth,
+}: {
+  readonly states: number;
+  readonly transitions: number;
+  readonly depth: number;
+}): { readonly states: number; readonly transitions: number; readonly depth: number } => ({
+  states,
+  transitions,
+  depth,
+});
+
+/** What leaves a state in the explored graph: each successor's number, and the edge's marks. */
+export function edgesFrom(
+  { starts, targets, marks }: Graph,
+  state: number,
+): readonly (readonly [number, number])[] {
+  const [start, end] = [starts[state] ?? 0, starts[state + 1] ?? 0];
+  const marksThere = marks.subarray(start, end);
+  return Array.from(targets.subarray(start, end), (target, at) => [target, marksThere[at] ?? 0]);
+}
+
+/** Of the first steps of a random walk; fewer where nothing more can happen. */
+export function actionsOf(machine: Machine, seed: number, steps: number): readonly Action[] {
+  const actions: Action[] = [];
+  for (const { action } of randomWalk(machine, seed)) {
+    actions.push(action);
+    if (actions.length === steps) break;
+  }
+  return actions;
+}

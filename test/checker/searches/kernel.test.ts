@@ -1,0 +1,21 @@
+/** The kernel in the tree is what its source compiles to. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+
+import { firstLine, generated } from "../../../checker/explore/kernel/build.ts";
+import { whenDeep } from "../../support/deep.ts";
+
+const stored = readFileSync(
+  new URL("../../../checker/explore/kernel/binaries.ts", import.meta.url),
+  "utf8",
+);
+
+test("the kernel was compiled from the sources that are here", () => {
+  assert.equal(stored.split("\n")[0], firstLine(), "run: npm run kernel");
+});
+
+test("the kernel is what its AssemblyScript compiles to", { skip: whenDeep }, () => {
+  assert.equal(stored, generated(), "run: npm run kernel");
+});

@@ -1,0 +1,39 @@
+/** One question has one answer, whichever command it is asked with. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { networkText } from "../../../checker/check/network.ts";
+import { lanRegime, overrideConfig } from "../../../model/cluster/config.ts";
+import { quorate } from "../commands/in-process.ts";
+
+test("check, compare and odds name the same network and timing first, and agree", async () => {
+  const variant = "etcd-3.4+prevote";
+  const shared = "synchronous network, heartbeat 300 ms, timeout 1500 ms";
+  const checked = await quorate(
+    "check",
+    variant,
+    "--property",
+    "EventuallyStableLeader,TimeToStableLeader",
+    "--quiet",
+  );
+  const compared = await quorate("compare", variant, "--quiet");
+  const odds = await quorate("odds", variant);
+  const firstOf = ({ out }: typeof odds): string => out.split("\n")[0] ?? "";
+  assert.match(checked.out, /^Network +synchronous /m);
+  assert.equal(firstOf(compared), `From rejoin, ${shared}`);
+  assert.equal(firstOf(odds), `${variant}, rejoin, ${shared}`);
+  assert.match(checked.out, /EventuallyStableLeader +holds\n/);
+  assert.match(checked.out, /TimeToStableLeader +holds +at most 10 ticks\n/);
+  assert.match(compared.out, /recovery, worst \(s\) +3\.0\nEventuallyStableLeader +holds\n/);
+});
+
+test("no two networks have the same words", () => {
+  const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
+  const texts = delays.flatMap((delay) =>
+    [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map((more) =>
+      networkText(overrideConfig(lanRegime, { ...delay, ...(more as object) })),
+    ),
+  );
+  assert.equal(new Set(texts).size, texts.length);
+});

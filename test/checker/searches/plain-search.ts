@@ -1,0 +1,67 @@
+/** The reference search, which the fast one is tested against: nothing is packed or memoized. */
+
+import { formsOf, plainSuccessors, stateKey, stepsOf } from "../../../checker/explore/successors.ts";
+import type { PlainSuccessors } from "../../../checker/explore/successors.ts";
+import type { GlobalState, System } from "../../../checker/explore/system.ts";
+
+/** The steps that a search takes from a state: all, or only the ample one of the lowest slot. */
+export function reducedSuccessors<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
+  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
+  state: GlobalState<Part, Shared>,
+): PlainSuccessors<Part, Shared, Action, Message, Demand> {
+  for (const [slot, part] of state.parts.entries()) {
+    const { moves, ample } = system.moves(slot, part);
+    const move = ample === null ? undefined : moves[ample];
+    if (move === undefined) continue;
+    const refused: string[] = [];
+    const steps = stepsOf(system, state, slot, move, refused);
+    if (steps.length > 0) return { steps, refused };
+    // A bound refused the ample move, so nothing may be left out.
+    const all = plainSuccessors(system, state);
+    return { steps: all.steps, refused: [...refused, ...all.refused] };
+  }
+  return plainSuccessors(system, state);
+}
+
+export interface PlainCounts {
+  readonly states: number;
+  readonly transitions: number;
+  readonly depth: number;
+  readonly refused: Readonly<Record<string, number>>;
+  /** The least depth of each state, by its key. */
+  readonly depths: ReadonlyMap<string, number>;
+}
+
+/** Explores level by level; for small systems only. */
+export function plainSearch<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
+  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
+): PlainCounts {
+  const depths = new Map<string, number>();
+  const refused: Record<string, number> = {};
+  type States = GlobalState<Part, Shared>[];
+  let level: States = [];
+  let transitions = 0;
+  const arrive = (state: GlobalState<Part, Shared>, depth: number, into: States): void => {
+    for (const form of formsOf(system, state)) {
+      transitions += 1;
+      const key = stateKey(system, form);
+      if (depths.has(key)) continue;
+      depths.set(key, depth);
+      into.push(form);
+    }
+  };
+  for (const state of system.initial) arrive(state, 0, level);
+  transitions = 0;
+  let depth = 0;
+  while (level.length > 0) {
+    const next: GlobalState<Part, Shared>[] = [];
+    for (const state of level) {
+      const successors = reducedSuccessors(system, state);
+      for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;
+      for (const { after } of successors.steps) arrive(after, depth + 1, next);
+    }
+    if (next.length > 0) depth += 1;
+    level = next;
+  }
+  return { states: depths.size, transitions, depth, refused, depths };
+}

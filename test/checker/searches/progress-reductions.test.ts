@@ -1,0 +1,307 @@
+/** A search keeps only what its question reads: no answer and no class of states is lost by that. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { overrideConfig } from "../../../model/cluster/config.ts";
+import { progressOf } from "../../../checker/analysis/progress.ts";
+import {
+  flagWhatReaches,
+  flagWhereEdge,
+  sharedComponents,
+} from "../../../checker/analysis/scc.ts";
+import { stableStates } from "../../../checker/analysis/liveness.ts";
+import { evaluateAll } from "../../../checker/check/evaluate.ts";
+import { machineOf } from "../../../checker/check/concretize.ts";
+import { replayed } from "../../../checker/check/replay.ts";
+import { silentRun } from "../../../checker/check/search-context.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import type { Setup } from "../../../checker/check/setup.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { isUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { settingsOf } from "../../../model/cluster/scenarios.ts";
+import { marks } from "../../../model/cluster/environment.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import { settlingOf } from "../../../model/reductions/stable-leader.ts";
+import { progressPropertyNamed, safetyProperties } from "../../../checker/properties/properties.ts";
+import type { Trace } from "../../../traces/schema/documents.ts";
+import type { MachineState } from "../../../traces/trace/record.ts";
+import { same } from "../../../traces/schema/parse-json.ts";
+import { bugs } from "../../../model/raft/rules.ts";
+import type { Bug } from "../../../model/raft/rules.ts";
+import { classesOf } from "./classes.ts";
+import { exploring } from "./exploring.ts";
+import { isDeep, whenDeep as skip } from "../../support/deep.ts";
+
+const asked = (variant: string, electionTick: number, regime: ConfigOverrides) =>
+  setupOf(variant, { electionTick, budgets: {}, regime });
+
+const found = (variant: string, electionTick: number, regime: ConfigOverrides) =>
+  exploring(clusterOf(asked(variant, electionTick, regime)), { keepsGraph: true });
+
+type Case = readonly [variant: string, electionTick: number, regime: ConfigOverrides];
+
+const cases: readonly Case[] = [
+  ["etcd-3.1.4", 3, { delay: "sync", maxCampaigns: 2 }],
+  ["etcd-3.4", 4, { delay: "sync" }],
+  ["etcd-3.4", 3, { delay: "sync", order: "any" }],
+  ["etcd-3.6", 3, { delay: "sync" }],
+  ["etcd-3.4", 3, { delay: "sync", loss: 1, maxCampaigns: 1 }],
+  // Those of 3.5 are the rules of 3.4 with pre-vote.
+  ...(isDeep
+    ? ([
+        ["etcd-3.5", 3, { delay: "sync" }],
+        ["etcd-3.4", 3, { delay: "sync", loss: 1 }],
+        ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
+        ["etcd-3.4", 3, { delay: "sync", loss: 1, order: "any" }],
+        ["etcd-3.4", 4, { delay: 0, loss: 1, maxCampaigns: 1 }],
+        ["etcd-3.5", 4, { delay: "sync", loss: 2 }],
+      ] as const)
+    : []),
+];
+
+for (const [variant, electionTick, regime] of cases) {
+  const title = `${variant}, election tick ${electionTick}, ${JSON.stringify(regime)}`;
+
+  test(`reduced, the graph has the same answers and as many classes: ${title}`, async () => {
+    const [whole, reduced] = [
+      await found(variant, electionTick, regime),
+      await found(variant, electionTick, { ...regime, abstraction: "progress" }),
+    ];
+    assert.ok(reduced.states < whole.states);
+    const answers = [whole, reduced].map((one) => {
+      const { worst, liveness } = progressOf(one);
+      const most = worst.map((one) => one.worst ?? one.atLeast);
+      return [most, liveness.map(({ verdict }) => verdict)];
+    });
+    assert.deepEqual(answers[0], answers[1]);
+    assert.equal(classesOf(reduced), classesOf(whole));
+  });
+}
+
+/** Is a state of this question told to be settled? */
+function tellingSettled({ variant, scenario, regime }: Setup): (state: MachineState) => boolean {
+  const rules = { ...variant.rules, ...settingsOf(scenario) };
+  const byLossesLeft = Array.from({ length: regime.network.loss + 1 }, (_, loss) =>
+    settlingOf(rules, overrideConfig(regime, { loss }), scenario.budgets, regime.network.loss),
+  );
+  return ({ parts, shared }) => {
+    const settling = byLossesLeft[shared.left.losses] ?? null;
+    return settling !== null && settling.leaderOf(parts.map(settling.localView)) !== null;
+  };
+}
+
+test("a cluster that is told to be settled is stable, and most stable ones are told", async () => {
+  for (const [variant, electionTick, regime] of cases) {
+    if (regime.maxCampaigns !== undefined) continue;
+    const isSettled = tellingSettled(asked(variant, electionTick, regime));
+    const { graph, states, stateAt, flagStates } = await found(variant, electionTick, regime);
+    assert.ok(graph !== null);
+    const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
+    // What is settled bears the losses that may still come.
+    const stable = stableStates(graph, hasLeader, {
+      restless: marks.campaign | marks.deposition,
+      faults: 0,
+    });
+    let told = 0;
+    for (let state = 0; state < states; state += 1) {
+      if (!isSettled(stateAt(state))) continue;
+      assert.equal(stable[state], 1, `${variant}: state ${state} is settled but not stable`);
+      told += 1;
+    }
+    const all = stable.reduce((sum, flag) => sum + flag, 0);
+    const least = (regime.loss ?? 0) > 1 ? 2 / 3 : 0.85;
+    assert.ok(told > least * all, `${variant}: ${told} of ${all}`);
+  }
+});
+
+test(
+  "after a cluster is told to be settled nobody campaigns, on slow networks either",
+  { skip },
+  async () => {
+    for (const [variant, electionTick, regime] of [
+      ["etcd-3.4", 5, { delay: 1 }],
+      ["etcd-3.5", 5, { delay: 0, loss: 1 }],
+      ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
+    ] as const) {
+      const question = asked(variant, electionTick, regime);
+      const limits = { ...noLimits, statesMax: 600_000 };
+      const { graph, states, stateAt } = await exploring(clusterOf(question), {
+        keepsGraph: true,
+        limits,
+      });
+      assert.ok(graph !== null);
+      const restless = marks.campaign | marks.deposition;
+      const flags = flagWhereEdge(graph, 0, (bits) => (bits & restless) !== 0);
+      flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
+      const isSettled = tellingSettled(question);
+      const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
+        isSettled(stateAt(at)),
+      );
+      assert.deepEqual(
+        settled.filter((at) => flags[at] === 1),
+        [],
+        variant,
+      );
+      assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
+    }
+  },
+);
+
+/** What safety reads of members, but for names and numbers: how they compare with each other. */
+function viewOf(members: readonly Member[]): string {
+  const rankIn = (values: readonly number[]) => (value: number) =>
+    values.filter((one) => one < value).length;
+  const isOlder = (one: Member, other: Member): boolean =>
+    !isUpToDate(other.node.log, lastTerm(one.node.log), lastIndex(one.node.log));
+  const terms = rankIn([...new Set(members.map(({ node }) => node.term))]);
+  const positions = members.flatMap(({ node }) => [node.commit, lastIndex(node.log)]);
+  const position = rankIn([...new Set(positions)]);
+  return members
+    .map((member) => {
+      const { role, term, commit, log } = member.node;
+      const older = members.filter((other) => isOlder(other, member)).length;
+      const shown = role === "preCandidate" ? "follower" : role;
+      return [shown, terms(term), position(commit), position(lastIndex(log)), older].join();
+    })
+    .sort()
+    .join(" ");
+}
+
+/** Does a member have a higher term than every leader? */
+function isLeaderless(members: readonly Member[]): boolean {
+  const termOf = ({ node }: Member): number => node.term;
+  const leaders = members.filter(({ node }) => node.role === "leader");
+  return Math.max(0, ...leaders.map(termOf)) < Math.max(...members.map(termOf));
+}
+
+test(
+  "until the latest term has a leader, a search that keeps what safety reads shows all there is",
+  { skip },
+  async () => {
+    for (const [variant, bounds] of [
+      ["etcd-3.4", { maxCampaigns: 1 }],
+      ["etcd-3.4+prevote", { delay: "sync" }],
+      ["etcd-3.4", { delay: "sync", loss: 1 }],
+      ["etcd-3.1.4", { delay: "sync" }],
+    ] as const) {
+      const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
+        const { states, stateAt } = await exploring(
+          clusterOf(asked(variant, 3, { ...bounds, ...regime })),
+        );
+        const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
+        return new Set(all.filter(isLeaderless).map(viewOf));
+      };
+      const reduced = await views({ abstraction: "safety", symmetry: true });
+      const missed = [...(await views({}))].filter((view) => !reduced.has(view));
+      assert.deepEqual(missed, [], variant);
+    }
+  },
+);
+
+/** Planted behind the back of the reductions, which otherwise are off with a bug. */
+async function violatedWith(
+  bug: Bug,
+  variant: string,
+  regime: ConfigOverrides,
+): Promise<readonly string[]> {
+  const system = clusterOf(asked(variant, 4, { delay: "sync", ...regime }));
+  (system.rules as { bug: Bug | null }).bug = bug;
+  const { violations } = await exploring(system, { properties: safetyProperties });
+  return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
+}
+
+test(
+  "what a planted bug violates is violated as well where only what safety reads is kept",
+  { skip },
+  async () => {
+    for (const [loss, least] of [
+      [0, 5],
+      [1, 6],
+    ] as const) {
+      let violated = 0;
+      for (const bug of bugs) {
+        const whole = await violatedWith(bug, "etcd-3.4", { loss });
+        const reduced = await violatedWith(bug, "etcd-3.4", {
+          loss,
+          abstraction: "safety",
+          symmetry: true,
+        });
+        assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
+        violated += Math.min(1, whole.length);
+      }
+      assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
+    }
+  },
+);
+
+test("a member that is dead from the start to the end is not numbered, and no answer is lost", async () => {
+  const dead = {
+    name: "sn-2",
+    condition: "down",
+    term: 5,
+    log: [{ term: 5, last: 10 }],
+    commit: 10,
+  } as const;
+  const alive = { ...dead, condition: "up", lead: "sn-2" } as const;
+  const cluster = [{ ...alive, name: "mn-0" }, { ...alive, name: "mn-1" }, dead];
+  const header = {
+    format: "quorate-scenario",
+    version: 2,
+    name: "dead",
+    extends: "rejoin",
+  } as const;
+  const explored = (abstraction: "none" | "progress") => {
+    const asked = {
+      scenario: { ...header, electionTick: 3, cluster },
+      regime: { delay: "sync", abstraction },
+    } as const;
+    return exploring(clusterOf(setupOf("etcd-3.4", asked)), { keepsGraph: true });
+  };
+  const [whole, reduced] = [await explored("none"), await explored("progress")];
+  assert.ok(reduced.states < whole.states);
+  assert.equal(classesOf(reduced), classesOf(whole));
+  const answers = [whole, reduced].map((one) => {
+    const { worst, liveness } = progressOf(one, ["EventuallyFollowed"]);
+    return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
+  });
+  assert.deepEqual(answers[1], answers[0]);
+});
+
+test(
+  "what never ends on the strictest network is found, replays, and never ends on a looser one",
+  { skip },
+  async () => {
+    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
+      (name) => progressPropertyNamed(name) ?? [],
+    );
+    const regime = { delay: 1, order: "any", loss: 1 } as const;
+    const traces: Trace[] = [];
+    const run = silentRun({ ...noLimits, statesMax: 36_000 });
+    const setup = setupOf("etcd-3.4", { regime });
+    const keep = (trace: Trace): string => String(traces.push(trace));
+    const { results } = await evaluateAll(setup, { properties: [], progress }, run, keep);
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      progress.map(() => "violated"),
+    );
+    const loose = machineOf(clusterOf(setup));
+    for (const trace of traces) {
+      assert.ok(replayed(trace, null).ok);
+      const states = [loose.initial];
+      for (const { action } of trace.steps) {
+        const next = loose
+          .successors(states.at(-1) ?? loose.initial)
+          .find((one) => same(one.action, action));
+        states.push(
+          (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
+        );
+      }
+      const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
+        (state) => state && loose.canonicalKey(state),
+      );
+      assert.equal(cycle[0], cycle[1]);
+    }
+  },
+);

@@ -1,0 +1,245 @@
+/** Every reduction against the search without it, on random questions. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import { progressOf } from "../../../checker/analysis/progress.ts";
+import { propertyNamed, safetyProperties } from "../../../checker/properties/properties.ts";
+import type { Property } from "../../../checker/explore/system.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import type { Setup } from "../../../checker/check/setup.ts";
+import type { Cluster } from "../../../model/cluster/system.ts";
+import { noFaults } from "../../../model/cluster/config.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { SeenEnvironment } from "../../../model/cluster/environment.ts";
+import type { SeenMember } from "../../../model/cluster/member.ts";
+import { exploring } from "./exploring.ts";
+import { forQuestions, withRegime } from "./random-questions.ts";
+import { isDeep } from "../../support/deep.ts";
+
+type ClusterProperty = Property<SeenMember, SeenEnvironment>;
+type State = Cluster["initial"][number];
+
+const times = (runs: number): number => (isDeep ? 12 * runs : runs);
+const sizeMax = isDeep ? 2000 : 300;
+
+function named(name: string): ClusterProperty {
+  const property = propertyNamed(name);
+  if (property === null) throw new Error(`no property ${name}`);
+  return property;
+}
+
+/** Broken in most searches, so that there are depths to compare. */
+const never = (
+  name: string,
+  shows: (members: readonly SeenMember[]) => boolean,
+): ClusterProperty => ({
+  name,
+  description: "",
+  source: "",
+  checkState: ({ parts }) => (shows(parts) ? "it is so" : null),
+  checkTransition: null,
+  relevant: () => true,
+});
+
+const properties: readonly ClusterProperty[] = [
+  ...safetyProperties,
+  ...["ElectionRounds:0", "ElectionRounds:1", "StepDowns:0"].map(named),
+  never(
+    "two members lead",
+    (members) => members.filter(({ role }) => role === "leader").length > 1,
+  ),
+  never("nobody leads", (members) => members.every(({ role }) => role !== "leader")),
+  never("a candidate", (members) => members.some(({ role }) => role === "candidate")),
+  never("one term", (members) => new Set(members.map(({ term }) => term)).size === 1),
+  never("three terms", (members) => new Set(members.map(({ term }) => term)).size === 3),
+];
+
+interface Seen {
+  readonly states: number;
+  /** All states up to this depth were found. */
+  readonly wholeTo: number;
+  /** Per property, the steps to where it is broken first; null: not seen. */
+  readonly depths: readonly (number | null)[];
+}
+
+async function seen(question: Setup, statesMax: number): Promise<Seen> {
+  const limits = { ...noLimits, statesMax };
+  const { states, stopReason, depth, violations } = await exploring(clusterOf(question), {
+    properties,
+    limits,
+  });
+  return {
+    states,
+    wholeTo: stopReason === null ? Infinity : depth - 1,
+    depths: violations.map((violation) => violation?.depth ?? null),
+  };
+}
+
+const upTo = ({ depths }: Seen, to: number): readonly (readonly [string, number | null])[] =>
+  depths.map((depth, at) => [
+    properties[at]?.name ?? "",
+    depth !== null && depth <= to ? depth : null,
+  ]);
+
+/** Those that leave every step of an execution one step. Symmetry alone: symmetry.test.ts. */
+const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[] = [
+  ["labels", {}, { termNormalization: false }],
+  ["timeouts", {}, { timeouts: "eager" }],
+  [
+    "all of them",
+    { symmetry: true },
+    { termNormalization: false, timeouts: "eager", symmetry: false },
+  ],
+];
+
+for (const [name, on, off] of stepwise) {
+  test(`${name}: every property is broken at the same depth with and without`, async (context) => {
+    let broken = 0;
+    await forQuestions(context, times(5), async (given) => {
+      const question = withRegime(given, { por: false });
+      const reduced = await seen(withRegime(question, on), sizeMax);
+      const full = await seen(withRegime(question, off), sizeMax);
+      const to = Math.min(reduced.wholeTo, full.wholeTo);
+      assert.deepEqual(upTo(reduced, to), upTo(full, to));
+      broken += upTo(full, to).filter(([, depth]) => depth !== null).length;
+    });
+    context.diagnostic(`${broken} broken properties compared`);
+    assert.ok(broken > 0, "no property was broken");
+  });
+}
+
+/** Of each canonical state found at the depths that a search has seen whole, the least depth. */
+async function canonicalDepths(cluster: Cluster, canonical: Cluster) {
+  const limits = { ...noLimits, statesMax: sizeMax };
+  const explored = await exploring(cluster, { limits, keepsGraph: true });
+  const depths = new Map<string, number>();
+  for (let number = 0; number < explored.states; number += 1) {
+    const state: State = explored.stateAt(number);
+    const key = stateKey(canonical, canonicalOf(canonical, state));
+    const depth = explored.pathTo(number).length - 1;
+    depths.set(key, Math.min(depths.get(key) ?? depth, depth));
+  }
+  return { depths, wholeTo: explored.stopReason === null ? Infinity : explored.depth - 1 };
+}
+
+type Depths = Awaited<ReturnType<typeof canonicalDepths>>;
+
+/** The states of which one of two searches knows nothing, or another depth. */
+function differences(one: Depths, other: Depths): readonly string[] {
+  const to = Math.min(one.wholeTo, other.wholeTo);
+  const missing = ({ depths }: Depths, from: Depths): readonly string[] =>
+    [...depths].flatMap(([key, depth]) =>
+      depth <= to && from.depths.get(key) !== depth ? [key] : [],
+    );
+  return [...missing(one, other), ...missing(other, one)];
+}
+
+/** Capacity 8: a channel is never full. */
+const comparable = { por: false, capacity: 8 } as const;
+
+test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
+  await forQuestions(context, times(4), async (given) => {
+    const [reduced, full] = [clusterOf(withRegime(given, comparable)), absoluteOf(given)];
+    const found = [
+      await canonicalDepths(reduced, reduced),
+      await canonicalDepths(full, reduced),
+    ] as const;
+    assert.deepEqual(differences(...found), []);
+  });
+});
+
+const absoluteOf = (question: Setup): Cluster =>
+  clusterOf(withRegime(question, { ...comparable, termNormalization: false }));
+
+/** Forgets who leads: members that a lease holds and members that it does not become one. */
+function leadless(cluster: Cluster): Cluster {
+  const { canonical } = cluster;
+  if (canonical === null) return cluster;
+  const forget = (part: State["parts"][number]) =>
+    ({ ...part, node: { ...part.node, lead: 0 } }) as State["parts"][number];
+  return {
+    ...cluster,
+    canonical: {
+      ...canonical,
+      relabelling: (signatures) => {
+        const own = canonical.relabelling(signatures);
+        const apply = (slot: number, part: State["parts"][number]) =>
+          forget(own === null ? part : own.apply(slot, part));
+        return { key: `${own?.key ?? ""} forgets`, hit: own?.hit ?? null, apply };
+      },
+    },
+  };
+}
+
+test("a canonical form that drops a field which a step reads is caught", async () => {
+  const question = setupOf("etcd-3.1.4", { budgets: noFaults, regime: comparable });
+  const planted = leadless(clusterOf(question));
+  const found = await canonicalDepths(planted, planted);
+  const expected = await canonicalDepths(absoluteOf(question), planted);
+  assert.ok(differences(found, expected).length > 0, "the missing lead makes no difference");
+});
+
+test("a planted bug that gives old entries other indexes is found as soon with canonical labels", async () => {
+  const question = setupOf("mutant:truncates-committed-entries", {
+    scenario: "figure-8",
+    budgets: { ...noFaults, transfers: 1 },
+    regime: { delay: "sync", maxCampaigns: 1, por: false },
+  });
+  const found = await seen(question, 4000);
+  assert.equal(
+    found.depths[properties.findIndex(({ name }) => name === "CommittedEntriesSurvive")],
+    2,
+  );
+  assert.deepEqual(
+    found.depths,
+    (await seen(withRegime(question, { termNormalization: false }), 4000)).depths,
+  );
+});
+
+async function progressIn(question: Setup, statesMax: number): Promise<unknown> {
+  const limits = { ...noLimits, statesMax };
+  const explored = await exploring(clusterOf(question), { limits, keepsGraph: true });
+  if (explored.stopReason !== null) return null;
+  const { worst, liveness } = progressOf(explored);
+  return [
+    worst.map((found) => [found.name, found.worst ?? found.atLeast]),
+    liveness.map(({ name, verdict }) => [name, verdict]),
+  ];
+}
+
+/**
+ * Deliveries that come first are steps that a shorter execution may do without. Is the question small
+ * enough to tell?
+ */
+async function isAsWithout(question: Setup): Promise<boolean> {
+  const plain = withRegime(question, { por: false });
+  const full = await seen(plain, 8 * sizeMax);
+  if (full.wholeTo !== Infinity) return false;
+  const reduced = await seen(question, 16 * sizeMax);
+  full.depths.forEach((depth, at) => {
+    const own = reduced.depths[at] ?? null;
+    assert.equal(own === null, depth === null, properties[at]?.name);
+    assert.ok((own ?? 0) >= (depth ?? 0), `${properties[at]?.name}: ${own}, not ${depth}`);
+  });
+  assert.ok(reduced.states <= full.states, "more states with the reduction");
+  assert.deepEqual(await progressIn(question, 16 * sizeMax), await progressIn(plain, 16 * sizeMax));
+  return true;
+}
+
+test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
+  const regime = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
+  const options = { electionTick: 2, budgets: noFaults };
+  const fixed = setupOf("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
+  assert.ok(await isAsWithout(fixed), "too many states");
+  let compared = 0;
+  await forQuestions(context, times(8), async (given) => {
+    const delay = given.regime.network.delay === 1 ? 1 : "sync";
+    const scenario = { ...given.scenario, ...options };
+    const question = withRegime({ ...given, scenario }, { ...regime, delay });
+    if (await isAsWithout(question)) compared += 1;
+  });
+  context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);
+});

@@ -1,0 +1,138 @@
+/** Each reduction on and off gives the same answers, and no bound turns a violation into a proof. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { evaluate } from "../../../checker/check/evaluate.ts";
+import { progressOf } from "../../../checker/analysis/progress.ts";
+import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
+import { setupOf } from "../../../checker/check/setup.ts";
+import type { SetupOptions } from "../../../checker/check/setup.ts";
+import { silentRun } from "../../../checker/check/search-context.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
+import { isDeep, whenDeep } from "../../support/deep.ts";
+
+const asked = (electionTick: number, regime: ConfigOverrides): SetupOptions => ({
+  electionTick,
+  budgets: {},
+  regime,
+});
+
+async function progress(
+  variant: string,
+  options: SetupOptions,
+  statesMax = Infinity,
+): Promise<{ readonly progress: ProgressFindings; readonly states: number }> {
+  const answer = await evaluate(
+    setupOf(variant, options),
+    [],
+    true,
+    silentRun({ ...noLimits, statesMax }),
+  );
+  return { progress: progressOf(answer.explored), states: answer.explored.states };
+}
+
+/** What was found, proved to be all or not. */
+const answersOf = ({ worst, liveness }: ProgressFindings): unknown => [
+  worst.map(({ name, worst: most, atLeast }) => [name, most ?? atLeast]),
+  liveness.map(({ name, verdict }) => [name, verdict]),
+];
+
+/** Random questions are asked in random-reductions.test.ts; these are searched to their end. */
+const variants = [
+  "etcd-3.1.4",
+  ...(isDeep ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : []),
+];
+const off: readonly ConfigOverrides[] = [
+  { termNormalization: false },
+  { timeouts: "eager" },
+  { por: false },
+  { termNormalization: false, timeouts: "eager", por: false },
+];
+
+/** Campaigns are bounded, so that the search without the canonical form has an end too. */
+const bounded = { maxCampaigns: isDeep ? 3 : 2, delay: "sync" } as const;
+
+for (const variant of variants) {
+  test(`${variant} has the same bounds with and without each reduction`, async () => {
+    const reduced = await progress(variant, asked(3, bounded));
+    for (const unreduced of off) {
+      const full = await progress(variant, asked(3, { ...bounded, ...unreduced }));
+      assert.deepEqual(
+        answersOf(full.progress),
+        answersOf(reduced.progress),
+        JSON.stringify(unreduced),
+      );
+      assert.ok(full.states >= reduced.states);
+    }
+  });
+}
+
+test(
+  "with free interleaving the reductions change no answer either",
+  { skip: whenDeep },
+  async () => {
+    const regime = { maxCampaigns: 1, delay: 0 } as const;
+    const reduced = await progress("etcd-3.4", asked(2, regime));
+    for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
+      const full = await progress("etcd-3.4", asked(2, { ...regime, ...unreduced }));
+      assert.deepEqual(
+        answersOf(full.progress),
+        answersOf(reduced.progress),
+        JSON.stringify(unreduced),
+      );
+    }
+  },
+);
+
+test(
+  "a smaller bound never makes a proof of what is violated or unbounded",
+  { skip: whenDeep },
+  async () => {
+    const whole = await progress("etcd-3.1.4", asked(3, { delay: "sync" }));
+    const refuted = [
+      ...whole.progress.worst.filter(({ worst }) => worst === "unbounded"),
+      ...whole.progress.liveness.filter(({ verdict }) => verdict === "violated"),
+    ].map(({ name }) => name);
+    assert.ok(refuted.length >= 5);
+    const [campaigns, limits] = isDeep
+      ? [
+          [1, 2, 4],
+          [500, 5000, 30_000],
+        ]
+      : [[1], [500, 5000]];
+    const smaller: readonly [ConfigOverrides, number][] = [
+      ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
+      ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
+      ...limits.map((statesMax) => [{}, statesMax] as [ConfigOverrides, number]),
+    ];
+    for (const [regime, statesMax] of smaller) {
+      const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), statesMax);
+      for (const { name, worst } of cut.progress.worst) {
+        if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
+      }
+      for (const { name, verdict } of cut.progress.liveness) {
+        if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(regime));
+      }
+    }
+  },
+);
+
+reductionsQuestions.forEach((question, at) => {
+  const { variant, options } = question;
+  const title = `the figure of what reductions save in ${String(options.scenario)} under ${variant} is true`;
+  test(title, { skip: whenDeep }, async () => {
+    assert.deepEqual(await countedRow(question), storedRows()[at]);
+  });
+});
+
+test("in each row of that figure all verdicts are the same, and no reduction adds states", () => {
+  for (const { counted } of storedRows()) {
+    const columns = Object.values(counted);
+    assert.equal(new Set(columns.map(({ verdict }) => verdict)).size, 1);
+    for (const { states } of columns)
+      assert.ok(states >= (counted["all"]?.states ?? Infinity), `${states}`);
+  }
+});

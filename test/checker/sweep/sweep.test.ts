@@ -1,0 +1,310 @@
+/** Sweeps: what they ask, what they keep, and what etcd's election timeouts taught. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import { silentRun } from "../../../checker/check/search-context.ts";
+import { sweepTable } from "../../../checker/commands/sweep.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { answerTo, cellsOf, readPlan } from "../../../checker/sweep/jobs.ts";
+import { outcomeOf } from "../../../checker/sweep/queue.ts";
+import { storeIn } from "../../../checker/sweep/store.ts";
+import type { Sweep, SweepPlan } from "../../../traces/schema/sweep.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import { root } from "../../support/figures.ts";
+import { quorate } from "../commands/in-process.ts";
+
+function folderFor(context: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+test("a sweep gives what its commands print, and asks again only what is new", async (context) => {
+  const folder = folderFor(context);
+  const swept = async (matrix: object): Promise<Sweep> => {
+    const path = join(folder, "plan.json");
+    const head = {
+      format: "quorate-sweep-plan",
+      version: 2,
+      name: "tiny",
+      limits: { maxStates: 500 },
+    };
+    writeFileSync(
+      path,
+      JSON.stringify({ ...head, matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...matrix } }),
+    );
+    const { code, out, err } = await quorate(
+      "sweep",
+      path,
+      "--store",
+      join(folder, "store"),
+      "--format",
+      "json",
+      "--jobs",
+      "1",
+    );
+    assert.equal(code, 3, `${err} its searches are cut`);
+    const read = readDocument("quorate-sweep", out);
+    assert.ok(read.ok, read.ok ? "" : read.error);
+    return read.value;
+  };
+  const first = await swept({ electionTick: [3], ask: ["compare", "odds", "safety"] });
+  assert.equal(first.run?.["asked"], 3);
+  for (const { command, answer } of first.cells) {
+    const { out } = await quorate(...command.split(" "), "--format", "json");
+    const printed = JSON.parse(out) as object;
+    assert.deepEqual({ ...answer, run: null }, { ...printed, run: null }, command);
+  }
+  const second = await swept({ electionTick: [3, 4], ask: ["compare"] });
+  assert.equal(second.run?.["asked"], 1);
+  assert.deepEqual(second.cells[0], first.cells[0]);
+});
+
+const plan = readPlan(join(root, "test", "checker", "sweep", "election-ticks.plan.json"));
+
+test("an answer that was damaged, or that time cut, is asked again", async (context) => {
+  const folder = folderFor(context);
+  const store = storeIn(folder, "rules");
+  const [cell, other] = plan.cells;
+  assert.ok(cell !== undefined && other !== undefined);
+  const answer = await answerTo({ ...cell, ask: "odds" }, silentRun(noLimits));
+  store.put(cell.id, answer);
+  assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(answer)));
+  assert.equal(storeIn(folder, "others").get(cell.id), null, "other rules, other answers");
+  const [file = ""] = readdirSync(join(folder, "rules"));
+  writeFileSync(join(folder, "rules", file), JSON.stringify(answer).slice(0, 300));
+  assert.equal(store.get(cell.id), null);
+  const explorations = [
+    {
+      variant: "",
+      states: 1,
+      transitions: 1,
+      depth: 1,
+      boundHits: {},
+      actions: {},
+      stopReason: "time",
+    },
+  ];
+  store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
+  assert.equal(store.get(other.id), null);
+  assert.throws(
+    () => storeIn("/dev/null/x", "rules").put(cell.id, answer),
+    /cannot be written .* Give a folder/,
+  );
+});
+
+test("what Redis returns counts only if it is an answer to the question", async () => {
+  const [cell] = plan.cells;
+  assert.ok(cell !== undefined);
+  const answer = await answerTo({ ...cell, ask: "odds" }, silentRun(noLimits));
+  assert.deepEqual(outcomeOf(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
+  const foreign = { ...answer, variant: "raft-basic" };
+  for (const returned of [
+    null,
+    7,
+    "x",
+    {},
+    { answer: "x" },
+    { answer: { ...answer, mean: "x" } },
+    { answer: foreign },
+  ]) {
+    const { answer: read, failed } = outcomeOf(cell, returned);
+    assert.deepEqual([read, typeof failed], [null, "string"], JSON.stringify(returned));
+  }
+});
+
+/** `quorate sweep test/checker/sweep/election-ticks.plan.json --format csv`: half an hour of a core. */
+const [head = [], ...rows] = readFileSync(
+  join(root, "test", "golden", "election-ticks.csv"),
+  "utf8",
+)
+  .trimEnd()
+  .split("\n")
+  .map((line) =>
+    [...line.matchAll(/(?:^|,)(?:"([^"]*)"|([^",]*))/g)].map(
+      ([, quoted, plain]) => quoted ?? plain ?? "",
+    ),
+  );
+
+const stored = rows.map((row) => new Map(head.map((title, at) => [title, row[at] ?? ""])));
+
+test("the stored answers are what the checker finds now", async () => {
+  assert.equal(stored.length, plan.cells.length);
+  const quick = plan.cells.filter(({ fields, setup }) => {
+    const { electionTick, loss } = fields;
+    return electionTick === 3 && loss === 0 && setup.variant.rules.preVote;
+  });
+  assert.equal(quick.length, 2);
+  for (const cell of quick) {
+    const { id, fields, command } = cell;
+    const answer = await answerTo(cell, silentRun(noLimits));
+    const cells = [{ id, fields, command, answer }];
+    const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
+    const {
+      head: titles,
+      rows: [row = []],
+    } = sweepTable(found);
+    const isSame = (one: ReadonlyMap<string, string>): boolean =>
+      one.get("variant") === fields.variant &&
+      one.get("electionTick") === "3" &&
+      one.get("loss") === "0";
+    const known = stored.find(isSame);
+    for (const [at, title] of titles.entries()) {
+      if (title !== "states") assert.equal(row[at], known?.get(title), `${command}: ${title}`);
+    }
+  }
+});
+
+test("with pre-vote the wait is at most two election timeouts, and four less two ticks if a message is lost", () => {
+  for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
+    const electionTick = Number(row.get("electionTick"));
+    if (row.get("loss") === "0")
+      assert.equal(row.get("recovery, worst (s)"), (electionTick / 5).toFixed(1));
+    else if (row.get("TimeToStableLeader") !== "unknown")
+      assert.equal(row.get("TimeToStableLeader"), String(4 * electionTick - 2));
+  }
+  const without = stored.filter((row) => /^etcd-3\.4(?!\+prevote)/.test(row.get("variant") ?? ""));
+  for (const row of without.filter((one) => one.get("loss") === "0"))
+    assert.equal(row.get("recovery, worst (s)"), "unbounded");
+});
+
+/* Plans: a matrix becomes cells, each named by what it asks. */
+
+const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
+  format: "quorate-sweep-plan",
+  version: 2,
+  name: "test",
+  ...more,
+});
+
+const commandsOf = (plan: SweepPlan): readonly string[] =>
+  cellsOf(plan, root).map(({ command }) => command);
+
+test("a matrix is every combination, the first axis slowest, and a range has both its ends", () => {
+  assert.deepEqual(
+    commandsOf(
+      planOf({
+        matrix: { variant: ["etcd-3.4", "etcd-3.1.4"], electionTick: ["3..4"], delay: ["sync"] },
+      }),
+    ),
+    [
+      "compare etcd-3.4 --election-tick 3 --network sync",
+      "compare etcd-3.4 --election-tick 4 --network sync",
+      "compare etcd-3.1.4 --election-tick 3 --network sync",
+      "compare etcd-3.1.4 --election-tick 4 --network sync",
+    ],
+  );
+});
+
+test("a cell is left out where all of an exclusion fits, and included cells come last", () => {
+  const plan = planOf({
+    matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
+    exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
+    include: [{ variant: "raft-basic", ask: "odds", electionTick: 5, loss: 1 }],
+  });
+  assert.deepEqual(commandsOf(plan), [
+    "compare etcd-3.4 --election-tick 3 --loss 0",
+    "compare etcd-3.4 --election-tick 3 --loss 1",
+    "compare etcd-3.4 --election-tick 4 --loss 0",
+    "odds raft-basic --election-tick 5",
+  ]);
+});
+
+test("each cell has its own limits: those of the last override that fits, else the plan's", () => {
+  const plan = planOf({
+    matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
+    limits: { maxStates: 10 },
+    overrides: [
+      { match: { electionTick: [4, 5] }, limits: { maxStates: 20 } },
+      { match: { electionTick: 5 }, limits: { maxSeconds: 1 } },
+    ],
+  });
+  const limits = cellsOf(plan, root).map((cell) => cell.limits);
+  assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
+});
+
+test("a cell's id is of its question: what asks the same is one cell, and what differs is another", () => {
+  const ids = (more: object): readonly string[] =>
+    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }), root).map(
+      ({ id }) => id,
+    );
+  const changes = [
+    {},
+    { electionTick: [6] },
+    { loss: [1] },
+    { ask: ["odds"] },
+    { term: [9] },
+    { crashes: [1] },
+  ];
+  const all = changes.flatMap(ids);
+  assert.equal(new Set(all).size, all.length);
+  assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
+  assert.equal(
+    ids({ ask: ["odds"], delay: ["sync", 0, 1] }).length,
+    1,
+    "odds do not depend on the delay",
+  );
+});
+
+test("a variant's file beside the plan is part of the question", (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, "plan.json");
+  writeFileSync(
+    path,
+    JSON.stringify(planOf({ matrix: { variant: ["mine.json"], electionTick: [3] } })),
+  );
+  const idWith = (preVote: boolean): string | undefined => {
+    const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
+    writeFileSync(join(folder, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
+    return readPlan(path).cells[0]?.id;
+  };
+  assert.notEqual(idWith(true), idWith(false));
+});
+
+test("a plan that cannot be asked is one error, with the place and how to mend it", () => {
+  const plan = planOf({ matrix: { variant: ["etcd-3.4"] } });
+  const cases: readonly (readonly [unknown, RegExp])[] = [
+    [{ ...plan, matrix: { variant: ["etcd-9"] } }, /no variant "etcd-9"/],
+    [{ ...plan, matrix: { electionTick: [3] } }, /matrix: lacks "variant"/],
+    [{ ...plan, matrix: { variant: [] } }, /matrix\.variant: is an empty array/],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electiontick: [3] } },
+      /"electiontick" is known; did you mean "electionTick"/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } },
+      /"20\.\.3": a range ends where it began/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["3.."] } },
+      /or a range such as "3\.\.20"/,
+    ],
+    [
+      { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
+      /--members 4: rejoin has 3 or 5 members/,
+    ],
+    [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /no property "Luck"/],
+    [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cell: exclude less/],
+    [
+      { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },
+      /1,000,000 cells; give at most 100,000/,
+    ],
+    [{ ...plan, format: "quorate-sweep" }, /this is a quorate-sweep, not a quorate-sweep-plan/],
+  ];
+  const errorOf = (document: unknown): string => {
+    const read = readDocument("quorate-sweep-plan", JSON.stringify(document));
+    if (!read.ok) return read.error;
+    try {
+      return `no error, but ${cellsOf(read.value, root).length} cells`;
+    } catch (error) {
+      return String(error);
+    }
+  };
+  for (const [wrong, expected] of cases) assert.match(errorOf(wrong), expected);
+});

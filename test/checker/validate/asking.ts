@@ -1,0 +1,28 @@
+/** Asks whether a history is a behaviour, as the command does, without its printing. */
+
+import { step } from "../../../model/raft/step.ts";
+import { variantsAndMutants } from "../../../checker/check/setup.ts";
+import type { Variant } from "../../../model/cluster/variants.ts";
+import type { Validation } from "../../../traces/schema/documents.ts";
+import type { History } from "../../../traces/logs/history/history.ts";
+import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+import { validate } from "../../../checker/validate/validate.ts";
+
+export function variantOf(name: string): Variant {
+  const found = variantsAndMutants.find((variant) => variant.name === name);
+  if (found === undefined) throw new Error(`no variant ${name}`);
+  return found;
+}
+
+export async function historyIn(...paths: readonly string[]): Promise<History> {
+  const read = await readHistory(paths);
+  if (!read.ok) throw new Error(read.error);
+  return read.value;
+}
+
+export const asked = (
+  history: History,
+  variant: string,
+  electionTick: number,
+): Omit<Validation, "explainedBy"> =>
+  validate(history, { variant: variantOf(variant), electionTick }, step, () => false);

@@ -1,0 +1,107 @@
+/** Logs of real clusters, and of the model's own: whole, torn, with lines missing, and of mutants. */
+
+import assert from "node:assert/strict";
+import { existsSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { validationOf } from "../../../checker/commands/validate.ts";
+import { breachesOf } from "../../../traces/logs/history/invariants.ts";
+import type { History, Member, RaftLine } from "../../../traces/logs/history/history.ts";
+import { asked, historyIn } from "./asking.ts";
+import { randomHistory, randomOf } from "./random-history.ts";
+import { isDeep } from "../../support/deep.ts";
+
+const shared = join(dirname(fileURLToPath(import.meta.url)), "../../../../shared/logs/clusters");
+const skip = existsSync(shared)
+  ? false
+  : "the logs of real clusters are not beside this repository";
+
+const folders = existsSync(shared)
+  ? readdirSync(shared, { withFileTypes: true }).filter((entry) => entry.isDirectory())
+  : [];
+
+/** etcd's own files, or where it wrote to the journal only, that. */
+function logsOf(folder: string): readonly string[] {
+  const names = readdirSync(join(shared, folder));
+  const ending = names.some((name) => name.endsWith(".log")) ? ".log" : ".journal";
+  return names.filter((name) => name.endsWith(ending)).map((name) => join(shared, folder, name));
+}
+
+type Change = (raft: readonly RaftLine[], random: () => number) => readonly RaftLine[];
+
+const changes: Readonly<Record<string, Change>> = {
+  whole: (raft) => raft,
+  torn: (raft, random) => {
+    const from = Math.floor(random() * raft.length * 0.6);
+    return raft.slice(from, from + 1 + Math.floor(random() * (raft.length - from)));
+  },
+  "with one line in fifty missing": (raft, random) => raft.filter(() => random() > 0.02),
+};
+
+const changedBy = (history: History, change: Change, seed: number): History => {
+  const random = randomOf(seed);
+  const members = history.members.map((member): Member => ({
+    ...member,
+    raft: change(member.raft, random),
+  }));
+  return { ...history, members };
+};
+
+test(
+  "the logs of every real cluster are explained, whole, torn and with lines missing",
+  { skip },
+  async () => {
+    for (const [seed, { name }] of folders.entries()) {
+      // In a quick run every other cluster's logs are changed, each in one of the ways, by turns.
+      if (!isDeep && seed % 2 === 1) continue;
+      const history = await historyIn(...logsOf(name));
+      const each = Object.entries(changes);
+      for (const [how, change] of isDeep ? each : each.slice(seed % each.length).slice(0, 1)) {
+        const found = validationOf(
+          changedBy(history, change, seed + 1),
+          { variant: "auto" },
+          () => false,
+        );
+        assert.equal(
+          found.verdict,
+          "explained",
+          `${name}, ${how}: ${found.firstUnexplained?.text ?? ""}`,
+        );
+        if (how === "whole") assert.equal(found.lines.missing, 0, name);
+      }
+    }
+  },
+);
+
+const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
+
+for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "etcd-3.6"]) {
+  test(`what ${variant} prints in the model is explained by it, and torn as well`, () => {
+    for (const seed of seeds) {
+      const history = randomHistory(variant, seed, 500);
+      for (const [how, change] of Object.entries(changes)) {
+        const { verdict, firstUnexplained } = asked(changedBy(history, change, seed), variant, 5);
+        assert.equal(verdict, "explained", `seed ${seed}, ${how}: ${firstUnexplained?.text ?? ""}`);
+      }
+    }
+  });
+}
+
+const mutants = ["two-votes-in-one-term", "minority-quorum", "no-log-comparison-in-votes"];
+
+test("what a mutant prints is refused where it breaks a rule", (context) => {
+  for (const name of mutants) {
+    const broken = seeds
+      .map((seed) => randomHistory(`mutant:${name}`, seed, 500))
+      .filter((history) => breachesOf(history).length > 0);
+    const missed = broken.filter(
+      (history) => asked(history, "etcd-3.4", 5).verdict === "explained",
+    );
+    context.diagnostic(
+      `${name}: ${broken.length} histories break a rule, ${missed.length} are missed`,
+    );
+    assert.ok(broken.length > 0 && missed.length === 0, name);
+  }
+});

@@ -1,0 +1,69 @@
+/** `quorate validate` as its users meet it: exit codes, documents, errors. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { UsageError } from "../../../checker/usage-error.ts";
+import { validateLogs } from "../../../checker/commands/validate.ts";
+import type { ValidateOptions } from "../../../checker/commands/validate.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+
+const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
+const options: ValidateOptions = { variant: "auto", member: [], format: "text", maxSeconds: 60 };
+
+async function run(
+  paths: readonly string[],
+  given: Partial<ValidateOptions>,
+): Promise<{ readonly code: number; readonly out: string }> {
+  const lines: string[] = [];
+  const code = await validateLogs(paths, { ...options, ...given }, (text) => lines.push(text));
+  return { code, out: lines.join("\n") };
+}
+
+test("auto takes the version of the log, and exits 0", async () => {
+  const found = await run([incident], { format: "json" });
+  assert.equal(found.code, 0);
+  const read = readDocument("quorate-validation", found.out);
+  assert.ok(read.ok, read.ok ? "" : read.error);
+  assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "explained"]);
+});
+
+test("what no variant so named can print exits 1 and names line and guard", async () => {
+  const { code, out } = await run([incident], { variant: "etcd-3.4" });
+  assert.equal(code, 1);
+  assert.match(out, /^The logs do not conform to etcd-3\.4:/);
+  assert.match(out, /First impossible line \(sn-2, .*incident\.txt:\d+\):/);
+  assert.match(out, /higherTermLead is "leadersOnly"/);
+  assert.match(out, /They conform to: etcd-3\.1\.4,/);
+});
+
+test("a search that runs out of time is cut and exits 3", async () => {
+  const found = await run([incident], { maxSeconds: -1, format: "json" });
+  assert.equal(found.code, 3);
+  const read = readDocument("quorate-validation", found.out);
+  assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
+});
+
+test("what cannot be read, or names nothing, is one error with its mend", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const empty = join(folder, "empty.log");
+  writeFileSync(empty, "nothing of raft\n");
+  const cases: readonly (readonly [readonly string[], Partial<ValidateOptions>, RegExp])[] = [
+    [["nowhere.log"], {}, /nowhere\.log/],
+    [[empty], {}, /empty\.log/],
+    [[incident], { variant: "etcd-9" }, /no variant "etcd-9"/],
+    [[incident], { member: ["mn-0"] }, /--member mn-0: give a name, "=" and the id/],
+  ];
+  for (const [paths, given, expected] of cases) {
+    await assert.rejects(run(paths, given), (error) => {
+      assert.ok(error instanceof UsageError);
+      assert.match(error.message, expected);
+      return true;
+    });
+  }
+});

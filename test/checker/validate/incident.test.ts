@@ -1,0 +1,142 @@
+/** The reference incident's own lines, events 2 to 13, against the variants. */
+
+import assert from "node:assert/strict";
+import { dirname, join } from "node:path";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { validationOf } from "../../../checker/commands/validate.ts";
+import type { History, Member, RaftLine } from "../../../traces/logs/history/history.ts";
+import { parseLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import { historyOf } from "../../traces/logs/reading.ts";
+import { asked, historyIn } from "./asking.ts";
+
+const incident = await historyIn(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
+
+const changed = (change: (member: Member) => readonly RaftLine[]): History => ({
+  ...incident,
+  members: incident.members.map((member) => ({ ...member, raft: change(member) })),
+});
+
+test("every line is explained by 3.1.4, and by no variant with later rules", () => {
+  const found = validationOf(incident, { variant: "auto" }, () => false);
+  assert.equal(found.variant, "etcd-3.1.4");
+  assert.equal(found.verdict, "explained");
+  assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
+  // Ticks at a restart pass unseen: of them the lines alone do not tell.
+  assert.deepEqual(found.explainedBy, [
+    "etcd-3.1.4+no-tick-advance",
+    "etcd-3.1.4+late-tick-advance",
+  ]);
+});
+
+test("later versions are refused at the phantom leader's line, by the rule of leads", () => {
+  for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
+    const found = asked(incident, name, 5);
+    assert.equal(found.verdict, "unexplained");
+    assert.equal(
+      found.firstUnexplained?.text,
+      "raft.node: 60d080439b99d9ca changed leader " +
+        "from 60d080439b99d9ca to 8296553e8d2c027d at term 152",
+    );
+    const [nearest] = found.nearMisses;
+    assert.equal(nearest?.action, "MsgAppResp of term 152 from mn-1 arrives");
+    assert.match(nearest.guard, /^higherTermLead is "leadersOnly", and only "sender" would print/);
+    assert.match(nearest.guard, /lost leader 60d080439b99d9ca at term 152" instead$/);
+  }
+});
+
+test("without check-quorum there is no lease to ignore a vote by", () => {
+  const found = asked(incident, "etcd-3.1.4+no-check-quorum", 5);
+  assert.match(found.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
+  assert.ok(
+    found.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
+  );
+});
+
+test("one member's lines alone are explained, the others being free", () => {
+  for (const { name } of incident.members) {
+    const members = incident.members.filter((member) => member.name === name);
+    const others = incident.members.filter((member) => member.name !== name);
+    const absent = others.map((other) => ({ name: other.name, id: other.id }));
+    assert.equal(
+      asked({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
+      "explained",
+      name,
+    );
+  }
+});
+
+test("logs that begin and end at any line are explained", () => {
+  const { length } = incident.members[0]?.raft ?? [];
+  for (let from = 0; from < length; from += 1) {
+    const torn = changed(({ raft }) => raft.slice(from, from + 7));
+    assert.equal(asked(torn, "etcd-3.1.4", 5).verdict, "explained", `7 lines from ${from}`);
+  }
+});
+
+test("any one line may be missing", () => {
+  const { length } = incident.members[0]?.raft ?? [];
+  for (let left = 0; left < length; left += 1) {
+    const found = asked(
+      changed(({ raft }) => raft.toSpliced(left, 1)),
+      "etcd-3.1.4",
+      5,
+    );
+    assert.equal(
+      found.verdict,
+      "explained",
+      `without line ${left}: ${found.firstUnexplained?.text ?? ""}`,
+    );
+  }
+});
+
+const reworded = (from: RegExp, to: string): History =>
+  changed(({ raft }) =>
+    raft.map((line) => {
+      const text = line.text.replace(from, to);
+      const said = parseLogLine(text);
+      assert.ok(said !== null);
+      return { ...line, text, said };
+    }),
+  );
+
+test("a line that is changed is the first that cannot be", () => {
+  const miscounted = asked(reworded(/1 vote rejections/, "0 vote rejections"), "etcd-3.1.4", 5);
+  assert.equal(miscounted.verdict, "unexplained");
+  assert.match(
+    miscounted.firstUnexplained?.text ?? "",
+    /1 MsgVoteResp votes and 0 vote rejections/,
+  );
+  assert.match(miscounted.nearMisses[0]?.guard ?? "", /rejected is 1, not 0/);
+});
+
+test("a leader that crashes may lack entries that it had not saved, but none that were committed", async () => {
+  const [a, b, c] = ["a1", "b2", "c3"];
+  const restart = (last: number, commit: number, term: number): readonly string[] => [
+    `${a} became follower at term ${term}`,
+    `newRaft ${a} [peers: [], term: ${term}, commit: ${commit}, applied: 0, lastindex: ${last}, lastterm: ${term}]`,
+  ];
+  const leads = [
+    `${a} is starting a new election at term 2`,
+    `${a} became candidate at term 3`,
+    `${a} received MsgVoteResp from ${a} at term 3`,
+    `${a} [logterm: 2, index: 8] sent MsgVote request to ${b} at term 3`,
+    `${a} [logterm: 2, index: 8] sent MsgVote request to ${c} at term 3`,
+    `${a} received MsgVoteResp from ${b} at term 3`,
+    `${a} [quorum:2] has received 2 MsgVoteResp votes and 0 vote rejections`,
+    `${a} became leader at term 3`,
+    `raft.node: ${a} elected leader ${a} at term 3`,
+    `${a} [logterm: 3, index: 14, vote: ${a}] ignored MsgVote from ${b} [logterm: 3, index: 9] at term 3: ` +
+      "lease is not expired (remaining ticks: 3)",
+  ];
+  const verdictOf = async (last: number): Promise<string> => {
+    const lines = [...restart(8, 8, 2), ...leads, ...restart(last, Math.min(last, 8), 3)];
+    const text = lines.map(
+      (line, at) => `Mar 13 05:51:0${at % 10} host etcd[${at < 12 ? 10 : 11}]: ${line}`,
+    );
+    return asked(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
+  };
+  assert.equal(await verdictOf(11), "explained");
+  assert.equal(await verdictOf(7), "unexplained");
+});

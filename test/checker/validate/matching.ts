@@ -1,0 +1,46 @@
+/** Checks a trace against logs without any code of the search that found it. */
+
+import assert from "node:assert/strict";
+import { basename } from "node:path";
+
+import { replay } from "../../../checker/api.ts";
+import type { Trace } from "../../../traces/schema/documents.ts";
+import { readDocument } from "../../../traces/schema/read.ts";
+import type { History } from "../../../traces/logs/history/history.ts";
+
+/** Asserts that a trace replays, ticks regularly, and prints each line that it cites on time. */
+export function assertMatchesLogs(trace: Trace, history: History): void {
+  assert.ok(readDocument("quorate-trace", JSON.stringify(trace)).ok);
+  assert.ok(replay(trace).ok);
+  assert.ok(trace.history !== undefined);
+  const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;
+  assert.deepEqual(
+    stepTimesMs,
+    stepTimesMs.toSorted((a, b) => a - b),
+  );
+
+  for (const { step, file, line } of lines) {
+    const { member, log } = trace.steps[step]!;
+    const logged = history.members
+      .find(({ name }) => name === member)
+      ?.raft.find(({ place }) => basename(place.file) === basename(file) && place.line === line);
+    assert.ok(
+      logged?.stamp != null && log.includes(logged.text.trim()),
+      `${file}:${line} is not printed`,
+    );
+    const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.stamp.ms);
+    assert.ok(
+      lateMs >= -toleranceMs && lateMs < logged.stamp.resolutionMs,
+      `${file}:${line} is ${lateMs} ms late`,
+    );
+  }
+  for (const { name } of trace.members) {
+    const phases = stepTimesMs
+      .filter((_, i) => trace.steps[i]?.member === name && trace.steps[i].action.kind === "tick")
+      .map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
+    assert.ok(
+      Math.max(...phases) - Math.min(...phases) <= toleranceMs,
+      `${name} ticks irregularly`,
+    );
+  }
+}

@@ -1,0 +1,183 @@
+/** Histories that the model prints by itself: random steps of members under a seed. */
+
+import { freshNode } from "../../../model/raft/restart.ts";
+import { index, noNode, nodeId, term } from "../../../model/raft/node.ts";
+import type { NodeId, NodeState } from "../../../model/raft/node.ts";
+import type { Input } from "../../../model/raft/inputs.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import { compacted } from "../../../model/raft/membership.ts";
+import { snapshotReport, step } from "../../../model/raft/step.ts";
+import { logLine, parseLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
+import { variantOf } from "./asking.ts";
+
+const ids = ["a1", "b2", "c3", "d4", "e5"];
+const electionTick = 5;
+
+interface Cluster {
+  readonly rules: Rules;
+  readonly nodes: NodeState[];
+  readonly pools: Message[][];
+  readonly cut: boolean[];
+  readonly lines: RaftLine[][];
+  /** How often each has started again. */
+  readonly starts: number[];
+  /** Whose server does not apply what is committed, for a while. */
+  readonly holds: boolean[];
+  now: number;
+}
+
+/** A new cluster of three, `steps` random steps long; messages are lost, late and out of order. */
+export function randomHistory(variant: string, seed: number, steps: number): History {
+  const random = randomOf(seed);
+  const cluster = newCluster(variant, 3);
+  for (const [slot, id] of ids.slice(0, 3).entries()) {
+    const none = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
+    print(cluster, slot, `${id} became follower at term 0`);
+    print(cluster, slot, `newRaft ${id} [${none}]`);
+    print(cluster, slot, `${id} became follower at term 1`);
+  }
+  return historyOf(cluster, steps, () => randomStep(cluster, random));
+}
+
+/** The same with five that start, come and go, and whose logs are compacted. */
+export function changingHistory(variant: string, seed: number, steps: number): History {
+  const random = randomOf(seed);
+  const cluster = newCluster(variant, 5);
+  const restart: Input = { kind: "restart", advance: 0, draws: "open" };
+  for (const slot of cluster.nodes.keys()) take(cluster, slot, restart, random);
+  const below = (count: number): number => Math.floor(random() * count);
+  return historyOf(cluster, steps, () => {
+    const slot = below(5);
+    const node = cluster.nodes[slot];
+    if (node === undefined) return;
+    const waiting = node.progress.find(({ state }) => state === "snapshot");
+    const choice = random();
+    if (random() < 0.01) cluster.holds[slot] = cluster.holds[slot] !== true;
+    if (choice < 0.003) take(cluster, slot, restart, random);
+    else if (choice < 0.02) {
+      cluster.nodes[slot] = { ...node, log: compacted(node.log, node.applied ?? node.commit) };
+    } else if (choice < 0.03 && waiting !== undefined) {
+      const message = snapshotReport(node, waiting.id, false);
+      take(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+    } else if (choice < 0.04 && node.role === "leader") {
+      const kind = (["addVoter", "addLearner", "remove"] as const)[below(3)] ?? "remove";
+      const change = { kind, member: nodeId(below(5) + 1) };
+      take(cluster, slot, { kind: "propose", change, draws: "open" }, random);
+    } else randomStep(cluster, random);
+  });
+}
+
+function historyOf(cluster: Cluster, steps: number, next: () => void): History {
+  for (let at = 0; at < steps; at += 1) {
+    cluster.now += 1;
+    next();
+  }
+  const members = cluster.lines.map((lines, slot) => memberOf(ids[slot] ?? "", lines));
+  return { members, absent: [], clusterSize: members.length, sources: [] };
+}
+
+const memberOf = (id: string, raft: readonly RaftLine[]): History["members"][number] => ({
+  name: id,
+  id,
+  version: null,
+  versionFrom: null,
+  settings: { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null },
+  processes: [],
+  raft,
+  server: [],
+});
+
+/** xorshift32: the same numbers for the same seed everywhere. */
+export function randomOf(seed: number): () => number {
+  let state = (seed * 2654435761) >>> 0 || 1;
+  return () => {
+    state ^= state << 13;
+    state ^= state >>> 17;
+    state ^= state << 5;
+    state >>>= 0;
+    return state / 2 ** 32;
+  };
+}
+
+/** Of five the first three vote, and the others are to join. */
+function newCluster(variant: string, size: 3 | 5): Cluster {
+  const { rules: version } = variantOf(variant);
+  const slots = Array.from({ length: size }, (_, slot) => slot);
+  const members = slots.map((slot) => nodeId(slot + 1));
+  const rules: Rules = {
+    ...version,
+    members,
+    electionTick,
+    heartbeatTick: 1,
+    maxInflight: 256,
+    oneEntryPerAppend: false,
+  };
+  const start = { term: term(0), last: index(0) };
+  const base =
+    size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
+  const log = { base, runs: [{ term: term(1), last: index(3) }] };
+  const old = { term: term(1), vote: noNode, commit: index(3), log };
+  const fresh = { term: term(0), vote: noNode, commit: index(0), log: { base, runs: [] } };
+  const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
+  return {
+    rules,
+    nodes: members.map((id) => ({
+      ...freshNode(id, id > 3 ? fresh : old, rules, "open"),
+      electionElapsed: advance,
+    })),
+    pools: slots.map(() => []),
+    cut: slots.map(() => false),
+    lines: slots.map(() => []),
+    starts: slots.map(() => 0),
+    holds: slots.map(() => false),
+    now: 0,
+  };
+}
+
+function print({ lines, now, starts }: Cluster, slot: number, text: string): void {
+  const said = parseLogLine(text);
+  if (said === null) throw new Error(`no template has: ${text}`);
+  const own = lines[slot] ?? [];
+  const place = { file: ids[slot] ?? "", line: own.length + 1 };
+  const stamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
+  own.push({ place, stamp, process: starts[slot] ?? 0, order: own.length, text, said });
+}
+
+function randomStep(cluster: Cluster, random: () => number): void {
+  const { nodes, pools, cut } = cluster;
+  const slot = Math.floor(random() * nodes.length);
+  if (random() < 0.002) cut[slot] = cut[slot] !== true;
+  const choice = random();
+  if (choice < 0.25) return take(cluster, slot, tick(random() < 0.25), random);
+  if (choice < 0.28 && nodes[slot]?.role === "leader") {
+    return take(cluster, slot, { kind: "propose", draws: "open" }, random);
+  }
+  const pool = pools[slot] ?? [];
+  const [message] = pool.splice(random() < 0.9 ? 0 : Math.floor(random() * pool.length), 1);
+  if (message === undefined) return;
+  take(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+}
+
+const tick = (fires: boolean): Input => ({ kind: "tick", fires, draws: "open" });
+
+function take(cluster: Cluster, slot: number, input: Input, random: () => number): void {
+  const { nodes, pools, cut, rules } = cluster;
+  const node = nodes[slot];
+  if (node === undefined) throw new Error(`no member ${slot}`);
+  const done = step(node, input, rules, cluster.holds[slot]);
+  if (done.panic !== null) return;
+  nodes[slot] = done.node;
+  if (input.kind === "restart") cluster.starts[slot] = (cluster.starts[slot] ?? 0) + 1;
+  const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
+  for (const event of done.events) {
+    const line = logLine(event, rules.wording, idOf);
+    if (line !== null && line.level !== "D") print(cluster, slot, line.text);
+  }
+  for (const message of done.sent) {
+    const to = message.to - 1;
+    const isLost = cut[slot] === true || cut[to] === true || random() < 0.05;
+    if (!isLost) pools[to]?.push(message);
+  }
+}

@@ -1,0 +1,127 @@
+/** The search for the execution that produces a history, on logs of real etcd 3.1 servers. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { splitIntoEpisodes } from "../../../checker/validate/episodes.ts";
+import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
+import type { Reproduction } from "../../../checker/validate/reproduce.ts";
+import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
+import { quorate } from "../commands/in-process.ts";
+import { historyIn, variantOf } from "./asking.ts";
+import { assertMatchesLogs } from "./matching.ts";
+
+const recording = (name: string): string =>
+  fileURLToPath(new URL(`rejoins/${name}.tar.gz`, import.meta.url));
+
+function reproduce(
+  history: History,
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, maxStates = 20_000 } = {},
+): Reproduction {
+  const limits = { maxStates, isTimeUp: () => false };
+  const found = reproduceEpisode(
+    splitIntoEpisodes(history)[episode]!,
+    variantOf(variant),
+    { tickMs, electionTick: 5 },
+    limits,
+  );
+  assertMatchesLogs(found.trace, history);
+  return found;
+}
+
+const shiftTimestamps = (
+  history: History,
+  shiftMs: (member: string, line: RaftLine) => number,
+): History => ({
+  ...history,
+  members: history.members.map((member) => ({
+    ...member,
+    raft: member.raft.map((line) => ({
+      ...line,
+      stamp: { ...line.stamp!, ms: line.stamp!.ms + shiftMs(member.name, line) },
+    })),
+  })),
+});
+
+test("reproduces the last of several rejoins, which took 13 seconds, without faults", async () => {
+  const history = await historyIn(recording("livelock-13.1s"));
+  assert.equal(splitIntoEpisodes(history).length, 4);
+  const { match, trace } = reproduce(history, { episode: 3 });
+  assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
+  assert.equal(Math.round(match.durationMs / 1000), 13);
+  assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
+});
+
+for (const [name, variant, expected] of [
+  ["leader-cut", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
+  ["away-16s-late-link", "etcd-3.1.4", { delay: 1, order: "fifo", partitions: 1 }],
+  ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
+] as const) {
+  test(`finds the network behaviour that ${name} needs`, async () => {
+    const { match, trace } = reproduce(await historyIn(recording(name)), { variant });
+    assert.equal(match.stopReason, null);
+    const { delay, order } = trace.network;
+    assert.deepEqual(
+      { delay, order, partitions: trace.scenarioSettings.budgets.partitions },
+      expected,
+    );
+  });
+}
+
+test("recovers a constant clock offset", async () => {
+  const history = await historyIn(recording("livelock-13.1s"));
+  const { match, trace } = reproduce(
+    shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
+  );
+  assert.equal(match.stopReason, null);
+  const clocks = trace.history!.clockStartMs;
+  assert.ok(Math.abs(clocks["mn-0"]! - clocks["sn-2"]! - 7000) < 50);
+});
+
+test("does not match the right lines at impossible times", async () => {
+  const history = await historyIn(recording("livelock-13.1s"));
+  const maxStates = 1000;
+  assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
+  assert.notEqual(reproduce(history, { maxStates, tickMs: 600 }).match.stopReason, null);
+});
+
+test("reproduces an episode when one member's log is missing", async () => {
+  const history = await historyIn(recording("livelock-13.1s"));
+  const absent = history.members
+    .filter(({ name }) => name === "mn-1")
+    .map(({ name, id }) => ({ name, id }));
+  const members = history.members.filter(({ name }) => name !== "mn-1");
+  assert.equal(reproduce({ ...history, members, absent }).match.stopReason, null);
+});
+
+test("reports the longest prefix and the blocking line, and exits 3", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  // The kernel delivered a vote request of the killed process after its successor had started.
+  const { code, out } = await quorate(
+    "validate",
+    recording("killed-without-reboot"),
+    "--out",
+    directory,
+    "--max-states",
+    "500",
+  );
+  assert.equal(code, 3);
+  assert.match(
+    out,
+    /prints 10 of 31 election lines\n +Blocked +mn-0, .*mn-0\.log:80\n.*rejected MsgVote/,
+  );
+  assert.deepEqual(readdirSync(directory).sort(), [
+    "episode-1.prefix.html",
+    "episode-1.prefix.trace.json",
+  ]);
+});
+
+test("rejects options of the search without --out", async () => {
+  assert.equal((await quorate("validate", recording("leader-cut"), "--max-states", "5")).code, 2);
+});

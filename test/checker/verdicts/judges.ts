@@ -1,0 +1,204 @@
+/** Two ways to the same answer, which must agree; each judge says how many answers it compared. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { exactness } from "../../../checker/analysis/markov/distribution.ts";
+import { progressOf } from "../../../checker/analysis/progress.ts";
+import { evaluateAll } from "../../../checker/check/evaluate.ts";
+import { oddsOf } from "../../../checker/check/odds.ts";
+import { replayed } from "../../../checker/check/replay.ts";
+import { silentRun } from "../../../checker/check/search-context.ts";
+import { forProgress } from "../../../checker/check/plan.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { propertiesNamed } from "../../../checker/check/user-files.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { propertyNamed } from "../../../checker/properties/properties.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { lanRegime, noFaults, overrideConfig } from "../../../model/cluster/config.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { Cluster } from "../../../model/cluster/system.ts";
+import type { LinksTable } from "../../../traces/schema/documents.ts";
+import { exploring } from "../searches/exploring.ts";
+import { quorate } from "../commands/in-process.ts";
+import { setupIn } from "./any-question.ts";
+import type { LinksQuestion, Question } from "./any-question.ts";
+import { chanceError, differenceOf, simulated } from "./simulation.ts";
+
+export type Judge = (question: Question) => Promise<number>;
+
+interface Kind {
+  readonly properties: readonly string[];
+  readonly bounds: ConfigOverrides;
+  /** Every reduction off. */
+  readonly off: ConfigOverrides;
+}
+
+const off = { por: false, symmetry: false, abstraction: "none", timeouts: "eager" } as const;
+
+export const kinds: Readonly<Record<"safety" | "progress", Kind>> = {
+  safety: {
+    properties: ["safety", "StepDowns:0", "ElectionRounds:1"],
+    bounds: { maxCampaigns: 2 },
+    off: { ...off, termNormalization: false },
+  },
+  // Without canonical numbers an endless election has no end.
+  progress: {
+    properties: [
+      "ElectionRounds",
+      "Elections",
+      "StepDowns",
+      "TimeToStableLeader",
+      "NoDisruption",
+      "EventuallyStableLeader",
+      "StableLeaderReachable",
+      "EventuallyFollowed",
+      "EventuallyCaughtUp",
+    ],
+    bounds: {},
+    off,
+  },
+};
+
+interface Answer {
+  readonly verdict: string;
+  /** null: unknown, or there is none. */
+  readonly worst: number | string | null;
+}
+
+/** By property, without open ones; every trace must replay. null: the files contradict themselves. */
+async function answersTo(
+  question: Question,
+  { properties, bounds }: Kind,
+  reductions: ConfigOverrides,
+  statesMax: number,
+): Promise<ReadonlyMap<string, Answer> | null> {
+  const setup = setupIn({ ...question, regime: { ...question.regime, ...bounds, ...reductions } });
+  if (setup === null) return null;
+  const run = silentRun({ ...noLimits, statesMax });
+  const { results } = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
+    const found = replayed(trace, propertyNamed(trace.property));
+    assert.ok(
+      found.ok,
+      found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`,
+    );
+    return "";
+  });
+  const closed = results.filter(({ verdict }) => verdict !== "unknown");
+  return new Map(
+    closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
+  );
+}
+
+/** Answers with every reduction, and with none. */
+export const reductionsJudge =
+  (kind: Kind, statesMax: number): Judge =>
+  async (question) => {
+    const reduced = await answersTo(question, kind, {}, statesMax);
+    if (reduced === null || reduced.size === 0) return 0;
+    const whole = await answersTo(question, kind, kind.off, 8 * statesMax);
+    const both = [...reduced].flatMap(([property, one]) => {
+      const other = whole?.get(property);
+      return other === undefined ? [] : [{ property, one, other }];
+    });
+    for (const { property, one, other } of both) {
+      // A violation may be seen before the worst case is.
+      const worst = one.worst === null || other.worst === null ? other.worst : one.worst;
+      assert.deepEqual({ ...one, worst }, other, `${property}, with every reduction and with none`);
+    }
+    return both.length;
+  };
+
+/** What `odds` solves, and a simulation; its samples grow until one agrees, or differs beyond chance. */
+export const oddsJudge =
+  (runs: number): Judge =>
+  async (question) => {
+    const asked = setupIn(question);
+    if (asked === null) return 0;
+    // The odds say that they assume this.
+    const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
+    const { distribution, truncatedProbability } = oddsOf(setup, { maxStates: 2000 });
+    if (truncatedProbability > exactness) return 0;
+    for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
+      // A run that ends too early may make a first sample differ, but no later one.
+      const patience = sample === 1 ? 1 : 5;
+      const difference = differenceOf(
+        simulated(setup, { runs: size, seed: sample, patience }),
+        distribution,
+      );
+      if (difference <= chanceError(size, 200)) return 1;
+      if (patience > 1 && difference > chanceError(size, 1e9)) break;
+    }
+    assert.fail("the odds are not those of a simulation");
+  };
+
+/** `links` starts at the end of any round of a healthy cluster, so `check` answers for each. */
+export async function linksJudge({
+  variant,
+  electionTick,
+  broken,
+}: LinksQuestion): Promise<number> {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-verdicts-"));
+  const file = join(folder, "own.json");
+  writeFileSync(file, JSON.stringify(variant));
+  const options = [
+    "--election-tick",
+    String(electionTick),
+    "--broken",
+    broken.join(),
+    "--format",
+    "json",
+  ];
+  const { code, out } = await quorate("links", file, ...options);
+  rmSync(folder, { recursive: true });
+  if (code === 2) return 0;
+  const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
+  const regime = forProgress(overrideConfig(lanRegime, { delay: "sync" }));
+  const start = { scenario: "leader-crash", budgets: noFaults, electionTick, broken } as const;
+  const setup = { ...setupOf(variant, start), regime };
+  const cluster = clusterOf(setup);
+  const limits = { ...noLimits, statesMax: 5000 };
+  const found = [];
+  for (const parts of endsOfRounds(cluster.initial[0].parts, electionTick)) {
+    const initial: Cluster["initial"] = [{ ...cluster.initial[0], parts }];
+    const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
+    if (explored.stopReason !== null) return 0;
+    found.push(progressOf(explored));
+  }
+  const verdicts = found.map(
+    ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,
+  );
+  const isLasting = !verdicts.includes("violated");
+  if (isLasting && verdicts.includes("unknown")) return 0;
+  assert.equal(
+    row.outcome !== "never",
+    isLasting,
+    `links: ${row.outcome}; check: StableLeaderReachable is ${isLasting}`,
+  );
+  if (!isLasting) return 1;
+  const ticks = found.map(
+    ({ worst }) => worst.find(({ name }) => name === "TimeToStableLeader")?.worst,
+  );
+  const most = ticks.includes("unbounded") ? "unbounded" : Math.max(...ticks.map(Number));
+  assert.equal(row.worst, most, "ticks until the last election, by links and by check");
+  return 2;
+}
+
+/** The leader has ticked several times since it counted its quorum, and some followers after it. */
+function endsOfRounds(
+  members: readonly Member[],
+  electionTick: number,
+): readonly (readonly Member[])[] {
+  const elapsedIn = (at: number): readonly Member[] =>
+    members.map((member, slot) => {
+      const isLeader = member.node.role === "leader";
+      const electionElapsed = isLeader ? at >> members.length : (at >> slot) & 1;
+      return { ...member, node: { ...member.node, electionElapsed } };
+    });
+  const leader = members.findIndex(({ node }) => node.role === "leader");
+  return Array.from({ length: electionTick << members.length }, (_, at) => at)
+    .filter((at) => ((at >> leader) & 1) === 0)
+    .map(elapsedIn);
+}

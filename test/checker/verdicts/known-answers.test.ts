@@ -1,0 +1,222 @@
+/** Answers that were wrong once, each to a small question; and traces that claim more than they show. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check, odds } from "../../../checker/api.ts";
+import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
+import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { machineOf } from "../../../checker/check/concretize.ts";
+import { replayed } from "../../../checker/check/replay.ts";
+import { propertyNamed } from "../../../checker/properties/properties.ts";
+import { recordTrace } from "../../../traces/trace/record.ts";
+import type { MachineState, MachineStep } from "../../../traces/trace/record.ts";
+import { chanceError, differenceOf, simulated } from "./simulation.ts";
+
+type Cluster = NonNullable<ScenarioFile["cluster"]>;
+
+const scenario = (own: Partial<ScenarioFile>): ScenarioFile =>
+  ({
+    format: "quorate-scenario",
+    version: 2,
+    name: "own",
+    extends: "rejoin",
+    ...own,
+  }) as ScenarioFile;
+
+const log = [{ term: 4, last: 9 }];
+const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] => ({
+  name,
+  term: 4,
+  log,
+  commit: 9,
+  ...own,
+});
+const leader = member("sn-2", { role: "leader" });
+
+async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
+  const regime = { delay: "sync", ...asked.regime } as const;
+  const { results, traces } = await check({ ...asked, regime }, { properties, maxStates: 10_000 });
+  for (const trace of Object.values(traces)) {
+    const found = replayed(trace, propertyNamed(trace.property));
+    assert.ok(found.ok, found.ok ? "" : found.why);
+  }
+  return Object.fromEntries(results.map((one) => [one.property, one.worst ?? one.verdict]));
+}
+
+test("a follower that restarts in a healthy cluster may depose the leader once", async () => {
+  const cluster = [
+    member("mn-0", { vote: "sn-2" }),
+    member("mn-1", { condition: "restarted" }),
+    leader,
+  ];
+  const asked = { variant: "etcd-3.4", scenario: scenario({ cluster }) };
+  assert.deepEqual(await answers(asked, "StepDowns", "TimeToStableLeader"), {
+    StepDowns: 1,
+    TimeToStableLeader: 10,
+  });
+});
+
+test("a rule that a reduction does not know switches it off", async () => {
+  const variant = {
+    format: "quorate-variant",
+    version: 2,
+    name: "own",
+    extends: "etcd-3.5",
+    rules: { refusedAppend: "changesNothing" },
+  } as const;
+  const others = [member("mn-0", { term: 5, vote: "sn-2" }), member("mn-1", { term: 5 })];
+  const cluster = [...others, { ...leader, term: 5 }];
+  const asked = { variant, scenario: scenario({ cluster, electionTick: 3 }) };
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
+});
+
+test("with a member that is down for good an endless election closes its cycle", async () => {
+  const cluster = [member("mn-0"), member("mn-1", { condition: "down" }), leader];
+  const asked = { variant: "etcd-3.4", scenario: scenario({ cluster, electionTick: 2 }) };
+  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
+});
+
+test("a voter and a learner are not exchanged", async () => {
+  const cluster = [member("mn-0", { condition: "restarted" }), member("mn-1"), leader];
+  const voters = ["mn-0", "sn-2"];
+  const own = scenario({ cluster, voters, electionTick: 3 });
+  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
+  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
+});
+
+test("members are not exchanged if a loose link ends at only one of them", async () => {
+  const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
+  const budgets = { partitions: 1, heals: 1 };
+  const own = scenario({
+    cluster,
+    electionTick: 3,
+    targets: [],
+    flappingLinks: ["mn-1--sn-2"],
+    budgets,
+  });
+  const asked = { variant: "etcd-3.4", scenario: own };
+  assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
+});
+
+test("where terms so far apart count as one that no steps lead to a violation, it is found with real ones", async () => {
+  const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
+  const own = scenario({
+    extends: "leader-crash",
+    electionTick: 2,
+    cluster,
+    broken: ["mn-1--mn-0"],
+    budgets: { restarts: 1 },
+  });
+  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
+  assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
+});
+
+test("members that stand still in turn, for ever, leave no bound on the ticks", async () => {
+  const targets = ["mn-0", "mn-1", "sn-2"];
+  const own = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
+  const asked = { variant: "etcd-3.5", scenario: own, regime: { skew: 2 } };
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
+});
+
+test("ticks under a leader that would stay do not count, in a trace as in its search", async () => {
+  const others = [member("mn-0"), member("mn-1", { condition: "down" })];
+  const own = scenario({ cluster: [...others, leader], electionTick: 3 });
+  const asked = { variant: "mutant:minority-quorum", scenario: own, regime: { loss: 1 } };
+  assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: 1 });
+});
+
+test("where only a network that has no losses left is reduced, a trace shows members as they are", async () => {
+  const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
+  const own = scenario({
+    cluster: [behind, member("mn-1", { condition: "restarted" }), leader],
+    electionTick: 2,
+  });
+  const asked = {
+    variant: "etcd-3.1.4+lead-fix",
+    scenario: own,
+    regime: { loss: 1, order: "any" },
+  } as const;
+  assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
+});
+
+test("in a cluster of one's own that operators may change, the logs say who is a member", () => {
+  const cluster = [member("mn-0"), member("mn-1"), leader];
+  const setup = setupOf("etcd-3.4", { scenario: scenario({ extends: "replace-member", cluster }) });
+  const [{ parts }] = clusterOf(setup).initial;
+  const membership = { voters: [1, 2, 3], learners: [] };
+  for (const { node } of parts) assert.deepEqual(node.log.base.membership, membership);
+});
+
+test("odds draw each member's timeout from its own range", () => {
+  const slow = { electionTick: 6 };
+  const own = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
+  const { distribution } = odds({ variant: "etcd-3.5", scenario: own });
+  const ticks = simulated(setupOf("etcd-3.5", { scenario: own }), {
+    runs: 60,
+    seed: 1,
+    patience: 2,
+  });
+  assert.ok(differenceOf(ticks, distribution) < chanceError(60, 1e6));
+});
+
+test("a member that cannot reach the leader may campaign in vain for ever: the leader is stable", () => {
+  const own = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
+  assert.deepEqual(odds({ variant: "etcd-3.4", scenario: own }).distribution, [[0, 1]]);
+});
+
+test("odds say that they are not exact where an append holds one entry", () => {
+  const [one, many] = [true, false].map((oneEntryPerAppend) =>
+    odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
+  );
+  assert.deepEqual({ ...one, assumptions: [] }, { ...many, assumptions: [] });
+  assert.match(one?.assumptions?.join() ?? "", /Not exact: here an append holds all/);
+  assert.doesNotMatch(many?.assumptions?.join() ?? "", /Not exact/);
+});
+
+test("a timeout of thousands of ticks is searched as any other", async () => {
+  const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { delay: "sync" } } as const;
+  const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["unknown"],
+  );
+});
+
+/** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
+function forged(property: string, reason: string): Trace {
+  const healthy = { scenario: "leader-crash", electionTick: 3, regime: { delay: "sync" } } as const;
+  const setup = setupOf("etcd-3.5", {
+    ...healthy,
+    budgets: { crashes: 0, restarts: 0, proposals: 0 },
+  });
+  const machine = machineOf(clusterOf(setup));
+  const isCalm = ({ events }: MachineStep): boolean =>
+    !events.some(({ kind }) => kind === "startingElection");
+  const path: MachineStep[] = [];
+  const state = (): MachineState => path.at(-1)?.after ?? machine.initial;
+  const keys: string[] = [];
+  while (!keys.includes(machine.canonicalKey(state()))) {
+    keys.push(machine.canonicalKey(state()));
+    path.push(machine.successors(state()).find(isCalm) ?? assert.fail("nothing happens"));
+  }
+  const loop = keys.indexOf(machine.canonicalKey(state()));
+  for (let lap = path.length; lap > loop; lap -= 1) {
+    path.push(machine.successors(state()).find(isCalm) ?? assert.fail("nothing happens"));
+  }
+  return recordTrace({ ...setup, kind: "lasso", property, reason }, machine, path, loop);
+}
+
+test("a lasso whose cycle holds only heartbeats shows nothing without end", () => {
+  for (const property of [
+    "StepDowns",
+    "ElectionRounds",
+    "Elections",
+    "TimeToStableLeader",
+    "EventuallyStableLeader",
+    "EventuallyFollowed",
+  ]) {
+    const found = replayed(forged(property, "there is no bound"), null);
+    assert.ok(!found.ok && found.why.includes(`nothing in its cycle breaks ${property}`), property);
+  }
+});

@@ -1,0 +1,139 @@
+/**
+ * What `quorate odds` solves, simulated: the rules, with timeouts drawn by chance.
+ */
+
+import type { Setup } from "../../../checker/check/setup.ts";
+import { hasUsableLeader } from "../../../checker/properties/invariants.ts";
+import { carries } from "../../../model/cluster/member.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { lanRegime, noFaults } from "../../../model/cluster/config.ts";
+import { initialState, rulesBySlot, settingsOf } from "../../../model/cluster/scenarios.ts";
+import type { Input } from "../../../model/raft/inputs.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import { step } from "../../../model/raft/step.ts";
+
+/** Of each run the tick of the last election; 0: there was none; Infinity: the leader never stayed. */
+export type Sampled = readonly number[];
+
+export interface Sampling {
+  readonly runs: number;
+  readonly seed: number;
+  /** A leader stays if nobody is elected or deposed for so many of the longest timeouts. */
+  readonly patience: number;
+}
+
+/** Numbers from 0 up to 1 (mulberry32). */
+function randomFrom(seed: number): () => number {
+  let state = seed;
+  return () => {
+    state = (state + 0x6d2b79f5) | 0;
+    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
+    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+  };
+}
+
+type Undrawn =
+  | { readonly kind: "tick"; readonly fires: false }
+  | { readonly kind: "deliver"; readonly message: Message };
+
+/** In a run all members tick in one order, and every message arrives before the next one ticks. */
+export function simulated(
+  { variant, scenario }: Setup,
+  { runs, seed, patience }: Sampling,
+): Sampled {
+  const random = randomFrom(seed);
+  const rules = { ...variant.rules, ...settingsOf(scenario) };
+  const bySlot = rulesBySlot(rules, scenario);
+  const start = initialState(rules, { ...scenario, budgets: noFaults }, lanRegime).parts;
+  const quiet = patience * 2 * Math.max(...bySlot.map(({ electionTick }) => electionTick));
+  return Array.from({ length: runs }, () => lastElection(start, bySlot, random, quiet));
+}
+
+/** After so many quiet times without a stable leader there will be none. */
+const patiencesMax = 12;
+
+function lastElection(
+  start: readonly Member[],
+  bySlot: readonly Rules[],
+  random: () => number,
+  quiet: number,
+): number {
+  const drawFor = (slot: number): number => {
+    const { electionTick = 0 } = bySlot[slot] ?? {};
+    return electionTick + Math.floor(random() * electionTick);
+  };
+  const members = start.map((member, slot): Member => ({
+    ...member,
+    node: { ...member.node, timeout: drawFor(slot), timeoutOpen: false },
+  }));
+  const order = members
+    .map((_, slot) => [random(), slot] as const)
+    .sort(([one], [other]) => one - other);
+  let [now, last, disturbed] = [1, 0, 0];
+  const sent: Message[] = [];
+  const take = (slot: number, input: Undrawn): void => {
+    const member = members[slot];
+    const rules = bySlot[slot];
+    if (member === undefined || rules === undefined || !member.up) return;
+    const draws = Array.from({ length: 4 }, () => drawFor(slot));
+    const {
+      node,
+      events,
+      sent: own,
+      panic,
+    } = step(member.node, { ...input, draws } as Input, rules);
+    members[slot] = panic === null ? { ...member, node } : { ...member, up: false };
+    if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
+    if (member.node.role === "leader" && node.role !== "leader") disturbed = now;
+    if (panic === null) sent.push(...own.filter(({ from, to }) => carries(member, from, to)));
+  };
+  const deliverAll = (): void => {
+    for (let message = sent.shift(); message !== undefined; message = sent.shift()) {
+      const { from, to } = message;
+      const receiver = members[to - 1];
+      if (receiver !== undefined && carries(receiver, from, to))
+        take(to - 1, { kind: "deliver", message });
+    }
+  };
+  for (const [slot, { owedTicks, cut }] of members.entries()) {
+    if (cut) continue;
+    for (let tick = 0; tick < owedTicks; tick += 1) take(slot, { kind: "tick", fires: false });
+    members[slot] = { ...(members[slot] as Member), owedTicks: 0 };
+    deliverAll();
+  }
+  for (; now <= patiencesMax * quiet; now += 1) {
+    for (const [, slot] of order) {
+      take(slot, { kind: "tick", fires: false });
+      deliverAll();
+    }
+    if (now - disturbed > quiet && hasUsableLeader(members)) return last;
+  }
+  return Infinity;
+}
+
+/**
+ * The most by which the share of runs that ended within some ticks may differ from its probability, but in
+ * one of `rarity` samples (Dvoretzky, Kiefer and Wolfowitz; Massart's constant).
+ */
+export const chanceError = (runs: number, rarity: number): number =>
+  Math.sqrt(Math.log(2 * rarity) / (2 * runs));
+
+/** The greatest such difference. `pairs`: the probability of each last election's tick, ascending. */
+export function differenceOf(
+  ticks: Sampled,
+  pairs: readonly (readonly [tick: number, probability: number])[],
+): number {
+  const shares = new Map<number, number>();
+  for (const tick of ticks) shares.set(tick, (shares.get(tick) ?? 0) + 1 / ticks.length);
+  const solved = new Map(pairs);
+  const all = [...new Set([...shares.keys(), ...solved.keys()])].filter(Number.isFinite);
+  all.sort((a, b) => a - b);
+  let [sum, most] = [0, 0];
+  for (const tick of all) {
+    sum += (shares.get(tick) ?? 0) - (solved.get(tick) ?? 0);
+    most = Math.max(most, Math.abs(sum));
+  }
+  return most;
+}

@@ -1,0 +1,220 @@
+/** Disks that are full, folders that take nothing, readers that leave, signals: real processes. */
+
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import {
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import { makeFolder, writeWhole } from "../../traces/schema/write.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { root } from "../support/figures.ts";
+import { quorate } from "../checker/commands/in-process.ts";
+import { cli, quorate as ofItsOwn, running, until } from "../checker/sweep/processes.ts";
+import { lassoTrace } from "../traces/toy-traces.ts";
+import { isDeep } from "../support/deep.ts";
+
+const quoted = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
+
+interface Ended {
+  readonly status: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+/** A line of bash in which `$quorate` is the command. Ended after so long that it hangs for certain. */
+function bash(script: string): Ended {
+  const options = {
+    cwd: root,
+    encoding: "utf8",
+    timeout: 120_000,
+    env: { ...process.env, CI: "true" },
+  } as const;
+  return spawnSync(
+    "bash",
+    ["-c", `quorate="${quoted(cli)}"; ${script.replaceAll("$quorate", quoted(cli))}`],
+    options,
+  );
+}
+
+function folder(context: TestContext): string {
+  const path = mkdtempSync(join(tmpdir(), "quorate-faults-"));
+  context.after(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+/** Writes a trace. */
+const violated = [
+  "check",
+  "mutant:minority-quorum",
+  "--property",
+  "ElectionSafety",
+  "--quiet",
+  "--out",
+] as const;
+
+const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Give [^\n]+\.\n$/;
+
+test("a full disk is one clear error, and no half of a document", (context) => {
+  const out = folder(context);
+  // A limit of no blocks for a file stands for a disk that has none left; the signal of it is ignored.
+  const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${violated.join(" ")} ${out}`);
+  assert.match(limited.stderr, oneError);
+  assert.equal(limited.status, 2);
+  assert.deepEqual(readdirSync(out), []);
+});
+
+test(
+  "a disk that fills up while a report is printed is one clear error",
+  { skip: noFullDevice() },
+  () => {
+    const { status, stderr } = bash("$quorate list > /dev/full");
+    assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
+    assert.equal(status, 2);
+  },
+);
+
+test("a file that takes only the first half of a page is one clear error", (context) => {
+  const page = join(folder(context), "page.html");
+  const log = "test/traces/logs/samples/incident.txt";
+  const half = bash(
+    `trap '' XFSZ; ulimit -f 40; $quorate explain ${log} --quiet --format html > ${page}`,
+  );
+  assert.match(half.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
+  assert.equal(half.status, 2);
+});
+
+function noFullDevice(): string | false {
+  return process.platform === "linux" ? false : "there is no /dev/full";
+}
+
+test("a reader that leaves is no error, and does not change the verdict", () => {
+  const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
+  assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
+  const cut = bash(
+    "$quorate check etcd-3.4 --max-states 50 --quiet | head -0; echo ${PIPESTATUS[0]}",
+  );
+  assert.deepEqual([cut.stdout, cut.stderr], ["3\n", ""]);
+});
+
+test("a pipe gets plain text, also where CI is set", () => {
+  const { status, stdout } = bash("$quorate check etcd-3.4 --max-states 50 --quiet");
+  assert.equal(status, 3);
+  assert.ok(!stdout.includes("\u001B"), stdout);
+});
+
+test("a folder where none can be made is refused at once", { skip: noProc() }, () => {
+  for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
+    const written = writeWhole(place, "x.json", "{}");
+    assert.ok(!written.ok);
+    assert.match(
+      written.error,
+      /x\.json: cannot be written \(.+\)\. Give a folder that you may write to\.$/,
+    );
+  }
+});
+
+function noProc(): string | false {
+  return process.platform === "linux" ? false : "there is no /proc";
+}
+
+test("folders are made one below the other, and a link to nowhere is no folder", (context) => {
+  const top = folder(context);
+  makeFolder(join(top, "a", "b", "c"));
+  makeFolder(join(top, "a", "b"));
+  assert.deepEqual(readdirSync(join(top, "a")), ["b"]);
+  symlinkSync(join(top, "nowhere"), join(top, "link"));
+  assert.ok(!writeWhole(join(top, "link"), "x", "x").ok);
+});
+
+test("where nothing may be written, a command says so once", async (context) => {
+  const place = join(folder(context), "taken");
+  writeFileSync(place, "kept");
+  for (const out of [place, join(place, "below")]) {
+    const { code, err } = await quorate(...violated, out);
+    assert.match(err, oneError);
+    assert.equal(code, 2);
+  }
+  assert.equal(readFileSync(place, "utf8"), "kept");
+});
+
+/** The first is violated soon, and its trace is written; the second would take minutes. */
+const asked = [
+  "check",
+  "mutant:two-votes-in-one-term",
+  "etcd-3.1.4+prevote",
+  "--property",
+  "ElectionSafety",
+  "--delay",
+  "0",
+  "--max-seconds",
+  "60",
+  "--quiet",
+];
+
+/** Sends the signal once the first document is there, in the midst of the second search. */
+async function signalled(signal: NodeJS.Signals, out: string): Promise<Ended> {
+  const run = ofItsOwn([...asked, "--out", out]);
+  await until("the first trace is written", 60, () => documentsIn(out).length > 0);
+  run.child.kill(signal);
+  return { status: await run.ended, stdout: run.out(), stderr: run.err() };
+}
+
+const documentsIn = (out: string): readonly string[] =>
+  readdirSync(out).filter((name) => name.endsWith(".json"));
+
+function assertWhole(out: string): void {
+  const names = documentsIn(out);
+  assert.notEqual(names.length, 0);
+  for (const name of names) {
+    assert.ok(readDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok, name);
+  }
+}
+
+/** cli.test.ts interrupts a search as well. */
+for (const signal of isDeep ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
+  test(`${signal} ends a search with what it knows: cut, and whole documents`, async (context) => {
+    const out = folder(context);
+    const { status, stdout, stderr } = await signalled(signal, out);
+    // What is violated weighs more than what is cut.
+    assert.deepEqual([status, stderr], [1, ""]);
+    assert.match(stdout, /Search incomplete: interrupted/);
+    assertWhole(out);
+  });
+}
+
+const long = { skip: isDeep ? false : "long: it runs in npm run test:deep" };
+
+test("SIGKILL leaves whole documents", long, async (context) => {
+  const out = folder(context);
+  assert.equal((await signalled("SIGKILL", out)).status, null);
+  assertWhole(out);
+});
+
+test("a document that is written again and again is whole whenever its writer is killed", async (context) => {
+  const out = folder(context);
+  const text = JSON.stringify(lassoTrace);
+  const script = `import { writeWhole } from "./traces/formats/write.ts"; import { readFileSync } from "node:fs";
+    const text = readFileSync(0, "utf8"); console.log("on");
+    for (;;) writeWhole(${JSON.stringify(out)}, "a.json", text);`;
+  for (const times of isDeep ? [0, 1, 2, 3, 4] : [1, 4]) {
+    const child = await running(script);
+    child.stdin.end(text);
+    await once(child.stdout, "data");
+    for (let turn = 0; turn < 20 * times; turn += 1) await new Promise(setImmediate);
+    child.kill("SIGKILL");
+    await once(child, "close");
+    const found = readdirSync(out).filter((name) => name === "a.json");
+    for (const name of found) assert.equal(readFileSync(join(out, name), "utf8"), text);
+  }
+});

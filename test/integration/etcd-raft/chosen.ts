@@ -1,0 +1,176 @@
+/** Schedules for rules that random walks do not reach. */
+
+import { etcd34 } from "../../../model/cluster/variants.ts";
+import { index, nodeId, noNode, term } from "../../../model/raft/node.ts";
+import type { Log } from "../../../model/raft/node.ts";
+import { freshNode } from "../../../model/raft/restart.ts";
+import { joined, lastTerm } from "../../../model/raft/log.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import type { MembersWalk } from "./members.ts";
+import type { Move } from "./schedule.ts";
+
+const draws = [5, 5, 5];
+const ticks = (name: string, count: number): readonly Move[] =>
+  Array.from({ length: count }, (_, at) => ({
+    name: `${name}${at + 1}`,
+    type: "tick",
+    node: nodeId(1),
+    draws,
+  }));
+const deliver = (name: string, message: string): Move => ({
+  name,
+  type: "deliver",
+  message,
+  draws,
+});
+
+/** The first two messages of a move, which are for members 2 and 3. */
+const both = (name: string, from: string): readonly Move[] =>
+  [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
+/** What is committed stays unapplied. */
+const slowly = (move: Move): Move => ({ ...move, hold: true });
+
+/** Member 1 stands for election, and the second one's vote makes it the leader. */
+const elected: readonly Move[] = [
+  ...ticks("wait", 3),
+  deliver("vote", "wait3.0"),
+  deliver("won", "vote.0"),
+];
+
+/** The last entry of its snapshot, and the terms of the entries after it. */
+interface OwnLog {
+  readonly base?: { readonly term: number; readonly last: number };
+  readonly terms: readonly number[];
+}
+
+interface Own {
+  /** By member; empty where none is given. */
+  readonly logs?: readonly OwnLog[];
+  readonly oneEntryPerAppend?: boolean;
+}
+
+/** The first members vote, and the others are learners. */
+function schedule(
+  name: string,
+  members: number,
+  voters: number,
+  moves: readonly Move[],
+  { logs = [], oneEntryPerAppend = false }: Own = {},
+): MembersWalk {
+  const rules: Rules = {
+    ...etcd34,
+    checkQuorum: true,
+    members: [1, 2, 3, 4].slice(0, members).map(nodeId),
+    electionTick: 3,
+    heartbeatTick: 1,
+    maxInflight: 256,
+    oneEntryPerAppend,
+  };
+  const membership = {
+    voters: rules.members.slice(0, voters),
+    learners: rules.members.slice(voters),
+  };
+  const nodes = rules.members.map((id, slot) => {
+    const { base = { term: 0, last: 0 }, terms = [] } = logs[slot] ?? {};
+    const entries = terms.map((own, at) => ({ term: term(own), last: index(base.last + at + 1) }));
+    const start = { term: term(base.term), last: index(base.last), membership };
+    const log: Log = { base: start, runs: joined(entries) };
+    const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
+    return freshNode(id, disk, rules, id === 1 ? 3 : 5);
+  });
+  return { start: { name, nodes, inFlight: [] }, moves, rules };
+}
+
+const short: OwnLog = { base: { term: 2, last: 3 }, terms: [2] };
+
+export const chosen: readonly MembersWalk[] = [
+  schedule("a leader that only a learner answers steps down", 4, 3, [
+    ...elected,
+    deliver("learnt", "won.2"),
+    deliver("heard", "learnt.0"),
+    ...ticks("lead", 3),
+  ]),
+  schedule("a transfer to a member that is removed meanwhile is given up", 3, 3, [
+    ...elected,
+    deliver("first", "won.0"),
+    deliver("committed", "first.0"),
+    {
+      name: "remove",
+      type: "proposeChange",
+      node: nodeId(1),
+      change: { kind: "remove", member: nodeId(3) },
+      draws,
+    },
+    { name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(3), draws },
+    deliver("second", "remove.0"),
+    deliver("removed", "second.0"),
+    ...ticks("lead", 1),
+  ]),
+  schedule("a vote does not count once its member is removed", 4, 4, [
+    ...ticks("wait", 3),
+    ...both("vote", "wait3"),
+    deliver("seen", "vote2.0"),
+    deliver("won", "vote3.0"),
+    ...both("take", "won"),
+    deliver("held", "take2.0"),
+    deliver("first", "take3.0"),
+    {
+      name: "remove",
+      type: "proposeChange",
+      node: nodeId(1),
+      change: { kind: "remove", member: nodeId(3) },
+      draws,
+    },
+    // From here on the removal is committed, and not applied by the second member.
+    ...both("took", "remove").map(slowly),
+    ...[
+      deliver("second", "took2.0"),
+      deliver("committed", "took3.0"),
+      deliver("told", "committed.0"),
+    ].map(slowly),
+    slowly({ name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(2), draws }),
+    slowly(deliver("ask", "transfer.0")),
+    deliver("granted", "ask.1"),
+    slowly(deliver("counted", "granted.0")),
+    { name: "apply", type: "tick", node: nodeId(2), draws },
+    deliver("agreed", "ask.0"),
+    deliver("led", "agreed.0"),
+  ]),
+  schedule(
+    "a snapshot replaces a longer log that differs",
+    3,
+    3,
+    [
+      ...elected,
+      deliver("refused", "won.1"),
+      deliver("back", "refused.0"),
+      deliver("again", "back.0"),
+      deliver("beyond", "again.0"),
+      deliver("restored", "beyond.0"),
+    ],
+    // The third member's entries were never committed.
+    { logs: [short, short, { terms: [1, 1, 1, 1, 1] }] },
+  ),
+  schedule(
+    "a refusal that comes after the entries that it lacked",
+    3,
+    3,
+    [
+      ...elected,
+      { name: "again", type: "duplicate", message: "won.1" },
+      deliver("refused", "won.1"),
+      deliver("late", "again.copy"),
+      deliver("back", "refused.0"),
+      deliver("first", "back.0"),
+      deliver("on", "first.0"),
+      deliver("second", "on.0"),
+      deliver("more", "second.0"),
+      // One entry is lost, so the next one is refused, and the member is probed from where it is.
+      { name: "propose", type: "propose", node: nodeId(1), draws },
+      deliver("gap", "propose.0"),
+      deliver("probe", "gap.0"),
+      deliver("far", "late.0"),
+    ],
+    { logs: [{ terms: [1, 1] }, { terms: [1, 1] }], oneEntryPerAppend: true },
+  ),
+];

@@ -1,0 +1,145 @@
+/** Random schedules in which members come and go, logs are compacted, and what is committed waits. */
+
+import { randomOf } from "../../../checker/check/simulate.ts";
+import type { Random } from "../../../checker/check/simulate.ts";
+import { etcd34 } from "../../../model/cluster/variants.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import { votersOf } from "../../../model/raft/membership.ts";
+import { index, noIndex, nodeId, noNode, noTerm } from "../../../model/raft/node.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { freshNode } from "../../../model/raft/restart.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import type { Lowered } from "./lowered.ts";
+import { copyName, mayForget, rendered, sentName, startName } from "./schedule.ts";
+import type { Move } from "./schedule.ts";
+
+export interface MembersWalk extends Lowered {
+  readonly rules: Rules;
+}
+
+/**
+ * The same for the same seed. Between 1 and 3 voters, at times a learner; the others are to join.
+ * `hasReads`: servers also ask to read, now and then with an id that they have used before.
+ */
+export function membersWalk(seed: number, steps: number, hasReads = false): MembersWalk {
+  const random = randomOf(seed);
+  const pick = <Item>(items: readonly Item[]): Item => {
+    const found = items[random.below(items.length)];
+    if (found === undefined) throw new Error("nothing to pick");
+    return found;
+  };
+  const drawn: Rules = {
+    ...etcd34,
+    preVote: pick([false, true]),
+    checkQuorum: pick([true, true, false]),
+    members: [1, 2, 3, 4, 5].slice(0, pick([3, 4, 5])).map(nodeId),
+    electionTick: pick([2, 3, 5]),
+    heartbeatTick: 1,
+    maxInflight: pick([256, 1, 2]),
+    oneEntryPerAppend: pick([false, true]),
+  };
+  // The library refuses leases without check-quorum.
+  const isByLease = hasReads && drawn.checkQuorum && random.below(3) === 0;
+  const rules: Rules = isByLease ? { ...drawn, readOnly: "leaseBased" } : drawn;
+  const voters = rules.members.slice(0, pick([1, 2, 3]));
+  const learners = pick([[], rules.members.slice(voters.length, voters.length + 1)]);
+  const base = { term: noTerm, last: noIndex, membership: { voters, learners } };
+  const disk = { term: noTerm, vote: noNode, commit: noIndex, log: { base, runs: [] } };
+  const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
+  const nodes = rules.members.map((id) => freshNode(id, disk, rules, timeout()));
+  const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
+  const moves: Move[] = [];
+  let state: Schedule = { nodes, flying: [] };
+  while (moves.length < steps) {
+    const name = String(moves.length);
+    const draws = [timeout(), timeout(), timeout()];
+    // Half a walk is with slow servers, which apply what is committed at one step in eight.
+    const holds = random.below(8) < (Math.floor(moves.length / 40) % 2 === 0 ? 1 : 7);
+    const common = { name, draws, ...(holds ? { hold: true } : {}) };
+    const reads = hasReads && random.below(6) === 0;
+    const move = reads ? readIn(rules, common, random) : moveIn(state, common, rules, random);
+    if (move === null) continue;
+    moves.push(move);
+    state = after(state, move, rules);
+  }
+  return { start, moves, rules };
+}
+
+const readIn = (
+  { members }: Rules,
+  common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
+  random: Random,
+): Move => ({
+  ...common,
+  type: "readIndex",
+  node: nodeId(1 + random.below(members.length)),
+  context: "abcdef".charAt(random.below(6)),
+});
+
+interface Schedule {
+  readonly nodes: readonly NodeState[];
+  readonly flying: readonly { readonly name: string; readonly message: Message }[];
+}
+
+/** Mostly time and messages; null: what was thought of is not possible now. */
+function moveIn(
+  { nodes, flying }: Schedule,
+  common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
+  rules: Rules,
+  random: Random,
+): Move | null {
+  const node = nodes[random.below(nodes.length)];
+  const leader = nodes.find(({ role }) => role === "leader") ?? node;
+  const sent = flying[random.below(Math.min(flying.length, 4))];
+  if (node === undefined || leader === undefined) return null;
+  const other = nodeId(1 + random.below(nodes.length));
+  const { name } = common;
+  const waiting = leader.progress.find(({ state }) => state === "snapshot");
+  if (waiting !== undefined && random.below(8) === 0) {
+    const reject = random.below(2) === 0;
+    return { ...common, type: "reportSnapshot", node: leader.id, of: waiting.id, reject };
+  }
+  const chance = random.below(100);
+  if (chance < 62)
+    return sent === undefined ? null : { ...common, type: "deliver", message: sent.name };
+  if (chance < 66) return sent === undefined ? null : { name, type: "drop", message: sent.name };
+  if (chance < 83) return { ...common, type: "tick", node: node.id };
+  if (chance < 87) return { ...common, type: "propose", node: leader.id };
+  if (chance < 93) {
+    const kinds = ["addVoter", "addVoter", "addLearner", "remove"] as const;
+    const kind = kinds[random.below(kinds.length)] ?? "remove";
+    // Without voters the library panics.
+    const isLastVoter = votersOf(leader, rules).every((id) => id === other);
+    if (isLastVoter && kind !== "addVoter") return null;
+    return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: other } };
+  }
+  if (chance < 96) {
+    const to = index(node.log.base.last + 1 + random.below(4));
+    return mayForget(node, to) ? { name, type: "compact", node: node.id, to } : null;
+  }
+  if (chance < 97)
+    return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
+  if (chance < 98) return { ...common, type: "transferLeader", node: leader.id, to: other };
+  return { ...common, type: "restart", node: node.id, advance: random.below(rules.electionTick) };
+}
+
+/** What a move leads to, by way of the schedule that it is a part of. */
+function after({ nodes, flying }: Schedule, move: Move, rules: Rules): Schedule {
+  const inFlight = flying.map(({ message }) => message);
+  const named = "message" in move ? flying.findIndex(({ name }) => name === move.message) : -1;
+  const own: Move = "message" in move ? { ...move, message: startName(named) } : move;
+  const made = rendered({ name: "", nodes, inFlight }, [own], rules);
+  const next = made.after[0];
+  if (move.type === "duplicate") {
+    const { message } = flying[named] ?? { message: null };
+    const copies = message === null ? [] : [{ name: copyName(move.name), message }];
+    return { nodes, flying: [...flying, ...copies] };
+  }
+  return {
+    nodes: nodes.map((node) => (next?.id === node.id ? next : node)),
+    flying: [
+      ...flying.filter((_, at) => at !== named),
+      ...made.sent.map((message, at) => ({ name: sentName(move.name, at), message })),
+    ],
+  };
+}

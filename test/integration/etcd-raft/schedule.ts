@@ -1,0 +1,255 @@
+/**
+ * What happens to nodes, one move after another, in a form from which moves can be left out: a
+ * message is named for the move that sent it, not numbered, and a move whose message was never sent
+ * is passed over.
+ */
+
+import type { Header, JsonObject, RecordedState } from "../../../checker/conformance/recording.ts";
+import { recordedChange, recordedMessage, recordedState } from "../../../checker/conformance/replay.ts";
+import type { EventKind } from "../../../model/raft/events.ts";
+import type { Change, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
+import type { Input } from "../../../model/raft/inputs.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import { compacted } from "../../../model/raft/membership.ts";
+import { snapshotReport, step } from "../../../model/raft/step.ts";
+
+/** `name` is unique in its schedule; `draws`: the random timeouts, as many as are needed. */
+export type Move = { readonly name: string; readonly hold?: boolean } & (
+  | {
+      readonly type: "proposeChange";
+      readonly node: NodeId;
+      readonly change: Change;
+      readonly draws: readonly number[];
+    }
+  /** Passed over where that is not applied, or forgotten already. */
+  | { readonly type: "compact"; readonly node: NodeId; readonly to: Index }
+  | {
+      readonly type: "reportSnapshot";
+      readonly node: NodeId;
+      readonly of: NodeId;
+      readonly reject: boolean;
+      readonly draws: readonly number[];
+    }
+  | { readonly type: "tick" | "propose"; readonly node: NodeId; readonly draws: readonly number[] }
+  | {
+      readonly type: "transferLeader";
+      readonly node: NodeId;
+      readonly to: NodeId;
+      readonly draws: readonly number[];
+    }
+  | {
+      readonly type: "restart";
+      readonly node: NodeId;
+      readonly advance: number;
+      readonly draws: readonly number[];
+    }
+  | {
+      readonly type: "readIndex";
+      readonly node: NodeId;
+      readonly context: string;
+      readonly draws: readonly number[];
+    }
+  | { readonly type: "deliver"; readonly message: string; readonly draws: readonly number[] }
+  | { readonly type: "drop" | "duplicate"; readonly message: string }
+);
+
+export const sentName = (move: string, position: number): string => `${move}.${position}`;
+/** The message that a duplicate puts in flight. */
+export const copyName = (move: string): string => `${move}.copy`;
+/** A message that is in flight at the start. */
+export const startName = (position: number): string => sentName("start", position);
+
+export interface Start {
+  readonly name: string;
+  readonly nodes: readonly NodeState[];
+  readonly inFlight: readonly Message[];
+}
+
+export interface Rendered {
+  /** As the driver takes them, in order: the trace's header first. */
+  readonly lines: readonly [Header, ...JsonObject[]];
+  /** The moves of the lines after the header; those passed over are not among them. */
+  readonly moves: readonly Move[];
+  /** The model's nodes after each of these; null where the library is to panic. */
+  readonly after: readonly (NodeState | null)[];
+  /** What the last of them sent. */
+  readonly sent: readonly Message[];
+  /** The kinds of log lines that they printed. */
+  readonly printed: ReadonlySet<EventKind>;
+}
+
+interface Sent {
+  readonly id: number;
+  readonly message: Message;
+}
+
+/** Runs the moves through the model, which numbers the messages and counts the draws. */
+export function rendered(start: Start, moves: readonly Move[], rules: Rules): Rendered {
+  const nodes = new Map(start.nodes.map((node) => [node.id, node]));
+  const bag = new Map<string, Sent>();
+  let last = 0;
+  const put = (name: string, message: Message): number => {
+    last += 1;
+    bag.set(name, { id: last, message });
+    return last;
+  };
+  for (const [at, message] of start.inFlight.entries()) put(startName(at), message);
+  const lines: [Header, ...JsonObject[]] = [headerOf(start, rules)];
+  const taken: Move[] = [];
+  const after: (NodeState | null)[] = [];
+  let sent: readonly Message[] = [];
+  const printed = new Set<EventKind>();
+  for (const move of moves) {
+    const found = "message" in move ? bag.get(move.message) : null;
+    if (found === undefined) continue;
+    if (move.type === "compact") {
+      const forgetful = forgetting(nodes.get(move.node), move.to);
+      if (forgetful === null) continue;
+      nodes.set(move.node, forgetful);
+      taken.push(move);
+      after.push(forgetful);
+      lines.push({ action: { type: "compact", node: move.node, index: move.to } });
+      continue;
+    }
+    taken.push(move);
+    if ("message" in move && move.type !== "duplicate") bag.delete(move.message);
+    if (isBagMove(move)) {
+      lines.push({ action: bagAction(move.type, found?.id ?? 0) });
+      if (move.type === "duplicate" && found !== null) put(copyName(move.name), found.message);
+      after.push(null);
+      continue;
+    }
+    const { id, input } = inputOf(move, found, nodes);
+    const node = nodeIn(nodes, id);
+    const { drawn } = step(node, input, rules, move.hold);
+    const draws = drawsOf(move.draws, drawn, rules);
+    const made = step(node, { ...input, draws }, rules, move.hold);
+    nodes.set(id, made.node);
+    sent = made.sent;
+    for (const { kind } of made.events) printed.add(kind);
+    for (const [at, message] of made.sent.entries()) put(sentName(move.name, at), message);
+    lines.push({ action: nodeAction(move, found?.id ?? 0, id, draws) });
+    after.push(made.panic === null ? made.node : null);
+    if (made.panic !== null) break;
+  }
+  return { lines, moves: taken, after, sent, printed };
+}
+
+function nodeIn(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
+  const node = nodes.get(id);
+  if (node === undefined) throw new Error(`a move at node ${id}, which does not exist`);
+  return node;
+}
+
+const drawsOf = (
+  given: readonly number[],
+  count: number,
+  { electionTick }: Rules,
+): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
+
+type BagMove = Extract<Move, { readonly type: "drop" | "duplicate" }>;
+type NodeMove = Exclude<Move, BagMove | { readonly type: "compact" }>;
+
+/** Is it applied, and still in the log? */
+export const mayForget = ({ log, commit, applied = commit }: NodeState, to: Index): boolean =>
+  to > log.base.last && to <= applied;
+
+const forgetting = (node: NodeState | undefined, to: Index): NodeState | null =>
+  node !== undefined && mayForget(node, to) ? { ...node, log: compacted(node.log, to) } : null;
+
+const isBagMove = (move: Move): move is BagMove =>
+  move.type === "drop" || move.type === "duplicate";
+
+function inputOf(
+  move: NodeMove,
+  found: Sent | null,
+  nodes: ReadonlyMap<NodeId, NodeState>,
+): { readonly id: NodeId; readonly input: Input } {
+  const { draws } = move;
+  switch (move.type) {
+    case "tick":
+      return { id: move.node, input: { kind: "tick", fires: false, draws } };
+    case "propose":
+      return { id: move.node, input: { kind: "propose", draws } };
+    case "proposeChange":
+      return { id: move.node, input: { kind: "propose", change: move.change, draws } };
+    case "reportSnapshot": {
+      const message = snapshotReport(nodeIn(nodes, move.node), move.of, move.reject);
+      return { id: move.node, input: { kind: "deliver", message, draws } };
+    }
+    case "transferLeader":
+      return { id: move.node, input: { kind: "transferLeader", to: move.to, draws } };
+    case "restart":
+      return { id: move.node, input: { kind: "restart", advance: move.advance, draws } };
+    case "readIndex":
+      return { id: move.node, input: { kind: "readIndex", context: move.context, draws } };
+    case "deliver":
+      if (found === null) throw new Error("a delivery without its message");
+      return { id: found.message.to, input: { kind: "deliver", message: found.message, draws } };
+  }
+}
+
+const bagAction = (type: "drop" | "duplicate", id: number): JsonObject =>
+  type === "drop" ? { type, msgIds: [id] } : { type, msgId: id };
+
+function nodeAction(
+  move: NodeMove,
+  msgId: number,
+  node: number,
+  draws: readonly number[],
+): JsonObject {
+  const action = heldAction(move, msgId, node, draws);
+  return move.hold === true ? { ...action, hold: true } : action;
+}
+
+function heldAction(
+  move: NodeMove,
+  msgId: number,
+  node: number,
+  draws: readonly number[],
+): JsonObject {
+  const { type } = move;
+  switch (type) {
+    case "proposeChange":
+      return { type, node, change: recordedChange(move.change), draws };
+    case "reportSnapshot":
+      return { type, node, of: move.of, reject: move.reject, draws };
+    case "tick":
+    case "propose":
+      return { type, node, draws };
+    case "transferLeader":
+      return { type, node, to: move.to, draws };
+    case "restart":
+      return { type, node, advance: move.advance, draws };
+    case "readIndex":
+      return { type, node, context: move.context, draws };
+    case "deliver":
+      return { type, node, msgId, draws };
+  }
+}
+
+function headerOf({ name, nodes, inFlight }: Start, rules: Rules): Header {
+  return {
+    raft: "3.4.23",
+    trace: name,
+    config: {
+      ids: rules.members,
+      electionTick: rules.electionTick,
+      heartbeatTick: rules.heartbeatTick,
+      checkQuorum: rules.checkQuorum,
+      preVote: rules.preVote,
+      maxInflight: rules.maxInflight,
+      maxSizePerMsg: rules.oneEntryPerAppend ? 0 : null,
+      ...(rules.readOnly && { readOnly: rules.readOnly }),
+    },
+    initial: nodes.map((node) => ({
+      ...(recordedState(node, "3.4.23", rules) as RecordedState),
+      id: node.id,
+    })),
+    inFlight: inFlight.map(
+      (message, at) =>
+        recordedMessage(message, at + 1, rules) as NonNullable<Header["inFlight"]>[number],
+    ),
+  };
+}

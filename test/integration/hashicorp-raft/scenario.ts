@@ -1,0 +1,23 @@
+import type { ScenarioFile } from "../../../traces/schema/documents.ts";
+
+const log = [{ term: 7, last: 20 }];
+
+/** mn-1 was away, and comes back so many terms ahead. */
+export const returning = (termsAhead: number): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  name: "returning",
+  extends: "rejoin",
+  cluster: [
+    { name: "mn-0", term: 7, log, commit: 20 },
+    { name: "sn-2", role: "leader", term: 7, log, commit: 20 },
+    {
+      name: "mn-1",
+      condition: "restarted",
+      term: 7 + termsAhead,
+      vote: "mn-1",
+      log: [{ term: 7, last: 10 }],
+      commit: 10,
+    },
+  ],
+});

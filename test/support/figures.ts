@@ -1,0 +1,113 @@
+/** Results of long searches, stored in test/golden. `npm run figures` computes them again. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { incidentVariants } from "../../checker/commands/compare.ts";
+import { variants } from "../../model/cluster/variants.ts";
+import type { Comparison } from "../../traces/schema/documents.ts";
+import { readDocument } from "../../traces/schema/read.ts";
+import { quorate } from "../checker/commands/in-process.ts";
+import { writeReductions } from "../checker/searches/reductions-figure.ts";
+
+export const root = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
+const golden = (name: string): string => join(root, "test", "golden", `${name}.json`);
+
+/** All but the options of 3.5 and 3.6, whose answers are those of the same options in 3.4. */
+const promptVariants = variants
+  .map(({ name }) => name)
+  .filter((name) => !/^etcd-3\.[56]./.test(name));
+
+export interface Figure {
+  readonly name: string;
+  /** What `quorate compare` is asked. */
+  readonly args: readonly string[];
+}
+
+export const figures: readonly Figure[] = [
+  { name: "prompt", args: [...promptVariants, "--network", "sync"] },
+  {
+    name: "incident",
+    args: [...incidentVariants, "--network", "sync", "--delay", "0", "--max-states", "80000000"],
+  },
+  {
+    name: "regimes",
+    args: [
+      ...incidentVariants,
+      "--delay",
+      "0,1,2",
+      "--order",
+      "fifo,any",
+      "--loss",
+      "0,1,2",
+      "--max-states",
+      "4000000",
+    ],
+  },
+  {
+    name: "partition",
+    args: [
+      ...incidentVariants,
+      "--scenario",
+      "partition",
+      "--network",
+      "sync",
+      "--delay",
+      "0",
+      "--max-states",
+      "6000000",
+    ],
+  },
+  {
+    name: "partition-prevote",
+    args: [
+      "etcd-3.4+prevote",
+      "--scenario",
+      "partition",
+      "--delay",
+      "0,1,2",
+      "--order",
+      "fifo,any",
+      "--loss",
+      "0,1,2",
+      "--max-states",
+      "4000000",
+    ],
+  },
+  {
+    name: "election-ticks",
+    args: ["etcd-3.1.4", "etcd-3.4+prevote", "--network", "sync", "--election-tick", "3..10"],
+  },
+];
+
+/** Without times, the same question gives the same document. */
+export const computed = async ({ name, args }: Figure): Promise<Comparison> =>
+  read(await answer(["compare", ...args, "--format", "json", "--quiet"]), name);
+
+/** Exit code 3 says that a search was cut, which some tables show. */
+async function answer(args: readonly string[]): Promise<string> {
+  const { code, out, err } = await quorate(...args);
+  if (code !== 0 && code !== 3) throw new Error(`${args.join(" ")}: exit code ${code}\n${err}`);
+  return out;
+}
+
+export const stored = (name: string): Comparison => read(readFileSync(golden(name), "utf8"), name);
+
+function read(text: string, name: string): Comparison {
+  const found = readDocument("quorate-comparison", text);
+  if (!found.ok) throw new Error(`${name}: ${found.error}`);
+  const { format, version, rows } = found.value;
+  return { format, version, rows };
+}
+
+async function main(names: readonly string[]): Promise<void> {
+  const wanted = names.length === 0 ? figures : figures.filter(({ name }) => names.includes(name));
+  for (const figure of wanted) {
+    process.stderr.write(`${figure.name} …\n`);
+    writeFileSync(golden(figure.name), `${JSON.stringify(await computed(figure), null, 1)}\n`);
+  }
+  if (names.length === 0 || names.includes("reductions")) await writeReductions();
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await main(process.argv.slice(2));

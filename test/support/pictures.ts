@@ -1,0 +1,25 @@
+/** Regenerates the README's screenshots in traces/examples. Run `npm run pictures`; it needs Chromium. */
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+
+import { root } from "./figures.ts";
+import { closeBrowser, opened } from "../traces/viewer/browser.ts";
+import { generateIncidentReport } from "../traces/viewer/report.ts";
+
+const report = generateIncidentReport();
+const pictures = [
+  { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
+  { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },
+];
+try {
+  for (const { file, html, selector, width } of pictures) {
+    assert.ok(html !== undefined, `the report has no page for ${file}`);
+    const { page } = await opened(html, { width, height: 860 });
+    const path = join(root, "traces", "examples", file);
+    await page.locator(selector).screenshot({ path });
+    console.log(path);
+  }
+} finally {
+  await closeBrowser();
+}

@@ -1,0 +1,44 @@
+/** Answers that would lose data or hide an outage if they were wrong. The logs are from real servers. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
+
+/** Explains a sample archive, optionally from the logs of some members only. */
+async function explainSample(name: string, only?: readonly string[]) {
+  const read = await readHistory([
+    fileURLToPath(new URL(`samples/${name}.tar.gz`, import.meta.url)),
+  ]);
+  assert.ok(read.ok);
+  const members = read.value.members.filter((member) => only?.includes(member.name) ?? true);
+  return explain({ ...read.value, members }, { ask: null }).answer;
+}
+
+test("peers.json lists all five servers of a grown cluster, or is withheld, for every subset of logs", async () => {
+  // server-1 was down while the cluster grew from three servers, and it started last.
+  const servers = [1, 2, 3, 4, 5].map((n) => `server-${n}`);
+  for (let mask = 1; mask < 32; mask += 1) {
+    const subset = servers.filter((_, i) => (mask >> i) & 1);
+    const { actions } = await explainSample("grown-cluster", subset);
+    const json = /\[.*\]/.exec(
+      actions.find(({ kind }) => kind === "recoverPeers")?.message ?? "",
+    )?.[0];
+    if (json === undefined && subset.length < 5) continue;
+    const peers = JSON.parse(json ?? "[]") as { id: string }[];
+    assert.deepEqual(
+      peers.map(({ id }) => id),
+      subset.length >= 3 ? servers : [],
+      subset.join(),
+    );
+  }
+});
+
+test("a killed leader does not lead", async () => {
+  const { leader, cause, actions } = await explainSample("two-killed");
+  assert.equal(leader.state, "none");
+  assert.deepEqual(cause.members, ["a", "b"]);
+  assert.ok(actions.some(({ kind }) => kind === "startPeers"));
+});

@@ -1,0 +1,211 @@
+/** Forms that no list has: what shippers, mails, tables, terminals and other languages make of a log. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { zipSync, gzipSync, strToU8 } from "fflate";
+
+import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
+import type { History } from "../../../traces/logs/history/history.ts";
+import { whenDeep } from "../../support/deep.ts";
+
+const id = "a1b2c3d4e5f60718";
+const peer = "9c64fba479c5e94";
+const said = [
+  `${id} became follower at term 7`,
+  `${id} [logterm: 7, index: 90, vote: 0] cast MsgVote for ${peer} [logterm: 7, index: 90] at term 8`,
+  `raft.node: ${id} elected leader ${peer} at term 8`,
+];
+const lost = "lost TCP streaming connection with remote peer";
+
+/** As etcd 3.5 writes them. */
+const objects: readonly Readonly<Record<string, string>>[] = [
+  {
+    level: "warn",
+    ts: "2024-05-06T10:00:00.200Z",
+    caller: "rafthttp/stream.go:421",
+    msg: lost,
+    "remote-peer-id": peer,
+  },
+  ...said.map((msg) => ({
+    level: "info",
+    ts: "2024-05-06T10:00:01.600Z",
+    logger: "raft",
+    caller: "etcdserver/zap_raft.go:77",
+    msg,
+  })),
+];
+const zap = objects.map((object) => JSON.stringify(object));
+const capnslog = [
+  `2024-05-06 10:00:00.200000 W | rafthttp: lost the TCP streaming connection with peer ${peer} (stream Message reader)`,
+  ...said.map((text) => `2024-05-06 10:00:01.600000 I | raft: ${text}`),
+];
+const quoted = (text: string): string => JSON.stringify(text);
+
+async function historyOf(
+  pieces: readonly (string | Uint8Array)[],
+  name = "x.txt",
+): Promise<History> {
+  const read = await readLogs([{ name, pieces }]);
+  assert.ok(read.ok, read.ok ? "" : read.error);
+  return read.value;
+}
+
+function assertSame(history: History, form: string): void {
+  const [member, ...others] = history.members;
+  assert.equal(others.length, 0, `${form}: ${others.map(({ name }) => name).join()}`);
+  assert.equal(member?.id, id, form);
+  const kinds = member.raft.map((line) => line.said.kind);
+  assert.deepEqual(kinds, ["becameFollower", "castVote", "electedLeader"], form);
+  const events = member.server.map(({ event }) =>
+    "peer" in event ? [event.kind, event.peer] : [event.kind],
+  );
+  assert.deepEqual(events, [["streamLost", peer]], form);
+  const stamp = member.raft[0]?.stamp;
+  assert.equal(new Date(stamp?.ms ?? 0).toISOString().slice(5, 19), "05-06T10:00:01", form);
+}
+
+const forms: Readonly<Record<string, string>> = {
+  "Loki's command": zap
+    .map((line) => `2024-05-06T10:00:02Z {namespace="kube-system", pod="etcd-m1"} ${line}`)
+    .join("\n"),
+  "Loki's answer, one line": JSON.stringify({
+    status: "success",
+    data: {
+      result: [
+        { stream: { pod: "etcd-m1" }, values: zap.map((line) => ["1714989602600000000", line]) },
+      ],
+    },
+  }),
+  "a table of a cloud's console": `timestamp,message\n${zap.map((line) => `1714989602600,"${line.replaceAll('"', '""')}"`).join("\n")}`,
+  "Splunk's export": zap
+    .map((_raw) => JSON.stringify({ preview: false, result: { host: "m1", _raw } }))
+    .join("\n"),
+  "Fluent Bit's own output": zap
+    .map((line) => `[0] kube.x: [1714989602.6, {"log"=>${quoted(line)}, "stream"=>"stderr"}]`)
+    .join("\n"),
+  "printed by jq": objects.map((object) => JSON.stringify(object, null, 2)).join("\n"),
+  "one array": JSON.stringify(objects, null, 4),
+  "copied out of a page": zap
+    .map((line) => `<td>${line.replaceAll('"', "&quot;")}</td>`)
+    .join("\n"),
+  "quotes of a word processor": zap.map((line) => line.replaceAll(/"([^"]*)"/g, "“$1”")).join("\n"),
+  "a Markdown table": zap.map((line, at) => `| ${at + 1} | m1 | ${line} |`).join("\n"),
+  "Ansible's list": `"stdout_lines": [\n${zap.map((line) => `        ${quoted(line)},`).join("\n")}\n]`,
+  "syslog as RFC 5424 has it": zap
+    .map((line) => `<14>1 2024-05-06T10:00:02Z m1 etcd 4711 - - ${line}`)
+    .join("\n"),
+  "keys of an unknown shipper": objects
+    .map(({ msg, ts, ...rest }) => JSON.stringify({ ...rest, body_txt: msg, "@timestamp": ts }))
+    .join("\n"),
+  "a narrow terminal": zap.map((line) => line.replaceAll(/(.{72})/g, "$1\n")).join("\n"),
+  "a mail's lines": capnslog.map((line) => `> ${line.replace(/(.{20,74}) /, "$1\n> ")}`).join("\n"),
+  logfmt: objects
+    .map((object) =>
+      Object.entries(object)
+        .map(([key, value]) => `${key}=${quoted(value)}`)
+        .join(" "),
+    )
+    .join("\n"),
+  "a console of zap": objects
+    .map(
+      ({ level, ts, caller, msg, ...rest }) =>
+        `${ts}\t${level}\t${caller}\t${msg}${rest["logger"] === undefined ? `\t${JSON.stringify(rest)}` : ""}`,
+    )
+    .join("\n"),
+  "a script's own prefix": capnslog.map((line, at) => `[node m1] #${at} >> ${line}`).join("\n"),
+};
+for (const [language, month] of Object.entries({
+  ja: "5月",
+  de: "Mai",
+  pl: "maj",
+  pt: "mai",
+  tr: "May",
+  cs: "kvě",
+  fr: "mai",
+})) {
+  const journal = capnslog
+    .map((line) => line.replace(/^.*? \| \w+: /, ""))
+    .map((text, at) => `${month} 06 10:00:0${at === 0 ? 0 : 1} m1 etcd[4711]: ${text}`);
+  Object.assign(forms, { [`the journal in ${language}`]: journal.join("\n") });
+}
+
+test("etcd's words are found in forms that nobody listed", async () => {
+  for (const [form, text] of Object.entries(forms))
+    assertSame(await historyOf([`${text}\n`]), form);
+});
+
+test("of many raft groups in one file one is told, and the others are named", async () => {
+  const line = (channel: string, text: string): string =>
+    `2024-05-06 10:00:01.600 UTC [orderer.consensus.etcdraft] Step -> INFO 02c ${text} channel=${channel} node=1`;
+  const lines = [
+    line("sales", "1 became leader at term 3"),
+    line("system", "1 became follower at term 2"),
+    line("system", "raft.node: 1 elected leader 2 at term 2"),
+  ];
+  const { members, sources } = await historyOf([lines.join("\n")]);
+  assert.deepEqual(
+    members[0]?.raft.map(({ said: { kind } }) => kind),
+    ["becameFollower", "electedLeader"],
+  );
+  assert.match(sources[0]?.warnings.join() ?? "", /group system; for another \(sales\)/);
+});
+
+test("voters are read in decimal, and in hexadecimal as 3.7 writes them", async () => {
+  for (const voters of ["11651590505119483672 704338053214002836", `${id} ${peer}`]) {
+    const { clusterSize, members } = await historyOf([
+      `${id} switched to configuration voters=(${voters})\n${id} became candidate at term 7`,
+    ]);
+    assert.equal(clusterSize, 2);
+    const [line] = members[0]?.raft ?? [];
+    assert.deepEqual(line?.said.kind === "switchedConfiguration" && line.said.fields.voters, [
+      id,
+      peer,
+    ]);
+  }
+});
+
+test("a file of Windows' shell is UTF-16, and may come in any pieces", async () => {
+  const bytes = new Uint8Array(Buffer.from(`\uFEFF${zap.join("\r\n")}\r\n`, "utf16le"));
+  assertSame(await historyOf([bytes.subarray(0, 701), bytes.subarray(701)]), "UTF-16");
+});
+
+/** A tar of one file: its head and its blocks. */
+function tarOf(name: string, text: Uint8Array): Uint8Array {
+  const blocks = new Uint8Array(512 + Math.ceil(text.length / 512) * 512 + 1024);
+  const put = (at: number, field: string): void => blocks.set(strToU8(field), at);
+  put(0, name);
+  put(124, `${text.length.toString(8).padStart(11, "0")} `);
+  put(156, "0");
+  put(257, "ustar\u000000");
+  blocks.set(text, 512);
+  return blocks;
+}
+
+test("a log is found in an archive in an archive, and its pod gives it a name", async () => {
+  const place = "pods/kube-system_etcd-m1_0f1e2d3c-0000-1111-2222-333344445555/etcd";
+  const [first = "", ...rest] = zap;
+  const inner = tarOf(`${place}/0.log`, strToU8(`${rest.join("\n")}\n`));
+  const older = gzipSync(strToU8(`${first}\n`));
+  const bundle = zipSync({
+    "a/readme.txt": strToU8("Nothing of etcd.\n"),
+    "a/logs.tgz": gzipSync(inner),
+    [`a/${place}/0.log.20240506-100000.gz`]: older,
+    "a/db": new Uint8Array(4000),
+  });
+  const history = await historyOf([bundle], "bundle.zip");
+  assertSame(history, "a bundle");
+  assert.equal(history.members[0]?.name, "etcd-m1");
+  assert.equal(history.sources.length, 2);
+});
+
+test(
+  "an archive that unpacks beyond all measure is left, and said to be",
+  { skip: whenDeep },
+  async () => {
+    const piece = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
+    const pieces = Array.from({ length: 70 }, () => piece);
+    const read = await readLogs([{ name: "bomb.gz", pieces }]);
+    assert.match(read.ok ? "" : read.error, /unpacks to over/);
+  },
+);

@@ -1,0 +1,29 @@
+/** Generates HTML reports through the command line, as a user would. */
+
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** Runs `quorate incident` and returns the content of each file that it wrote, by file name. */
+export function generateIncidentReport(): Readonly<Record<string, string>> {
+  const cli = fileURLToPath(new URL("../../../checker/cli.ts", import.meta.url));
+  const folder = mkdtempSync(join(tmpdir(), "quorate-report-"));
+  try {
+    execFileSync(process.execPath, [
+      "--import",
+      "tsx",
+      cli,
+      "incident",
+      "--quiet",
+      "--out",
+      folder,
+    ]);
+    return Object.fromEntries(
+      readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]),
+    );
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}

@@ -1,0 +1,99 @@
+/** The losses and gains of a leader, each in a sentence, while the log is still being written. */
+
+import type { MemberName, Stamp } from "../history/history.ts";
+import type { KeptLine } from "../ingest/log-file.ts";
+import { namesOf, sharesOf } from "../ingest/members.ts";
+import { timeOfDay } from "../history/timestamps.ts";
+import { duration, listed } from "../../timeline/narrate.ts";
+
+export interface LeaderNews {
+  /** Takes the next line; null: its member neither lost nor gained a leader by it. */
+  readonly take: (line: KeptLine, before: readonly KeptLine[]) => string | null;
+  /** Who leads, after the lines so far; null: no line shows it. */
+  readonly now: () => string | null;
+}
+
+/** What a member's lines have shown of its leader. */
+interface Known {
+  readonly lead: string | null;
+  readonly term: number;
+  /** When it lost its leader; null: it has one, or the line had no time. */
+  readonly lostAt: Stamp | null;
+}
+
+/** `given`: names from the user. */
+export function leaderNews(given: readonly MemberName[]): LeaderNews {
+  const members = new Map<string, Known>();
+  const { nameOf, learnFrom } = naming(given);
+  const lose = (id: string, stamp: Stamp | null): void => {
+    const { term = 0, lostAt = null } = members.get(id) ?? {};
+    members.set(id, { lead: null, term, lostAt: lostAt ?? stamp });
+  };
+  const take = ({ said, stamp }: KeptLine): string | null => {
+    switch (said?.kind) {
+      case "electedLeader":
+      case "changedLeader": {
+        const { node, lead, term } = said.fields;
+        const later = timeBetween(members.get(node)?.lostAt ?? null, stamp);
+        members.set(node, { lead, term, lostAt: null });
+        const what = lead === node ? "leads" : `follows ${nameOf(lead)}`;
+        return `${nameOf(node)} ${what} (term ${term})${later === null ? "" : `, ${later} later`}.`;
+      }
+      case "lostLeader":
+      case "forgotLeader": {
+        const { node, lead } = said.fields;
+        lose(node, stamp);
+        return lead === node
+          ? `${nameOf(node)} no longer leads.`
+          : `${nameOf(node)} has lost its leader, ${nameOf(lead)}.`;
+      }
+      case "newRaft":
+        lose(said.fields.node, stamp);
+        return `${nameOf(said.fields.node)} has started, and has no leader yet.`;
+      default:
+        return null;
+    }
+  };
+  return {
+    take: (line, before) => {
+      learnFrom(before);
+      const message = take(line);
+      const time = timeOfDay(line.stamp);
+      return message === null || time === null ? message : `${time}  ${message}`;
+    },
+    now: () => {
+      // A killed leader logs nothing, so a member that lost it since then casts doubt on it.
+      const all = [...members.values()];
+      const isLost = (term: number): boolean =>
+        all.some((known) => known.lead === null && known.term >= term);
+      const led = all.filter(({ lead, term }) => lead !== null && !isLost(term));
+      const leaderless = [...members]
+        .filter(([, { lead }]) => lead === null)
+        .map(([id]) => nameOf(id));
+      const [newest] = led.toSorted((one, other) => other.term - one.term);
+      if (newest?.lead != null) return `${nameOf(newest.lead)} leads (term ${newest.term}).`;
+      const verb = leaderless.length === 1 ? "has" : "have";
+      return members.size === 0 ? null : `${listed(leaderless)} ${verb} no leader.`;
+    },
+  };
+}
+
+/** A name may come with a later line, but not every line is worth a search through all before it. */
+function naming(given: readonly MemberName[]) {
+  let lines: readonly KeptLine[] = [];
+  let names: ReadonlyMap<string, string> = new Map();
+  let searched = 0;
+  const nameOf = (id: string): string => {
+    if (!names.has(id) && lines.length >= 2 * searched) {
+      names = namesOf(sharesOf([{ drafts: lines, etcds: 1 }]).shares, given);
+      searched = lines.length;
+    }
+    return names.get(id) ?? id;
+  };
+  return { nameOf, learnFrom: (before: readonly KeptLine[]) => (lines = before) };
+}
+
+function timeBetween(from: Stamp | null, to: Stamp | null): string | null {
+  if (from === null || to === null || from.basis !== to.basis) return null;
+  return to.ms > from.ms ? duration(to.ms - from.ms) : null;
+}

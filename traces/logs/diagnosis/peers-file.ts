@@ -1,0 +1,95 @@
+/**
+ * Builds the `peers.json` recovery file for Consul, Nomad and Vault.
+ *
+ * The file overrides the Raft configuration. If it lists too few servers, stale servers can form a
+ * quorum and discard committed entries, so no list is given unless the logs establish it.
+ */
+
+import { isAddress } from "../hashicorp/identity.ts";
+import type { History, Member, ServerEvent } from "../history/history.ts";
+import { quorumOf } from "../ingest/members.ts";
+
+export type PeersFile =
+  | {
+      readonly established: true;
+      /** The file's content. No string in it contains a space, so line wrapping cannot split one. */
+      readonly json: string;
+      /** The log index of the configuration that the list is taken from. */
+      readonly index: number;
+      /** Listed servers whose address is a placeholder, because no log shows it. */
+      readonly withoutAddress: readonly string[];
+      /** Servers that only older configurations contain. */
+      readonly omitted: readonly string[];
+    }
+  | { readonly established: false; readonly problem: string };
+
+type Configuration = Extract<ServerEvent, { readonly kind: "configured" }>;
+
+/**
+ * Returns the configuration with the highest index, with each server's current address.
+ *
+ * A majority of its voters must have logged their current configuration. Membership changes one
+ * server at a time, so any later committed configuration would be stored on one of them.
+ */
+export function buildPeersFile(
+  history: History,
+  formatNames: (ids: readonly string[]) => string,
+): PeersFile {
+  const refuse = (problem: string): PeersFile => ({ established: false, problem });
+  const stored = new Map<string, Configuration>();
+  for (const member of history.members) {
+    const configuration = findCurrentConfiguration(member);
+    if (configuration === null || configuration.servers.length === 0)
+      return refuse(
+        `the log of ${formatNames([member.id])} does not show its current configuration`,
+      );
+    stored.set(member.id, configuration);
+  }
+  const [latest, ...older] = [...stored.values()].toSorted((a, b) => b.index - a.index);
+  if (latest === undefined) return refuse("no log shows a configuration");
+  const { index, servers } = latest;
+  if (
+    older.some((other) => other.index === index && membershipKey(other) !== membershipKey(latest))
+  )
+    return refuse(`the logs disagree about the configuration at index ${index}`);
+
+  const listed = servers.map(({ id }) => id);
+  const unlisted = [...stored.keys()].filter((id) => !listed.includes(id));
+  if (unlisted.length > 0)
+    return refuse(`the latest configuration (index ${index}) lacks ${formatNames(unlisted)}`);
+  const voters = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
+  const withoutLog = voters.filter((id) => !stored.has(id));
+  if (voters.length - withoutLog.length < quorumOf(voters.length))
+    return refuse(`${formatNames(withoutLog)} may have a later configuration`);
+
+  const withoutAddress = listed.filter((id) => !isAddress(stored.get(id)?.own ?? ""));
+  // Raft protocol 2 identifies servers by address, and its file is a plain list of addresses.
+  const isProtocol2 = servers.every(({ raftId }) => isAddress(raftId));
+  const entries = servers.map(({ id, raftId, isVoter }) => {
+    const address = withoutAddress.includes(id) ? `NEW-ADDRESS-OF-${raftId}` : stored.get(id)?.own;
+    return JSON.stringify(isProtocol2 ? address : { id: raftId, address, non_voter: !isVoter });
+  });
+  const formerIds = new Set(older.flatMap((other) => other.servers.map(({ id }) => id)));
+  const omitted = [...formerIds].filter((id) => !listed.includes(id));
+  return { established: true, json: `[${entries.join(", ")}]`, index, withoutAddress, omitted };
+}
+
+/** Returns the configuration logged at the last start, or null if a leader may have changed it since. */
+function findCurrentConfiguration({ server, raft }: Member): Configuration | null {
+  const start = server.findLast(({ event }) => event.kind === "configured");
+  if (start?.event.kind !== "configured") return null;
+  const hadLeader = raft.some(
+    ({ order, said }) => order > start.order && leaderLines.has(said.kind),
+  );
+  return hadLeader ? null : start.event;
+}
+
+/** Recovery is advised only without a leader, so a follower that had one has logged its loss. */
+const leaderLines = new Set(["becameLeader", "lostLeader"]);
+
+function membershipKey({ servers }: Configuration): string {
+  return servers
+    .map(({ raftId, isVoter }) => `${raftId} ${isVoter}`)
+    .toSorted()
+    .join();
+}

@@ -1,0 +1,92 @@
+/** Reads that may have returned old data, by what they leave in logs. */
+
+import type { History, Line, Member, RaftLine } from "../history/history.ts";
+import { timeOfDay } from "../history/timestamps.ts";
+import type { Evidence, OldReads } from "../../schema/explanation.ts";
+
+/**
+ * The first and the first mended patch of each version in which a server asks its leader again for a read
+ * with the same id (etcd#20418). A late answer may then let a deposed leader answer a later read.
+ */
+const affected: Readonly<Record<string, readonly [first: number, mended: number]>> = {
+  "3.4": [20, 42],
+  "3.5": [0, 28],
+  "3.6": [0, 9],
+};
+
+/** The patch that mends this version; null: it is not affected, or not known to the patch. */
+function mendedIn({ version, versionFrom }: Member): string | null {
+  const [, minor = "", patch] = /^v?(3\.\d+)\.(\d+)$/.exec(version ?? "") ?? [];
+  const [first, mended] = affected[minor] ?? [0, 0];
+  const isAffected = versionFrom !== "wording" && Number(patch) >= first && Number(patch) < mended;
+  return isAffected ? `${minor}.${mended}` : null;
+}
+
+/** A server gives up a read after that time (`ReqTimeout`). */
+const patienceMs = 7000;
+
+/**
+ * The fingerprint: a follower asks its leader again for a read, and soon another member leads. It proves
+ * nothing: most such reads are answered well, or fail. null: no log has it.
+ */
+export function oldReadsOf({ members }: History): OldReads | null {
+  const found = members.flatMap((member) => {
+    const mended = mendedIn(member);
+    const lines = mended === null ? null : repeatedBeforeChange(member);
+    return lines === null ? [] : [{ member, mended, ...lines }];
+  });
+  const msOf = ({ changed }: RepeatedRead): number => changed.stamp?.ms ?? 0;
+  const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
+  if (first === undefined) return null;
+  const { member, mended, repeated, changed } = first;
+  const evidence = (message: string, { place }: Line): Evidence => ({
+    message,
+    member: member.name,
+    ...place,
+  });
+  const time = timeOfDay(changed.stamp);
+  const at = time === null ? "" : ` at ${time}`;
+  const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
+  return {
+    message: `A linearizable read may have returned old data${at} (${versions}).`,
+    evidence: [
+      evidence(`${member.name} asked its leader again for a read`, repeated),
+      evidence("then another member led", changed),
+    ],
+  };
+}
+
+interface RepeatedRead {
+  readonly repeated: Line;
+  /** Then another member leads. */
+  readonly changed: Line;
+}
+
+function repeatedBeforeChange({ id, raft, server }: Member): RepeatedRead | null {
+  const repeats = server.filter(({ text }) =>
+    text.startsWith("waiting for ReadIndex response took too long"),
+  );
+  let lead: string | null = null;
+  for (const line of raft) {
+    const next = leaderIn(line);
+    if (next === null) continue;
+    const isOther = lead !== null && lead !== id && next !== lead;
+    const repeated = isOther ? repeats.findLast((one) => isSoonAfter(one, line)) : undefined;
+    if (repeated !== undefined) return { repeated, changed: line };
+    lead = next;
+  }
+  return null;
+}
+
+const leaderIn = ({ said }: RaftLine): string | null =>
+  said.kind === "electedLeader" || said.kind === "changedLeader" ? said.fields.lead : null;
+
+function isSoonAfter(one: Line, other: Line): boolean {
+  const isSame = one.process === other.process && one.order < other.order;
+  return (
+    isSame &&
+    one.stamp !== null &&
+    other.stamp !== null &&
+    other.stamp.ms - one.stamp.ms <= patienceMs
+  );
+}

@@ -1,0 +1,147 @@
+/** Errors with which a member ends, does not start, or refuses a change, in etcd's own words. */
+
+import type { Failure } from "../history/history.ts";
+
+/**
+ * Failures in etcd's own words, in any line. Sources: server.go, corrupt.go, cluster.go, config.go, wal.go,
+ * snapshotter.go; bbolt's db.go.
+ */
+const failures: readonly (readonly [Failure, readonly string[]])[] = [
+  [
+    "logLost",
+    [
+      String.raw`(?:tocommit\(\d+\)|state\.commit \d+) is out`,
+      "has already been bootstrapped",
+      // Somebody deleted or unmounted the directory of a running member.
+      "failed to purge .*no such file or directory",
+      "wal: file not found",
+    ],
+  ],
+  [
+    "removed",
+    [
+      "member has been (?:permanently )?removed",
+      "data-dir used by this member must be removed",
+      "(?:since|because) it was removed",
+    ],
+  ],
+  [
+    "initialCluster",
+    [
+      "error validating peerURLs",
+      "member count is unequal",
+      "unmatched member while checking PeerURLs",
+      "couldn't find local name",
+      "--initial-cluster (?:has|must include)",
+      "has different advertised URLs",
+      "(?:not match in|missing from) --initial-advertise-peer-urls",
+      "discovery token .*was (?:already )?used",
+      "registered with discovery",
+      "member with duplicated name",
+      "forgot to set --initial-cluster",
+      // Of k3s.
+      "not a member of the etcd cluster",
+    ],
+  ],
+  [
+    "noSpace",
+    [
+      "database space exceeded",
+      "exceeded backend quota",
+      "etcdserver: no space",
+      'alarm"?:? ?"?NOSPACE',
+      "no space left on device",
+    ],
+  ],
+  [
+    "corrupt",
+    [
+      "found data inconsistency",
+      "data corruption detected",
+      "different hash values",
+      "compaction hash mismatch",
+      "mismatched hashes",
+      "hashes must match",
+      String.raw`hash \d+ != \w+'s hash`,
+      "expected hash ",
+      "alarm:? ?CORRUPT",
+      "corrupt cluster",
+      "crc mismatch",
+      "cannot be repaired",
+      "read wal error",
+      "(?:found|due to) hash mismatch",
+      "max entry size limit exceeded",
+      "checksum (?:mismatch|error)",
+      // Consul and Nomad, of their log of raft.
+      "^log not found$",
+      "invalid (?:database|freelist page|page (?:type|allocation))",
+      String.raw`bbolt\.\(\*DB\)\.page\(|\bwal\.\(\*decoder\)\.`,
+      "freepages: ",
+      String.raw`page \d+(?: already freed|: multiple references)`,
+      "Page expected to be",
+      "unexpected fault address",
+      "(?:failed to|cannot) find rev(?:ision pair)?",
+      "unexpected smaller revision",
+      String.raw`(?:cannot|failed to) unmarshal (?:event|.?mvccpb)`,
+      String.raw`proto: \w+: (?:illegal|wiretype)`,
+      "does not match with snapshot",
+      "failed to find database snapshot file",
+      "database snapshot file path error",
+      String.raw`failed to find \S+\.snap\.db`,
+    ],
+  ],
+  [
+    "changeRefused",
+    [
+      "rejecting (?:member (?:add|remove|promote)|promote |remove )",
+      "[Rr]eject (?:add|remove|promote) member",
+      "can only promote a learner",
+      "too many learner",
+      "rpc not supported for learner",
+      "etcd is waiting to join the cluster",
+      "etcdserver: unhealthy cluster",
+    ],
+  ],
+  [
+    "stopped",
+    [
+      "bind: (?:address already in use|cannot assign requested address)",
+      "address family not supported",
+      "could not retrieve cluster information",
+      "cluster cannot be downgraded",
+      "invalid downgrade",
+      "cannot access data directory",
+      "if this node was removed from the cluster",
+      "flocked by another process",
+      "another etcd process is using",
+      "failed to join discovery cluster",
+      "runtime: out of memory",
+      "too many open files",
+      "file already locked",
+      "(?:error verifying|failed to verify) flags",
+      "running cluster version.* is (?:higher|lower) than",
+      "version compatibility",
+      "ignored by peer",
+      "server version incompatib",
+      "request version incompatib",
+      "remote member is not compatible",
+      "failed to allocate space when creating",
+      "input/output error",
+      "read-only file system",
+      "structure needs cleaning",
+      "stale (?:NFS )?file handle",
+      "zero endpoints currently available",
+    ],
+  ],
+];
+
+const failurePatterns = failures.map(
+  ([failure, phrases]) => [failure, new RegExp(phrases.join("|"))] as const,
+);
+const anyFailure = new RegExp(failures.flatMap(([, phrases]) => phrases).join("|"));
+
+/** null: the text is about something else. */
+export const failureIn = (text: string): Failure | null =>
+  anyFailure.test(text)
+    ? (failurePatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null)
+    : null;

@@ -1,0 +1,242 @@
+/** Templates of log lines: text with typed fields, which print a line and parse it. */
+
+import type { Change, NodeId, Progress, Role } from "../../../model/raft/node.ts";
+import type { MessageType } from "../../../model/raft/message.ts";
+
+export type Level = "D" | "I" | "W";
+export type IdOf = (node: NodeId) => string;
+
+/** How the values of a field are written: their pattern, how to print them, and how to parse them. */
+interface FieldKind<Printed, Read> {
+  readonly pattern: string;
+  readonly print: (value: Printed, idOf: IdOf) => string;
+  readonly read: (text: string) => Read;
+}
+
+const kind = <Printed, Read>(
+  pattern: string,
+  print: (value: Printed, idOf: IdOf) => string,
+  read: (text: string) => Read,
+): FieldKind<Printed, Read> => ({ pattern, print, read });
+
+/** One of a few words, each for one value. */
+function oneOf<Value extends string | boolean>(
+  words: readonly (readonly [Value, string])[],
+): FieldKind<Value, Value> {
+  const escaped = words.map(([, word]) => literally(word)).toSorted((a, b) => b.length - a.length);
+  return kind(
+    escaped.join("|"),
+    (value) => words.find(([known]) => known === value)?.[1] ?? "",
+    (text) => found(words.find(([, word]) => word === text))[0],
+  );
+}
+
+const named = <Name extends MessageType>(...names: readonly Name[]): FieldKind<Name, Name> =>
+  oneOf(names.map((name) => [name, name] as const));
+
+/** "No member" is printed as 0; ids are not padded. */
+const hexOf = (node: NodeId, idOf: IdOf): string => (node === 0 ? "0" : idOf(node));
+
+const value = (hex: string): bigint => BigInt(`0x${hex}`);
+
+/** etcd sorts ids by their value. */
+const sortedIds = (nodes: readonly NodeId[], idOf: IdOf): readonly string[] =>
+  nodes.map((node) => hexOf(node, idOf)).toSorted((a, b) => (value(a) < value(b) ? -1 : 1));
+
+/** Hexadecimal from 3.7 on: a letter shows it, and every id of etcd has some. */
+const idsIn = (text: string): readonly string[] =>
+  text === ""
+    ? []
+    : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
+
+const changeNames: { readonly [Kind in Change["kind"]]: string } = {
+  addVoter: "ConfChangeAddNode",
+  addLearner: "ConfChangeAddLearnerNode",
+  remove: "ConfChangeRemoveNode",
+};
+
+const kinds = {
+  hex: kind("[0-9a-f]{1,16}", hexOf, (text) => text),
+  /** No counter of etcd is so large; more digits would not be exact, or not a number. */
+  dec: kind("\\d{1,15}", (count: number) => String(count), Number),
+  hexList: kind(
+    "[0-9a-f,]*",
+    (nodes: readonly NodeId[], idOf) => sortedIds(nodes, idOf).join(","),
+    (text): readonly string[] => text.split(","),
+  ),
+  decIds: kind(
+    "[\\da-f ]*",
+    (nodes: readonly NodeId[], idOf) => sortedIds(nodes, idOf).map(value).join(" "),
+    (text): readonly string[] => idsIn(text),
+  ),
+  /** After the voters; nothing where there are none. */
+  orLearners: kind(
+    "(?: learners=\\([\\da-f ]*\\))?",
+    (nodes: readonly NodeId[], idOf) =>
+      nodes.length === 0 ? "" : ` learners=(${sortedIds(nodes, idOf).map(value).join(" ")})`,
+    (text): readonly string[] => idsIn(text.slice(" learners=(".length, -1)),
+  ),
+  /** As Go prints it: kind and member, and what the server keeps with it. */
+  change: kind(
+    "\\{ConfChange[^}]*\\}",
+    ({ kind: name, member }: Change, idOf) =>
+      `{${changeNames[name]} ${value(idOf(member))} [] 0 []}`,
+    (text) => text,
+  ),
+  /** 3.5: " 2"; left out from 3.6 on. */
+  orCount: kind("(?: \\d+)?", (count: number) => ` ${count}`, Number),
+  /** The first index that is not on disk; nothing waits for it. Later versions print more. */
+  offset: kind(
+    "[^\\]]*",
+    (at: number) => `unstable.offset=${at}, len(unstable.Entries)=0`,
+    (text) => Number(/unstable\.offset=(\d+)/.exec(text)?.[1]),
+  ),
+  /** Any rest of a line, for lines that are only parsed. */
+  rest: kind(
+    ".*",
+    (text: string) => text,
+    (text) => text,
+  ),
+  /** Real logs also name types that the model lacks, such as MsgSnap. */
+  message: kind(
+    "Msg[A-Za-z]+",
+    (type: MessageType) => type,
+    (text) => text,
+  ),
+  voteAsked: named("MsgVote", "MsgPreVote"),
+  voteAnswer: named("MsgVoteResp", "MsgPreVoteResp"),
+  role: oneOf<Role>([
+    ["follower", "StateFollower"],
+    ["candidate", "StateCandidate"],
+    ["preCandidate", "StatePreCandidate"],
+    ["leader", "StateLeader"],
+  ]),
+  progress31: oneOf<Progress["state"]>([
+    ["probe", "ProgressStateProbe"],
+    ["replicate", "ProgressStateReplicate"],
+    ["snapshot", "ProgressStateSnapshot"],
+  ]),
+  progress34: oneOf<Progress["state"]>([
+    ["probe", "StateProbe"],
+    ["replicate", "StateReplicate"],
+    ["snapshot", "StateSnapshot"],
+  ]),
+  bool: oneOf<boolean>([
+    [true, "true"],
+    [false, "false"],
+  ]),
+  orLearner: oneOf<boolean>([
+    [true, " learner"],
+    [false, ""],
+  ]),
+  orPending: kind(
+    "(?: pendingSnap=\\d+)?",
+    (at: number) => (at === 0 ? "" : ` pendingSnap=${at}`),
+    (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
+  ),
+  orPaused: oneOf<boolean>([
+    [true, " paused"],
+    [false, ""],
+  ]),
+  orInactive: oneOf<boolean>([
+    [true, ""],
+    [false, " inactive"],
+  ]),
+  orInflight: kind(
+    "(?: inflight=\\d+)?",
+    (count: number) => (count === 0 ? "" : ` inflight=${count}`),
+    (text) => Number(/\d+/.exec(text)?.[0] ?? "0"),
+  ),
+  orFull: oneOf<boolean>([
+    [true, "[full]"],
+    [false, ""],
+  ]),
+} as const;
+
+type Kinds = typeof kinds;
+type PrintedAs<Kind> = Kind extends keyof Kinds ? Parameters<Kinds[Kind]["print"]>[0] : never;
+type ReadAs<Kind> = Kind extends keyof Kinds ? ReturnType<Kinds[Kind]["read"]> : never;
+
+/** The values that print a line of this template. */
+export type Printed<Text extends string> =
+  Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
+    ? { readonly [Field in Name]: PrintedAs<Kind> } & Printed<Rest>
+    : unknown;
+
+/** The values parsed from a line of this template; ids are hex. */
+export type Read<Text extends string> =
+  Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
+    ? { readonly [Field in Name]: ReadAs<Kind> } & Read<Rest>
+    : unknown;
+
+export interface Template<Text extends string> {
+  readonly level: Level;
+  readonly text: Text;
+  readonly print: (fields: Printed<Text>, idOf: IdOf) => string;
+  /** null: the line does not match. */
+  readonly read: (line: string) => Read<Text> | null;
+}
+
+interface Part {
+  readonly literal: string;
+  readonly field: { readonly name: string; readonly kind: FieldKind<unknown, unknown> } | null;
+}
+
+/** Makes a template from its text: `{name:kind}` is a field; the same name twice is one field. */
+export function template<Text extends string>(level: Level, text: Text): Template<Text> {
+  const parts = partsOf(text);
+  const pattern = patternOf(parts);
+  return {
+    level,
+    text,
+    print: (fields, idOf) => {
+      const values = fields as Readonly<Record<string, unknown>>;
+      return parts
+        .map(({ literal, field }) =>
+          field === null ? literal : literal + field.kind.print(values[field.name], idOf),
+        )
+        .join("");
+    },
+    read: (line) => {
+      const groups = pattern.exec(line)?.groups;
+      if (groups === undefined) return null;
+      const values = parts.flatMap(({ field }) =>
+        field === null ? [] : [[field.name, field.kind.read(groups[field.name] ?? "")] as const],
+      );
+      return Object.fromEntries(values) as Read<Text>;
+    },
+  };
+}
+
+function partsOf(text: string): readonly Part[] {
+  const fields = [...text.matchAll(/(.*?)\{(\w+):(\w+)\}/gs)];
+  const parts = fields.map(([, literal = "", name = "", kindName = ""]): Part => {
+    const known = (kinds as Readonly<Record<string, FieldKind<never, unknown>>>)[kindName];
+    return { literal, field: { name, kind: found(known) as FieldKind<unknown, unknown> } };
+  });
+  const end = fields.map(([whole]) => whole.length).reduce((sum, length) => sum + length, 0);
+  return [...parts, { literal: text.slice(end), field: null }];
+}
+
+/** A repeated field must have the same value. */
+function patternOf(parts: readonly Part[]): RegExp {
+  const seen = new Set<string>();
+  const sources = parts.map(({ literal, field }) => {
+    if (field === null) return literally(literal);
+    const isRepeat = seen.has(field.name);
+    seen.add(field.name);
+    const group = isRepeat ? `\\k<${field.name}>` : `(?<${field.name}>${field.kind.pattern})`;
+    return literally(literal) + group;
+  });
+  return new RegExp(`^${sources.join("")}$`);
+}
+
+/** A pattern that matches only this text. */
+function literally(text: string): string {
+  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
+}
+
+function found<Value>(value: Value | undefined): Value {
+  if (value === undefined) throw new Error("a template names what is not known");
+  return value;
+}

@@ -1,0 +1,65 @@
+/** Errors in etcd's own lines that no table knows: told in its words where nothing better is known. */
+
+import type { Fields } from "../ingest/extract-message.ts";
+
+/** The files of etcd's server that log, as zap names them: `rafthttp/stream.go:421`. */
+export const etcdCaller =
+  "(?:etcdserver|etcdhttp|rafthttp|raft|wal|mvcc|embed|snap|auth|membership|backend|v3rpc|netutil|osutil|txn|" +
+  String.raw`v[23]discovery|v3compactor|flags/flag\.go|fileutil/purge|api/capability|version/monitor|` +
+  String.raw`clientv3/retry|v3(?:@v[\w.-]+)?/retry|etcdmain/(?!grpc_proxy))`;
+
+const caller = new RegExp(`^${etcdCaller}`);
+
+const ofPackage = String.raw`(?:etcd|raft|wal|mvcc|embed|snap|auth|pkg|discovery|compactor|lease)[\w/]*: `;
+const stamp = String.raw`\d{4}/\d\d/\d\d? [\d:]{8} `;
+
+/** Lines with etcd's packages, or in the journal of a process called etcd. */
+const own = new RegExp(
+  String.raw`^(?<before>(?=etcd\w*: )|.{0,200}?(?:(?:[CEW] \| |${stamp})(?=${ofPackage})|\betcd2?\[\d+\]: (?:${stamp})?))` +
+    `(?:${ofPackage})?(?<says>.+)`,
+);
+
+/** In the journal and in old versions lines have no level. */
+const bad = new RegExp(
+  String.raw`\b(?:errors?|fail\w*|cannot|could(?: not|n't)|unable|unknown|invalid|bad|exceeded|EOF|refused|` +
+    String.raw`timed out)\b`,
+  "i",
+);
+
+/** Said of sound members, or of single clients. */
+const harmless = new RegExp(
+  '^(?:read-only range )?request "|' +
+    "token|ignor|deprecated|recommended|unrecogni[sz]ed|found invalid|unsupported|shadowed|default|avoid queries|" +
+    "systemd|non[- ]snap|gRPC stream|clos(?:ed?|ing) |stopp(?:ed|ing) |disarmed|auto TLS|cert auth|key and cert files|quota|" +
+    "clock|user|role|password|lease|compact|higher.version|could not be resolved|warning",
+  "i",
+);
+
+interface Complaint {
+  /** Where the message begins in the text. */
+  readonly at: number;
+  readonly says: string;
+}
+
+/** `fields`: zap's; null: none. null: the line is no error, or not etcd's. */
+export function complaintIn(text: string, fields: Fields | null): Complaint | null {
+  if (fields === null) {
+    if (!bad.test(text)) return null;
+    const found = own.exec(text)?.groups;
+    const says = found?.["says"] ?? "";
+    return says === "" || harmless.test(says)
+      ? null
+      : { at: (found?.["before"] ?? "").length, says };
+  }
+  const isBad = /^(?:warn|error|dpanic)/i.test(String(fields["level"] ?? fields["severity"]));
+  // A single word is another field.
+  if (
+    !isBad ||
+    !text.includes(" ") ||
+    harmless.test(text) ||
+    !caller.test(String(fields["caller"]))
+  )
+    return null;
+  const error = typeof fields["error"] === "string" ? fields["error"] : "";
+  return { at: 0, says: !/\w/.test(error) || text.includes(error) ? text : `${text}: ${error}` };
+}

@@ -1,0 +1,401 @@
+/** One server's lines of hashicorp/raft in the words of etcd's lines. */
+
+import type { ParsedLine } from "../etcd/raft-lines.ts";
+import type { ServerEvent } from "../history/history.ts";
+import type { KeptLine } from "../ingest/log-file.ts";
+import { nextOf, ofOwnTerm } from "./elections.ts";
+import type { Election, MemberLine, Misses, Terms } from "./elections.ts";
+import { eventsOf, isLoopback } from "./server-events.ts";
+import { serversIn } from "./lines.ts";
+import type { HashicorpKind, HashicorpLine } from "./lines.ts";
+import { isAddress, namedServer } from "./identity.ts";
+
+/** What all logs tell. */
+export interface ServerSoFar {
+  readonly terms: Terms;
+  /** Of all servers. */
+  readonly elections: readonly Election[];
+  readonly misses: Misses;
+}
+
+/** What is known about the server when a line is reached. */
+export interface Walk extends ServerSoFar {
+  readonly id: string;
+  readonly lines: readonly MemberLine[];
+  /** Serf's other members are no servers. */
+  readonly servers: ReadonlySet<string>;
+  readonly hasPreVote: boolean;
+  /** The first that it gives as its own. */
+  readonly address: string | undefined;
+  /** The leader that its last timeout names; "": none. */
+  unheard: string;
+  /** How often it has failed to reach each peer, before its first line about a role. */
+  readonly tries: Map<string, number>;
+  term: number;
+  role: "follower" | "candidate" | "leader";
+  lead: string | null;
+  /** The leader that it no longer heard. */
+  missed: string | null;
+  before: HashicorpKind | null;
+  /** Has it ever had data? */
+  hasRun: boolean;
+  /** Peers that serf calls failed. */
+  readonly failed: Set<string>;
+  /** Peers that did not answer this candidate. */
+  readonly unanswered: Set<string>;
+}
+
+type Meaning = ParsedLine | ServerEvent;
+
+export function translated(
+  id: string,
+  lines: readonly MemberLine[],
+  context: ServerSoFar,
+): readonly KeptLine[] {
+  const walk: Walk = {
+    ...context,
+    id,
+    lines,
+    servers: serversAmong(lines),
+    hasPreVote: hasPreVote(lines, context.terms),
+    term: 0,
+    role: "follower",
+    lead: null,
+    missed: null,
+    before: null,
+    hasRun: false,
+    failed: new Set(),
+    unanswered: new Set(),
+    unheard: "",
+    tries: new Map(),
+    address: lines.map(({ draft }) => draft.hashicorp.values.own ?? "").find(isAddress),
+  };
+  return lines.flatMap((line, at) => {
+    const { draft } = line;
+    const { kind } = draft.hashicorp;
+    if (ofOwnTerm.has(kind)) walk.term = Math.max(walk.term, context.terms.get(draft) ?? 0);
+    const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
+    if (ofRoles.has(kind)) walk.before = kind;
+    const begins = kind === "configuration" && beginsProcess(lines) && !isAfterJoin(lines[at - 1]);
+    const stage = kind === "booted" ? 0 : begins ? startStage : null;
+    const own = meanings.map((meaning, place): KeptLine => ({
+      ...draft,
+      owner: id,
+      stage: place === 0 ? stage : null,
+      ...("fields" in meaning ? { said: meaning, event: null } : { said: null, event: meaning }),
+    }));
+    return [...own, ...followedAfter(line, at, walk)];
+  });
+}
+
+const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
+  new Set(
+    lines.flatMap(({ draft: { hashicorp }, idOf }) => {
+      const name = hashicorp.kind === "server" ? namedServer(hashicorp)?.id : undefined;
+      return name === undefined ? [] : [idOf(name)];
+    }),
+  );
+
+/** That of newRaft. */
+const startStage = 3;
+
+/** Vault makes a new raft whenever it is unsealed, in the same process. */
+const beginsProcess = (lines: readonly MemberLine[]): boolean =>
+  !lines.some(
+    ({ draft: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
+  );
+
+/** A new Vault makes its first raft long after its start. */
+const isAfterJoin = (before: MemberLine | undefined): boolean =>
+  /join raft cluster/.test(before?.draft.text ?? "");
+
+/** Lines of the same kind as the one before would not change what it means. */
+const ofRoles: ReadonlySet<HashicorpKind> = new Set([
+  "booted",
+  "configuration",
+  "follower",
+  "timedOut",
+  "retried",
+  "candidate",
+  "leader",
+  "newerTerm",
+  "lostQuorum",
+  "noPeers",
+  "notVoter",
+  "leftRaft",
+]);
+
+const says = (kind: ParsedLine["kind"], fields: Readonly<Record<string, unknown>>): ParsedLine =>
+  ({ kind, wordings: ["3.4"], level: "I", source: "raft", fields }) as unknown as ParsedLine;
+
+/** A log that begins while its writer leads has no line of its election, but some that only leaders write. */
+function leadAlready({ draft: { hashicorp }, idOf }: MemberLine, walk: Walk): readonly Meaning[] {
+  const { id: node, before, role, tries } = walk;
+  if (before !== null || role === "leader") return [];
+  const peerIn = ({ values: { peer = "" } }: HashicorpLine): string =>
+    idOf(serversIn(peer)[0]?.id ?? peer);
+  const peer = peerIn(hashicorp);
+  // One that has just stepped down may still fail once with entries, and once with a heartbeat.
+  if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
+  if (!ofLeaders.has(hashicorp.kind) && (tries.get(peer) ?? 0) < 3) return [];
+  Object.assign(walk, { role: "leader", lead: node, hasRun: true });
+  return [says("decreasedProgress", { node, peer })];
+}
+
+const ofLeaders: ReadonlySet<HashicorpKind> = new Set([
+  "newerTerm",
+  "lostQuorum",
+  "uncontacted",
+  "changed",
+  "added",
+  "replicates",
+]);
+
+function meaningsOf(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
+  const { id: node, term } = walk;
+  const { kind, values } = line.draft.hashicorp;
+  switch (kind) {
+    case "configuration":
+      return started(line, at, walk);
+    case "follower":
+      return becameFollower(line, walk);
+    case "timedOut":
+    case "retried":
+      walk.unheard = values.leaderId ?? values.leader ?? "";
+      return [says("startingElection", { node, term })];
+    case "candidate":
+      return becameCandidate(line, walk);
+    case "preVoteWon":
+      return [...tally(line, walk), says("becameCandidate", { node, term })];
+    case "preVoteLost":
+    case "needed":
+      return tally(line, walk);
+    case "leader":
+      Object.assign(walk, { role: "leader", lead: node, hasRun: true });
+      return [says("becameLeader", { node, term })];
+    case "granted": {
+      const from = line.idOf(values.from ?? "");
+      return [says("receivedVote", { node, type: "MsgVoteResp", from, term })];
+    }
+    case "lostQuorum":
+      return [says("quorumNotActive", { node })];
+    case "newerTerm":
+      // It follows from this that it steps down, even if the log ends here.
+      return [
+        higherTerm(line, walk),
+        ...(at === walk.lines.length - 1 ? becameFollower(line, walk) : []),
+      ];
+    case "lostLead":
+      return lostLead(line, walk);
+    case "hasLeader":
+    case "olderTerm":
+    case "olderIndex":
+      return refusedVote(line, walk);
+    case "follows":
+      return follow(walk, line.idOf(values.name ?? ""));
+    case "bootstraps": {
+      const voters = (values.peers ?? "").split(/[\s,]+/).map(line.idOf);
+      return [says("switchedConfiguration", { node, voters, learners: [] })];
+    }
+    case "changed":
+      return changed(line, node);
+    default:
+      return eventsOf(line, at, walk);
+  }
+}
+
+function changed(line: MemberLine, node: string): readonly Meaning[] {
+  const { values } = line.draft.hashicorp;
+  const servers = serversIn(values.servers ?? "").map((one) => ({ ...one, id: line.idOf(one.id) }));
+  const of = (isVoter: boolean): readonly string[] =>
+    servers.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
+  return [says("switchedConfiguration", { node, voters: of(true), learners: of(false) })];
+}
+
+/** How many voters there are: often no other line of a log tells. */
+function tally({ draft: { hashicorp } }: MemberLine, { id: node }: Walk): readonly Meaning[] {
+  const quorum = Number(hashicorp.values.needed ?? 0);
+  const none = { granted: 0, rejected: 0, type: "MsgVoteResp" };
+  return quorum === 0 ? [] : [says("tally", { node, quorum, ...none })];
+}
+
+function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
+  const { index = "0", servers: list = "" } = line.draft.hashicorp.values;
+  const servers = serversIn(list).map((one) => ({ ...one, raftId: one.id, id: line.idOf(one.id) }));
+  const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
+  const { id: node, term, hasRun, lines } = walk;
+  const isEmptied = hasRun && peers.length === 0 && index === "0";
+  const isNew = lines.slice(0, at).some(({ draft }) => draft.hashicorp.kind === "isNew");
+  const next = lines.slice(at + 1).find(({ draft }) => draft.hashicorp.values.own !== undefined);
+  const own = next?.draft.hashicorp.values.own ?? null;
+  Object.assign(walk, { role: "follower", lead: null, hasRun: hasRun || peers.length > 0 });
+  walk.unanswered.clear();
+  walk.failed.clear();
+  const isOnNetwork = servers.length > 1 && own !== null && isAddress(own) && !isLoopback(own);
+  const misnamed = servers.filter(({ address }) => isOnNetwork && isLoopback(address));
+  const isUnlisted =
+    isOnNetwork && servers.every(({ id, address }) => id !== node && address !== own);
+  const why = "starts with an empty data directory";
+  const lastIndex = isNew && !hasRun ? 0 : Number(index);
+  return [
+    says("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
+    { kind: "configured", index: Number(index), servers, own },
+    ...misnamed.map(
+      ({ id, address }) =>
+        ({
+          kind: "failure",
+          of: "initialCluster",
+          why: `known at ${address}`,
+          member: id,
+        }) as const,
+    ),
+    ...(isUnlisted
+      ? [{ kind: "complaint", says: "not part of stable configuration" } as const]
+      : []),
+    ...(isEmptied ? [{ kind: "failure", of: "logLost", why, member: null } as const] : []),
+  ];
+}
+
+function becameFollower(line: MemberLine, walk: Walk): readonly Meaning[] {
+  const { leader = "", leaderId = leader } = line.draft.hashicorp.values;
+  const { id: node, term, lead, role, unanswered, failed } = walk;
+  const next = leaderId === "" ? null : line.idOf(leaderId);
+  Object.assign(walk, { role: "follower", lead: null });
+  // A follower asks nobody, so its log no longer shows who is there.
+  const isLed = next !== null || walk.elections.length > 0 || !timesOutSoon(line, walk);
+  const notAsked = [...unanswered].filter((peer) => isLed && !failed.has(peer));
+  if (isLed) unanswered.clear();
+  return [
+    says("becameFollower", { node, term }),
+    ...(role === "leader" && lead !== null ? [says("lostLeader", { node, lead, term })] : []),
+    ...(next === null ? [] : follow(walk, next)),
+    ...notAsked.map((peer) => ({ kind: "peerRemoved", peer }) as const),
+  ];
+}
+
+/** News only where the log lacks raft's own lines about roles. */
+function lostLead(line: MemberLine, walk: Walk): readonly Meaning[] {
+  if (walk.lines.some(({ draft }) => ofRoles.has(draft.hashicorp.kind))) return [];
+  Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
+  return becameFollower(line, walk);
+}
+
+/** Does it campaign again before a leader can have reached it? */
+function timesOutSoon(line: MemberLine, { lines }: Walk): boolean {
+  const next = nextOf(ofRoles, lines, lines.indexOf(line))?.draft;
+  const afterMs = (next?.stamp?.ms ?? Infinity) - (line.draft.stamp?.ms ?? 0);
+  return next?.hashicorp.kind === "timedOut" && afterMs <= longestTimeoutMs;
+}
+const longestTimeoutMs = 15_000;
+
+/** A candidate waits for a timeout, unless its leader told it to campaign. */
+function becameCandidate({ idOf, draft }: MemberLine, walk: Walk): readonly Meaning[] {
+  const { id: node, term, before, unheard } = walk;
+  const lost = before !== "timedOut" ? null : unheard === "" ? walk.lead : idOf(unheard);
+  const isTold = before !== null && before !== "timedOut" && before !== "retried";
+  const from = isTold ? (walk.lead ?? latestOf(walk, draft)?.lead ?? null) : null;
+  Object.assign(walk, { role: "candidate", lead: null, missed: lost ?? walk.missed });
+  return [
+    ...(from !== null ? [says("startedElectionForTransfer", { node, term, from })] : []),
+    walk.hasPreVote && !isTold
+      ? says("becamePreCandidate", { node, term: term - 1 })
+      : says("becameCandidate", { node, term }),
+    ...(lost === null ? [] : [says("lostLeader", { node, lead: lost, term })]),
+  ];
+}
+
+/** With pre-vote a candidate asks for the same term again and again. */
+function hasPreVote(lines: readonly MemberLine[], terms: Terms): boolean {
+  const asked = lines.flatMap(({ draft }) =>
+    draft.hashicorp.kind === "candidate" ? [terms.get(draft)] : [],
+  );
+  return (
+    new Set(asked).size < asked.length ||
+    lines.some(({ draft: { text } }) => text.includes("pre-vot"))
+  );
+}
+
+const latestOf = ({ elections, id }: Walk, { stamp }: KeptLine): Election | undefined =>
+  elections
+    .filter(({ ms, lead }) => lead !== id && ms <= (stamp?.ms ?? 0))
+    .toSorted((one, other) => one.ms - other.ms)
+    .at(-1);
+
+function follow(walk: Walk, lead: string, elected?: Election): readonly Meaning[] {
+  const { id: node, lead: from, elections } = walk;
+  if (lead === node || (lead === from && walk.role === "follower")) return [];
+  const known = elected ?? elections.find((one) => one.lead === lead && one.term >= walk.term);
+  walk.term = Math.max(walk.term, known?.term ?? 0);
+  Object.assign(walk, { lead, role: "follower", missed: null, hasRun: true });
+  return [
+    from === null || from === node
+      ? says("electedLeader", { node, lead, term: walk.term })
+      : says("changedLeader", { node, from, lead, term: walk.term }),
+  ];
+}
+
+/** The peer's term is not in the line; its own log may have it. */
+function higherTerm(line: MemberLine, { id: node, term, terms }: Walk): Meaning {
+  const { peer = "" } = line.draft.hashicorp.values;
+  const from = line.idOf(serversIn(peer)[0]?.id ?? peer);
+  const known = [...terms.values()].filter((one) => one > term);
+  const messageTerm = known[0] ?? term + 1;
+  return says("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
+}
+
+function refusedVote({ draft, idOf }: MemberLine, walk: Walk): readonly Meaning[] {
+  const { kind, values } = draft.hashicorp;
+  const { from = "", leader = "", leaderId = leader, ours = "0", theirs = "0" } = values;
+  const { id: node, term } = walk;
+  const type = draft.text.includes("pre-vote") ? "MsgPreVote" : "MsgVote";
+  const about = { node, vote: "0", type, from: idOf(from), term };
+  if (kind === "hasLeader") {
+    const lease = { logTerm: 0, index: 0, messageLogTerm: 0, messageIndex: 0, remaining: 0 };
+    const lead = leaderId === "" ? [] : follow(walk, idOf(leaderId));
+    return [...lead, says("leaseNotExpired", { ...about, ...lease })];
+  }
+  // A voter adopts the term of a request before it looks at the log.
+  if (type === "MsgVote") walk.term += 1;
+  const [own, asked] = [Number(ours), Number(theirs)];
+  const logs =
+    kind === "olderTerm"
+      ? { logTerm: own, index: 0, messageLogTerm: asked, messageIndex: 0 }
+      : { logTerm: 0, index: own, messageLogTerm: 0, messageIndex: asked };
+  return [says("rejectedVote", { ...about, ...logs, term: walk.term })];
+}
+
+/**
+ * A follower that hears its leader logs nothing. So it follows whoever is elected, as long as it does not
+ * campaign; and then it names the leader that it has lost.
+ */
+function followedAfter({ draft }: MemberLine, at: number, walk: Walk): readonly KeptLine[] {
+  if (walk.role !== "follower" || !ofRoles.has(draft.hashicorp.kind)) return [];
+  const isSettled = draft.hashicorp.kind === "follower";
+  const next = nextOf(ofRoles, walk.lines, at);
+  const [from, to] = [draft.stamp?.ms, next?.draft.stamp?.ms ?? Infinity];
+  if (from === undefined) return [];
+  const { values = {}, kind } = next?.draft.hashicorp ?? {};
+  const named = kind === "timedOut" ? (values.leaderId ?? values.leader ?? "") : null;
+  const lost = named === null || named === "" ? named : (next?.idOf(named) ?? null);
+  // Whoever is elected from then on, or led already when it started or gave up.
+  const isThen = ({ ms, endMs, lead }: Election): boolean =>
+    ms < to && (ms >= from - apartMs || (endMs >= from && lead !== walk.missed && isSettled));
+  return walk.elections
+    .filter((one) => one.lead !== walk.id && isThen(one) && (lost === null || lost === one.lead))
+    .toSorted((one, other) => one.ms - other.ms)
+    .flatMap((election): readonly KeptLine[] => {
+      const isLater = election.ms > from;
+      const before = isLater ? (lineBefore(election.ms, walk) ?? draft) : draft;
+      const stamp = isLater ? election.draft.stamp : draft.stamp;
+      const own = { ...before, owner: walk.id, stage: null, stamp };
+      return follow(walk, election.lead, election).flatMap((meaning) =>
+        "fields" in meaning ? [{ ...own, said: meaning, event: null }] : [],
+      );
+    });
+}
+
+/** So far two hosts' clocks, and the log lines of one event, may be apart. */
+const apartMs = 1000;
+
+const lineBefore = (until: number, { lines }: Walk): KeptLine | undefined =>
+  lines.findLast(({ draft: { stamp } }) => stamp !== null && stamp.ms <= until)?.draft;

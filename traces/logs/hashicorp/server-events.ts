@@ -1,0 +1,187 @@
+/** Lines about connections, serf and the process, as events of a server. */
+
+import { failureIn } from "../etcd/fatal-errors.ts";
+import type { ServerEvent } from "../history/history.ts";
+import type { KeptLine } from "../ingest/log-file.ts";
+import { tookMs } from "./elections.ts";
+import type { MemberLine, Miss, OwnDraft } from "./elections.ts";
+import { serversIn } from "./lines.ts";
+import type { Walk } from "./raft-events.ts";
+
+export function eventsOf(
+  { draft, idOf }: MemberLine,
+  at: number,
+  walk: Walk,
+): readonly ServerEvent[] {
+  const { kind, values } = draft.hashicorp;
+  const { error = null } = values;
+  const peer = idOf(peerIn(draft));
+  const isPeer = peer !== walk.id;
+  const misnamed = misnamedPeer(draft, walk);
+  if (misnamed !== null)
+    return [{ kind: "failure", of: "initialCluster", why: misnamed, member: peer }];
+  switch (kind) {
+    case "booted":
+      walk.before = null;
+      return [
+        { kind: "started", how: isNewVault(walk.lines.slice(at + 1)) ? "new" : "began" },
+        ...(draft.hashicorp.product === "Vault" ? [{ kind: "sealed" } as const] : []),
+      ];
+    case "sealed":
+    case "unsealed":
+      return [{ kind }];
+    case "version":
+      return [{ kind: "version", version: values.version ?? "" }];
+    case "timeouts":
+      return [{ kind: "setting", settings: { electionMs: Number(values.timeout) / 1e6 } }];
+    case "unanswered":
+      walk.unanswered.add(peer);
+      return [{ kind: "peerInactive", peer, error }];
+    case "unreached":
+      return [{ kind: "peerInactive", peer, error }];
+    case "uncontacted":
+      return uncontacted(draft, peer, walk);
+    case "replicates":
+      return [{ kind: "peerActive", peer }];
+    case "failed":
+      walk.failed.add(peer);
+      return isPeer && walk.servers.has(peer) ? [{ kind: "peerInactive", peer, error: null }] : [];
+    case "joined":
+      walk.failed.delete(peer);
+      return isPeer && walk.servers.has(peer) ? [{ kind: "peerActive", peer }] : [];
+    case "left":
+      return isPeer && walk.servers.has(peer) ? [hasLeft(draft, peer)] : [];
+    case "leaves":
+      return [hasLeft(draft, null)];
+    case "noPeers":
+      return isNeverElected(draft, walk) ? [{ kind: "notBootstrapped" }] : [];
+    case "stops":
+      return [{ kind: "stopping" }];
+    case "requestFailed":
+      return [{ kind: "requestFailed" }];
+    default:
+      return ofOtherLines({ draft, idOf }, at, walk);
+  }
+}
+
+function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): readonly ServerEvent[] {
+  const {
+    kind,
+    values: { says = "", from = "" },
+  } = draft.hashicorp;
+  switch (kind) {
+    case "stranger":
+      // Autopilot removes whom the leader misses: then that came first.
+      return walk.misses.of.size > 0
+        ? []
+        : [{ kind: "failure", of: "stranger", why: says, member: idOf(from) }];
+    case "acquired":
+    case "replicating":
+      return [{ kind: "leading" }];
+    case "leadersError":
+      return [{ kind: "leading" }, { kind: "complaint", says }];
+    case "receiving":
+      return [{ kind: "healthy" }];
+    case "commitFailed":
+    case "error": {
+      const of = failureIn(says);
+      const isOfData = of === "noSpace" || of === "corrupt";
+      return [
+        isOfData ? { kind: "failure", of, why: says, member: null } : { kind: "complaint", says },
+      ];
+    }
+    case "notVoter":
+      return [{ kind: "complaint", says }];
+    case "isNew":
+      // Every new Vault says so, until it has data.
+      return at === walk.lines.length - 1 && walk.before === null
+        ? [{ kind: "complaint", says }]
+        : [];
+    case "other":
+      // A log with nothing else is still that of a server.
+      return at === walk.lines.length - 1 ? [{ kind: "running" }] : [];
+    default:
+      return [];
+  }
+}
+
+/** A peer that is known at an address of this very host: it advertises the wrong one. */
+function misnamedPeer(
+  { hashicorp: { kind, values } }: OwnDraft,
+  { address: own }: Walk,
+): string | null {
+  if (kind !== "unanswered" && kind !== "unreached" && kind !== "asked") return null;
+  const { address = serversIn(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
+  const isWrong = own !== undefined && isLoopback(address) && !isLoopback(own);
+  return isWrong ? `known at ${address}` : null;
+}
+
+export const isLoopback = (address: string): boolean =>
+  /^(?:127\.|\[::1\]|localhost:)/.test(address);
+
+function peerIn({ hashicorp: { kind, values } }: OwnDraft): string {
+  const named = kind === "asked" ? values.from : values.peer;
+  if (named?.startsWith("{") !== true) return named ?? values.name ?? "";
+  // The line may end within the braces.
+  return serversIn(named)[0]?.id ?? /^\S+ (\S+) /.exec(named)?.[1] ?? "a peer";
+}
+
+/** It has no data yet: it is about to be initialized, or to join. */
+function isNewVault(later: readonly MemberLine[]): boolean {
+  const next = later.find(
+    ({
+      draft: {
+        hashicorp: { kind },
+      },
+    }) => kind === "isNew" || kind === "booted",
+  );
+  return next?.draft.hashicorp.kind === "isNew";
+}
+
+const hasLeft = ({ text }: KeptLine, member: string | null): ServerEvent => ({
+  kind: "failure",
+  of: "removed",
+  why: text,
+  member,
+});
+
+/** A server says so once; it may be only too early. */
+const isNeverElected = ({ stamp }: KeptLine, { elections, lines, hasRun }: Walk): boolean =>
+  !hasRun &&
+  !elections.some(({ ms }) => ms >= (stamp?.ms ?? 0)) &&
+  !lines.some(
+    ({ draft: one }) =>
+      one.hashicorp.kind === "follows" && (one.stamp?.ms ?? 0) >= (stamp?.ms ?? 0),
+  );
+
+/**
+ * A leader misses a peer as soon as the lease has run out. If it notices later, and misses others too, it
+ * stood still itself. A peer that stays away is missed again within a lease; one that is back is not.
+ */
+function uncontacted(draft: OwnDraft, peer: string, { misses }: Walk): readonly ServerEvent[] {
+  const { leaseMs, of, timeoutMs } = misses;
+  if (leaseMs === 0) return [{ kind: "peerInactive", peer, error: null }];
+  const { peer: named = "" } = draft.hashicorp.values;
+  const all = of.get(named) ?? [];
+  const at = misses.places.get(draft) ?? -1;
+  const ms = draft.stamp?.ms ?? 0;
+  // Usually a heartbeat timeout is two leases.
+  const electionMs = timeoutMs ?? 2 * leaseMs;
+  const timeout = { kind: "setting", settings: { electionMs } } as const;
+  const byMs = tookMs(draft) - leaseMs;
+  const isFirst = isNew(all, at, leaseMs);
+  const isThen = (one: Miss): boolean => Math.abs(one.ms - ms) <= leaseMs;
+  const missesOthers = (): boolean =>
+    [...of].some(
+      ([other, more]) =>
+        other !== named && more.some((one, place) => isThen(one) && isNew(more, place, leaseMs)),
+    );
+  if (isFirst && byMs > leaseMs / 2 && missesOthers())
+    return [timeout, { kind: "heartbeatLate", byMs, to: peer }];
+  const isBack = isFirst && (all[at + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
+  return isBack ? [timeout] : [timeout, { kind: "peerInactive", peer, error: null }];
+}
+
+/** Was the peer there before? */
+const isNew = (all: readonly Miss[], at: number, leaseMs: number): boolean =>
+  (all[at]?.ms ?? 0) - (all[at - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

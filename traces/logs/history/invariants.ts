@@ -1,0 +1,237 @@
+/** What a history must never show in any version, checked on the lines alone. */
+
+import { isBehind } from "../etcd/raft-lines.ts";
+import type { History, Member, RaftLine } from "./history.ts";
+
+/** A line, and what it shows. */
+export interface Evidence {
+  readonly message: string;
+  /** The member's name. */
+  readonly member: string;
+  readonly file: string;
+  readonly line: number;
+}
+
+export interface Breach {
+  readonly check: CheckName;
+  readonly message: string;
+  readonly evidence: readonly Evidence[];
+}
+
+export type CheckName =
+  | "ElectionSafety"
+  | "VoteOncePerTerm"
+  | "TermMonotonic"
+  | "CommitMonotonic"
+  | "VoteForStaleLog"
+  | "LogLost";
+
+/** The rule of each check. */
+export const checks: Readonly<Record<CheckName, string>> = {
+  ElectionSafety: "At most one member becomes leader in any one term (Raft §5.2).",
+  VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
+  TermMonotonic: "A member's term never goes back, not even over a restart (Raft §5.1).",
+  CommitMonotonic: "A member's commit index never goes back (Raft §5.3).",
+  VoteForStaleLog: "Nobody votes for a candidate whose log is behind its own (Raft §5.4.1).",
+  LogLost: "A member's log holds every entry that it has acknowledged (Raft §5.3).",
+};
+
+/** A member's line, and what it shows for a check. */
+interface Told<Value> {
+  readonly member: Member;
+  readonly line: RaftLine;
+  readonly value: Value;
+}
+
+const breach = (
+  check: CheckName,
+  message: string,
+  ...lines: readonly Pick<Told<unknown>, "member" | "line">[]
+): Breach => ({
+  check,
+  message,
+  evidence: lines.map(({ member, line: { place, text } }) => ({
+    message: text,
+    member: member.name,
+    file: place.file,
+    line: place.line,
+  })),
+});
+
+/** All violations; a correct Raft has none. */
+export function breachesOf(history: History): readonly Breach[] {
+  const { members } = history;
+  const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
+  const leaders = members.flatMap((member) => toldIn(member, member.raft, leadIn));
+  return [
+    ...conflicts(leaders).map(([one, other]) => {
+      const who = `${one.member.name} and ${other.member.name}`;
+      return breach(
+        "ElectionSafety",
+        `${who} both became leader at term ${other.value.term}`,
+        one,
+        other,
+      );
+    }),
+    ...members.flatMap((member) => {
+      const unsaved = unsavedIn(member, history);
+      const saved = member.raft.filter((line) => !unsaved.has(line));
+      return [
+        ...twoVotes(member, saved, nameOf),
+        ...goesBack(toldIn(member, saved, ownTermOf)).map(([one, other]) => {
+          const message = `${member.name} went from term ${one.value} back to ${other.value}`;
+          return breach("TermMonotonic", message, one, other);
+        }),
+        ...goesBack(toldIn(member, member.raft, commitIn)).map(([one, other]) => {
+          const message = `${member.name} had committed ${one.value} entries and started again with ${other.value}`;
+          return breach("CommitMonotonic", message, one, other);
+        }),
+        ...member.raft.flatMap((line) => ofOneLine(member, line, nameOf)),
+      ];
+    }),
+  ];
+}
+
+const toldIn = <Value>(
+  member: Member,
+  lines: readonly RaftLine[],
+  valueOf: (line: RaftLine) => Value | null,
+): readonly Told<Value>[] =>
+  lines.flatMap((line) => {
+    const value = valueOf(line);
+    return value === null ? [] : [{ member, line, value }];
+  });
+
+/** Who leads in a term, or gets a vote. */
+interface Choice {
+  readonly term: number;
+  readonly who: string;
+}
+
+/** The first line of each term, with every other line that contradicts it. */
+function conflicts(
+  choices: readonly Told<Choice>[],
+): readonly (readonly [Told<Choice>, Told<Choice>])[] {
+  const first = new Map<number, Told<Choice>>();
+  return choices.flatMap((one) => {
+    const before = first.get(one.value.term);
+    if (before === undefined) first.set(one.value.term, one);
+    return before === undefined || before.value.who === one.value.who ? [] : [[before, one]];
+  });
+}
+
+/** Neighbours of which the second is lower; a decrease is reported once. */
+const goesBack = (
+  counts: readonly Told<number>[],
+): readonly (readonly [Told<number>, Told<number>])[] =>
+  counts.flatMap((one, at) => {
+    const before = counts[at - 1];
+    return before === undefined || one.value >= before.value ? [] : [[before, one]];
+  });
+
+const leadIn = ({ said }: RaftLine): Choice | null =>
+  said.kind === "becameLeader" && said.fields.term > 0
+    ? { term: said.fields.term, who: said.fields.node }
+    : null;
+
+const commitIn = ({ said }: RaftLine): number | null =>
+  said.kind === "newRaft" ? said.fields.commit : null;
+
+/** The member's term from this line on, if the line has it. */
+function ownTermOf({ said }: RaftLine): number | null {
+  switch (said.kind) {
+    case "becameFollower":
+    case "becameCandidate":
+    case "becameLeader":
+    case "newRaft":
+      return said.fields.term;
+    default:
+      return null;
+  }
+}
+
+type NameOf = (id: string) => string;
+
+const twoVotes = (member: Member, lines: readonly RaftLine[], nameOf: NameOf): readonly Breach[] =>
+  conflicts(toldIn(member, lines, voteIn)).map(([one, other]) => {
+    const whom = `${nameOf(one.value.who)} and for ${nameOf(other.value.who)}`;
+    return breach(
+      "VoteOncePerTerm",
+      `${member.name} voted for ${whom} at term ${one.value.term}`,
+      one,
+      other,
+    );
+  });
+
+/** A candidate votes for itself. */
+function voteIn({ said }: RaftLine): Choice | null {
+  if (said.kind === "becameCandidate") return { term: said.fields.term, who: said.fields.node };
+  if (said.kind !== "castVote" || said.fields.type !== "MsgVote") return null;
+  return { term: said.fields.term, who: said.fields.from };
+}
+
+/** What a single line shows. */
+function ofOneLine(member: Member, line: RaftLine, nameOf: NameOf): readonly Breach[] {
+  const { said } = line;
+  const { name } = member;
+  if (said.kind === "commitOutOfRange") {
+    const message = `${name} was told of committed entries that its log has lost`;
+    return [breach("LogLost", message, { member, line })];
+  }
+  if (said.kind !== "castVote") return [];
+  const { from, term } = said.fields;
+  const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
+  return isBehind(said.fields) ? [breach("VoteForStaleLog", message, { member, line })] : [];
+}
+
+/**
+ * Lines of a term that the next process does not know, and need not know. etcd prints "became candidate at
+ * term 3" when it takes the step, and saves the term later (etcdserver/raft.go, `start`: `storage.Save`,
+ * then the messages are sent). A process that is killed in between restarts at term 2, and nobody has heard
+ * of term 3. So this must have been the last thing that the process did: one change of the term, then no
+ * line with an answer, no orderly end, and no message at another member that is not from a later time.
+ */
+function unsavedIn(member: Member, { members }: History): ReadonlySet<RaftLine> {
+  const unsaved = new Set<RaftLine>();
+  const heard = heardFrom(member, members);
+  const byProcess = new Map<number, RaftLine[]>(member.processes.map(({ number }) => [number, []]));
+  for (const line of member.raft) byProcess.get(line.process)?.push(line);
+  /** The highest term of all later processes. */
+  let reached = 0;
+  for (const [at, next] of [...member.processes.entries()].reverse()) {
+    const terms = (byProcess.get(next.number) ?? []).flatMap((line) => ownTermOf(line) ?? []);
+    for (const term of terms) reached = Math.max(reached, term);
+    const before = member.processes[at - 1];
+    const [kept] = terms;
+    if (before === undefined || before.end !== null || !next.begins || kept === undefined) continue;
+    const own = byProcess.get(before.number) ?? [];
+    const from = own.findIndex((line) => (ownTermOf(line) ?? 0) > kept);
+    if (from === -1 || heard > reached) continue;
+    const step = own.slice(from);
+    if (isOneUnsavedStep(step)) for (const line of step) unsaved.add(line);
+  }
+  return unsaved;
+}
+
+/** The highest term of the member's messages to others; 0: none was seen. */
+function heardFrom(member: Member, members: readonly Member[]): number {
+  let highest = 0;
+  for (const { said } of members.flatMap((other) => (other === member ? [] : other.raft))) {
+    const fields = said.fields as Readonly<Record<string, unknown>>;
+    const term = fields["messageTerm"] ?? fields["term"];
+    if (fields["from"] === member.id && typeof term === "number") highest = Math.max(highest, term);
+  }
+  return highest;
+}
+
+/** Lines that a step prints before anything of it is saved. */
+function isOneUnsavedStep([first, ...rest]: readonly RaftLine[]): boolean {
+  if (first?.said.kind !== "becameCandidate" && first?.said.kind !== "becameFollower") return false;
+  return rest.every((line) => {
+    const { said } = line;
+    if (said.kind === "receivedVote") return said.fields.from === said.fields.node;
+    const isOfStep =
+      said.kind === "sentVoteRequest" || said.kind === "castVote" || said.kind === "rejectedVote";
+    return ownTermOf(line) === null && (isOfStep || said.kind === "lostLeader");
+  });
+}

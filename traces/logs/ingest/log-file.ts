@@ -1,0 +1,365 @@
+/** Reads a file line by line, and sorts the lines: raft, the server, unknown, or other things. */
+
+import { speakerOf } from "../etcd/raft-lines.ts";
+import type { ParsedLine } from "../etcd/raft-lines.ts";
+import { isRepeated } from "../hashicorp/lines.ts";
+import type { HashicorpLine } from "../hashicorp/lines.ts";
+import { joiningLines } from "./multiline.ts";
+import { etcdCaller } from "../etcd/unclassified-errors.ts";
+import type { Place, ServerEvent, SourceReport, Stamp, UnreadLine } from "../history/history.ts";
+import { isKnown } from "./extract-message.ts";
+import type { Message } from "./extract-message.ts";
+import { nameOfPlace, originOf } from "./origin.ts";
+import { cannotRun, containerFailed, ownerOf, startTimeout, unitFailed } from "../etcd/server-lines.ts";
+import type { LineTaker } from "./archives.ts";
+
+/** A kept line, before its member and process are known. */
+export interface KeptLine {
+  readonly place: Place;
+  readonly stamp: Stamp | null;
+  /** The outer stamp, if the line has two. */
+  readonly outer: Stamp | null;
+  readonly text: string;
+  readonly said: ParsedLine | null;
+  readonly event: ServerEvent | null;
+  /** null: the line is etcd's. */
+  readonly hashicorp: HashicorpLine | null;
+  readonly pid: number | null;
+  /** The pod, container or host, if one is named. */
+  readonly origin: string | null;
+  /** The member that the line names as its writer. */
+  readonly owner: string | null;
+  /** Some databases run many raft groups in one process. */
+  readonly group: string | null;
+  /** Which stage of a start the line belongs to; null: none. */
+  readonly stage: number | null;
+  /** The versions that log in this format, if it shows that. */
+  readonly family: string | null;
+}
+
+export interface LogFile {
+  readonly drafts: readonly KeptLine[];
+  readonly report: SourceReport;
+  /** Lines in etcd's own format, whatever they say. */
+  readonly etcds: number;
+  /** Other programs that may have written these lines, with how many lines there are. */
+  readonly foreign: ReadonlyMap<string, number>;
+}
+
+/** How many more lines may be kept, from all files together. */
+export interface Room {
+  left: number;
+  /** Told of each kept line at once, and of those that are kept before it. */
+  readonly onLine?: ((line: KeptLine, before: readonly KeptLine[]) => void) | undefined;
+}
+
+const unknownShown = 20;
+
+/** Grows while a file is read. */
+interface Growing {
+  readonly file: string;
+  readonly drafts: KeptLine[];
+  readonly unknown: UnreadLine[];
+  readonly foreign: Map<string, number>;
+  readonly formats: { JSON: number; text: number };
+  readonly count: Record<
+    "lines" | "raft" | "server" | "noise" | "unknown" | "cut" | "etcds" | "tooMany",
+    number
+  >;
+  heading: string | null;
+}
+
+/** `done` gets the contents of the file once it has been read. */
+export function readingLog(file: string, room: Room, done: (log: LogFile) => void): LineTaker {
+  const log: Growing = {
+    file,
+    drafts: [],
+    unknown: [],
+    foreign: new Map(),
+    heading: null,
+    formats: { JSON: 0, text: 0 },
+    count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, cut: 0, etcds: 0, tooMany: 0 },
+  };
+  const sample = sampling((draft) => {
+    if (room.left === 0) forgetOldest(log, room);
+    if (room.left === 0) {
+      log.count.tooMany += 1;
+      return;
+    }
+    room.onLine?.(draft, log.drafts);
+    room.left -= 1;
+    log.drafts.push(draft);
+  });
+  const joiner = joiningLines((text, line, messages) =>
+    takeLine(log, sample, text, { file, line }, messages),
+  );
+  return {
+    take: (line, number) => {
+      log.count.lines = number;
+      joiner.take(line, number);
+    },
+    end: (odd) => {
+      joiner.end();
+      sample.end();
+      const { count, drafts, unknown, formats, foreign } = log;
+      const { lines, raft, server, noise, unknown: unknownCount, etcds } = count;
+      const warnings = warningsOf({ ...count, joined: joiner.joined() }, odd);
+      const report = { file, lines, raft, server, noise, unknown, unknownCount, formats, warnings };
+      done({ drafts, report, etcds, foreign });
+    },
+  };
+}
+
+/** What a member says once, at its start, and what holds until its end. */
+const lasting: ReadonlySet<string> = new Set(["version", "name", "setting", "memberMap"]);
+const lastingMax = 1000;
+
+/** The latest lines matter most: a log may be read while it is written, for weeks. */
+function forgetOldest({ drafts, count }: Growing, room: Room): void {
+  const oldest = drafts.splice(0, Math.ceil(drafts.length / 2));
+  const kept = oldest
+    .filter(({ event }) => event !== null && lasting.has(event.kind))
+    .slice(0, lastingMax);
+  // Without its other lines a start would look like one that has just happened.
+  drafts.unshift(...kept.map((draft) => ({ ...draft, stage: null })));
+  room.left += oldest.length - kept.length;
+  count.tooMany += oldest.length - kept.length;
+}
+
+function takeLine(
+  log: Growing,
+  sample: Sampling,
+  text: string,
+  place: Place,
+  messages: readonly Message[],
+): void {
+  const { count, unknown } = log;
+  if (count.etcds < etcdsMax && (isEtcds(text) || messages.some(isOfEtcd))) count.etcds += 1;
+  if (!messages.some(isKnown) && isCut(text)) count.cut += 1;
+  if (messages.length === 0) takeOther(log, text);
+  for (const message of messages) {
+    log.formats[message.around.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
+    if (isKnown(message)) {
+      const isOfRaft = message.said !== null || (message.hashicorp?.isOfRaft ?? false);
+      count[isOfRaft ? "raft" : "server"] += 1;
+      sample.take(message, () => draftsOf(message, place, log.heading));
+      continue;
+    }
+    count.unknown += 1;
+    const why = "no line of raft that is known";
+    if (unknown.length < unknownShown)
+      unknown.push({ ...place, text: message.text.slice(0, 200), why });
+  }
+}
+
+/** Clients repeat some of etcd's errors, and other programs fail in the same words, but not in these. */
+const isOfEtcd = ({ said, events }: Message): boolean =>
+  said !== null ||
+  events.some((event) =>
+    "of" in event
+      ? ofEtcd.has(event.of) || ofUnit.has(event.why) || inOwnWords.test(event.why)
+      : ownEvents.has(event.kind) ||
+        ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
+  );
+const ownEvents: ReadonlySet<string> = new Set([
+  "complaint",
+  "diskSlow",
+  "heartbeatLate",
+  "clusterIdMismatch",
+]);
+const ofUnit: ReadonlySet<string> = new Set([startTimeout, unitFailed, cannotRun, containerFailed]);
+/** Errors that only etcd, its database, or a client of it has. */
+const inOwnWords = new RegExp(
+  String.raw`^(?:freepages|page \d+|invalid (?:freelist )?page|etcd stopped)|bbolt\.|\.snap\.db|etcdserver: |etcd --help|` +
+    "data directory: |NOSPACE",
+);
+const ofEtcd: ReadonlySet<string> = new Set([
+  "logLost",
+  "removed",
+  "initialCluster",
+  "changeRefused",
+]);
+
+/** So many lines are proof enough. */
+const etcdsMax = 100;
+
+function takeOther(log: Growing, text: string): void {
+  log.count.noise += 1;
+  if (text.length > otherMax) return;
+  log.heading = headingIn(text) ?? log.heading;
+  const name = foreignProgram(text);
+  if (name !== null) log.foreign.set(name, (log.foreign.get(name) ?? 0) + 1);
+}
+
+const otherMax = 4000;
+
+/** Names that people and `tail` put above parts of a file. */
+function headingIn(text: string): string | null {
+  const found = headings
+    .map((pattern) => pattern.exec(text)?.[1])
+    .find((name) => name !== undefined);
+  return found === undefined ? null : nameOfPlace(found);
+}
+
+const headings: readonly RegExp[] = [
+  /^==> (.{1,200}) <==$/,
+  /^(?:\/\/|#+|=+|-{2,}) ?([\w.:/-]{2,100})[ =:-]*$/,
+  /^([\w./-]+\.(?:log|txt|journal)):?$/,
+];
+
+/** Only etcd's loggers and its unit in the journal write this. */
+const etcds = new RegExp(
+  String.raw`[CEWNIDT] \\?\| (?:etcdserver|rafthttp|raft|wal|mvcc|embed|etcdmain|snap|auth|pkg)[/\w]*: |` +
+    String.raw`\betcd2?\[\d+\]: |^\w{3} [ \d]\d [\d:]{8} \S+ etcd2?: |(?:^|/vendor/)(?:go\.etcd\.io|github\.com/coreos/etcd)/|` +
+    String.raw`^etcd-version: \d|^"?(?:etcdserver|etcdmain|rafthttp|mvcc|embed|wal|walpb)(?:/\w+)?: |` +
+    String.raw`\] \[kvstore\w*\.go:\d+\] |^\s*Process: \d+ ExecStart=\S*/etcd2?\b|` +
+    String.raw`\d{4}/\d\d/\d\d? [\d:]{8} (?:etcd(?:server|main|http)?|rafthttp|raft|wal|snap): |` +
+    "etcd cluster is unavailable or misconfigured|addrConn.*:(?:2379|4001)\\b|dropped internal Raft message since|failed to purge (?:snap|wal) file |" +
+    String.raw`"caller\\*"\s*:\s*\\*"${etcdCaller}`,
+);
+const isEtcds = (text: string): boolean => etcds.test(text) && !ofFirst.test(text);
+
+/** etcd 0.4 had another raft. */
+const ofFirst = /\[etcd\] \w{3} +\d+ [\d:.]+ [A-Z]+ +\| /;
+
+/** systemctl and less mark the end of a line that is wider than the terminal. */
+const isCut = (text: string): boolean =>
+  (text.endsWith("…") || /\{"[^{}]*(?:\.\.\.|>)$/.test(text)) && isEtcds(text);
+
+/** The stages of a start; newRaft is the last one. */
+const stages: readonly RegExp[] = [
+  /^(?:etcd Version: |Running:)/,
+  /^starting an etcd server$/,
+  /^(?:re)?starting (?:local )?member\b|^forcing restart member$/,
+];
+
+/** A line of the server may show several events; each becomes a line of its own. */
+function draftsOf(message: Message, place: Place, heading: string | null): readonly KeptLine[] {
+  const { text, said, events, after, around, hashicorp } = message;
+  const { name, ...origin } = originOf(around);
+  const fields = around.findLast((part) => typeof part !== "string") ?? null;
+  const start =
+    said?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
+  const draft = {
+    ...origin,
+    place,
+    text,
+    said,
+    event: null,
+    hashicorp,
+    origin: name ?? heading,
+    owner:
+      said === null ? ownerOf(text, typeof fields === "string" ? null : fields) : speakerOf(said),
+    group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(after)?.[1] ?? null,
+    stage: start === -1 ? null : start,
+  };
+  if (said !== null || hashicorp !== null) return [draft];
+  return events.map((event, at) => ({ ...draft, event, stage: at === 0 ? draft.stage : null }));
+}
+
+function warningsOf(
+  count: { readonly joined: number; readonly cut: number; readonly tooMany: number },
+  odd: readonly string[],
+): readonly string[] {
+  const warning = (times: number, says: string): readonly string[] =>
+    times > 0 ? [`${times} ${says}`] : [];
+  return [
+    ...odd,
+    ...warning(count.joined, "wrapped lines, joined again"),
+    ...warning(
+      count.cut,
+      "lines are cut off at the terminal's width: `journalctl -u etcd --no-pager` gives whole ones",
+    ),
+    ...warning(
+      count.tooMany,
+      "older lines are beyond the most that are kept: give a shorter part of the log",
+    ),
+  ];
+}
+
+interface Foreign {
+  readonly pattern: RegExp;
+  readonly name: string;
+}
+
+const foreign: readonly Foreign[] = [
+  { pattern: ofFirst, name: "etcd 0.4" },
+  { pattern: /\[raft\.rs:\d+\]|\[raft_id=\d+\]/, name: "raft-rs (TiKV)" },
+];
+
+/** The program that wrote this line; null: none that is known. */
+function foreignProgram(line: string): string | null {
+  if (!line.includes("raft") && !line.includes("[etcd] ")) return null;
+  return foreign.find(({ pattern }) => pattern.test(line))?.name ?? null;
+}
+
+/** Events in a member's life are rare, and always kept. */
+const rare: ReadonlySet<string> = new Set([
+  "version",
+  "name",
+  "setting",
+  "started",
+  "tickAdvance",
+  "memberMap",
+  "stopping",
+  "transferStarted",
+  "transferFinished",
+  "transferFailed",
+]);
+
+/** Of each kind of line, so many at the beginning of a run and so many at its end. */
+const nearMax = 40;
+
+interface Held {
+  readonly message: Message;
+  readonly order: number;
+  readonly make: () => readonly KeptLine[];
+}
+
+interface Sampling {
+  /** `make` is called if the line is kept, now or later. */
+  readonly take: (message: Message, make: () => readonly KeptLine[]) => void;
+  readonly end: () => void;
+}
+
+/** Memory stays bounded, however long such lines go on. */
+function sampling(keep: (draft: KeptLine) => void): Sampling {
+  const runs = new Map<string, Held[]>();
+  let order = 0;
+  const end = (): void => {
+    const held = [...runs.values()].flat().toSorted((one, other) => one.order - other.order);
+    runs.clear();
+    for (const { make } of held) for (const draft of make()) keep(draft);
+  };
+  const take: Sampling["take"] = (message, make) => {
+    const kind = repeatedIn(message);
+    if (kind === null) {
+      if (runs.size > 0) end();
+      for (const draft of make()) keep(draft);
+    } else {
+      const run = runs.get(kind) ?? [];
+      if (run.length === 0) runs.set(kind, run);
+      run.push({ message, order, make });
+      order += 1;
+      if (run.length === 3 * nearMax)
+        run.splice(nearMax, nearMax, longest(run.slice(nearMax, 2 * nearMax)));
+    }
+  };
+  return { take, end };
+}
+
+/** The kind of a line that may be repeated without end; null: it is rare. */
+function repeatedIn({ said, events: [event], hashicorp }: Message): string | null {
+  if (hashicorp !== null) return isRepeated(hashicorp) ? hashicorp.kind : null;
+  return said !== null || event === undefined || rare.has(event.kind) ? null : event.kind;
+}
+
+/** The worst line stands for those left out. */
+function longest(run: readonly Held[]): Held {
+  const tookMs = ({ message }: Held): number => {
+    const [event] = message.events;
+    if (event?.kind === "heartbeatLate") return event.byMs ?? 0;
+    return event !== undefined && "tookMs" in event ? (event.tookMs ?? 0) : 0;
+  };
+  return run.reduce((worst, one) => (tookMs(one) > tookMs(worst) ? one : worst));
+}

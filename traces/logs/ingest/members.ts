@@ -1,0 +1,203 @@
+/** Which member wrote a line, and what is it called? */
+
+import { refused } from "../../schema/parse-json.ts";
+import type { Read } from "../../schema/parse-json.ts";
+import type { MemberName } from "../history/history.ts";
+import type { KeptLine, LogFile } from "./log-file.ts";
+import { nameOfPlace } from "./origin.ts";
+
+/** All lines of one member in one file, in the file's order. */
+export interface Share {
+  readonly file: string;
+  readonly id: string;
+  readonly drafts: KeptLine[];
+}
+
+export interface Shares {
+  readonly shares: readonly Share[];
+  /** Lines without a member, about the whole file. */
+  readonly orphans: readonly KeptLine[];
+}
+
+/**
+ * Lines of one origin (a process, a container, otherwise the whole file) belong to one member until a line
+ * names another. A member without an id in its lines has its name as id.
+ */
+export function sharesOf(logs: readonly Pick<LogFile, "drafts" | "etcds">[]): Shares {
+  const shares = new Map<string, Share>();
+  const orphans: KeptLine[] = [];
+  const membersAt = new Map<string, Set<string>>();
+  const give = (id: string, draft: KeptLine): void => {
+    const { file } = draft.place;
+    const share = shares.get(`${id} ${file}`) ?? { file, id, drafts: [] };
+    share.drafts.push(draft);
+    if (share.drafts.length > 1) return;
+    shares.set(`${id} ${file}`, share);
+    for (const place of [file, ...placesOf(draft)])
+      membersAt.set(place, (membersAt.get(place) ?? new Set()).add(id));
+  };
+  const streams = logs.flatMap(({ drafts, etcds }) => {
+    const byOrigin = grouped(withoutTornId(drafts), ({ origin, pid }) => `${origin} ${pid}`);
+    return [...byOrigin.values()].map((own) => ({ own, isEtcds: etcds > 0 }));
+  });
+  for (const { own } of streams) {
+    const owners = ownersIn(own);
+    for (const [at, draft] of own.entries()) {
+      const owner = owners[at];
+      if (owner != null) give(owner, draft);
+      else if (owners.length > 0) orphans.push(draft);
+    }
+  }
+  // Lines that name no host come last: they belong to the file's only member.
+  const unowned = streams.filter(({ own }) => ownersIn(own).length === 0);
+  for (const { own, isEtcds } of unowned.toSorted(
+    (one, other) => rankOf(one.own) - rankOf(other.own),
+  )) {
+    const [first] = own;
+    if (first === undefined) continue;
+    const places = first.origin === null ? [first.place.file, ...placesOf(first)] : placesOf(first);
+    const known = places.map((place) => membersAt.get(place)).find((ids) => ids !== undefined);
+    const isOfServer = isEtcds && own.some(({ event }) => event?.kind !== "memberMap");
+    const [id = null] = known ?? (isOfServer ? [nameIn(own)] : []);
+    if (id === null || (known?.size ?? 1) > 1) orphans.push(...own);
+    else for (const draft of own) give(id, draft);
+  }
+  for (const { drafts } of shares.values())
+    drafts.sort((one, other) => one.place.line - other.place.line);
+  return { shares: [...shares.values()], orphans };
+}
+
+/** A truncated log may begin in the middle of an id; that is not another member. */
+function withoutTornId(drafts: readonly KeptLine[]): readonly KeptLine[] {
+  const [first, ...others] = drafts;
+  const torn = first?.place.line === 1 ? first.owner : null;
+  const isTorn =
+    torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
+  return isTorn ? others : drafts;
+}
+
+export function grouped<Item, Key>(
+  items: readonly Item[],
+  keyOf: (item: Item) => Key,
+): ReadonlyMap<Key, readonly Item[]> {
+  const groups = new Map<Key, Item[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}
+
+/** Where else the same member may write: the rotated file beside it, or the same pod's next log. */
+function placesOf({ origin, place }: KeptLine): readonly string[] {
+  const name = origin ?? nameOfPlace(place.file);
+  return name === null ? [] : [`at ${name}`];
+}
+
+/** If members write in turn, they change a few times, at starts. In a mixture they change all the time. */
+const changesMax = 3;
+
+/** The writer of each line, if known; none at all if no line names its writer. */
+function ownersIn(drafts: readonly KeptLine[]): readonly (string | null)[] {
+  const named = drafts.flatMap(({ owner }) => owner ?? []);
+  const ids = new Set(named);
+  if (ids.size === 0) return [];
+  if (ids.size === 1) return drafts.map(() => named[0] ?? null);
+  const changes = named.filter((owner, at) => at > 0 && owner !== named[at - 1]).length;
+  if (changes > changesMax * ids.size) return drafts.map(({ owner }) => owner);
+  const owners: (string | null)[] = [];
+  let current: string | null = null;
+  for (const { owner, stage } of drafts) {
+    // A process that starts has not yet said for which member: the next name is its own.
+    if (owner !== null || stage !== null) current = owner;
+    owners.push(current);
+  }
+  let next = named.at(-1) ?? null;
+  for (let at = owners.length - 1; at >= 0; at -= 1) next = owners[at] ??= next;
+  return owners;
+}
+
+const rankOf = ([first]: readonly KeptLine[]): number => (first?.origin == null ? 1 : 0);
+
+const nameIn = (drafts: readonly KeptLine[]): string | null => {
+  const [first] = drafts;
+  const file = first?.place.file ?? "";
+  return ownName(drafts) ?? first?.origin ?? nameOfPlace(file) ?? file;
+};
+
+/** `name = mn-0`, `published {Name:mn-0 …`. */
+function ownName(drafts: readonly KeptLine[]): string | null {
+  for (const { event } of drafts) if (event?.kind === "name") return event.name;
+  return null;
+}
+
+/** The name of each id. Two members never share one; if they would, each gets the next best. */
+export function namesOf(
+  shares: readonly Share[],
+  given: readonly MemberName[],
+): ReadonlyMap<string, string> {
+  const ids = [...new Set(shares.map(({ id }) => id))];
+  const listed = shares.flatMap(({ drafts }) =>
+    drafts.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
+  );
+  const names = withoutUrls([...listed, ...given]);
+  const draftsOf = (id: string): readonly KeptLine[] =>
+    shares.flatMap((share) => (share.id === id ? share.drafts : []));
+  const othersThan = (id: string): readonly Share[] => shares.filter((share) => share.id !== id);
+  for (const guess of [ownName, originName, fileName]) {
+    const guessed = ids
+      .filter((id) => !names.has(id))
+      .map((id) => ({ id, name: guess(draftsOf(id), othersThan(id)) }));
+    const taken = [...names.values(), ...guessed.map(({ name }) => name)];
+    for (const { id, name } of guessed)
+      if (name !== null && taken.filter((one) => one === name).length === 1) names.set(id, name);
+  }
+  // Its id is the file's name, as nothing in the log names it.
+  const [unnamed, ...more] = shares.filter(({ id, file }) => id === file && !names.has(id));
+  if (unnamed !== undefined && more.length === 0) names.set(unnamed.id, "this member");
+  return names;
+}
+
+/** An id whose peer URL is on the cluster's list has the name on that list. */
+function withoutUrls(all: readonly MemberName[]): Map<string, string> {
+  const isUrl = (text: string): boolean => /^https?:/.test(text);
+  const byUrl = new Map(all.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));
+  const known = all.filter(({ id }) => !isUrl(id));
+  const named = known.map(({ id, name }) => [id, isUrl(name) ? byUrl.get(name) : name] as const);
+  return new Map(named.flatMap(([id, name]) => (name === undefined ? [] : [[id, name] as const])));
+}
+
+/** The host or container that most lines of the member name, if no line names another. */
+function originName(drafts: readonly KeptLine[]): string | null {
+  const named = drafts.flatMap(({ origin }) => origin ?? []);
+  const [first = null] = named;
+  const isOnly = named.every((name) => name === first);
+  return isOnly && 2 * named.length > drafts.length ? first : null;
+}
+
+/** `mn-0.log` and `mn-0/etcd.log` belong to mn-0, if the file and folder have no other member's lines. */
+function fileName(drafts: readonly KeptLine[], others: readonly Share[]): string | null {
+  const file = drafts[0]?.place.file;
+  if (file === undefined) return null;
+  // The folder of a single log may have any name; those of several logs differ by member.
+  const isOfMember = others.length > 0 || /\/(?:pods|containers)\//.test(file);
+  const name = nameOfPlace(isOfMember ? file : (file.split("/").at(-1) ?? ""));
+  return others.some((other) => nameOfPlace(other.file) === name) ? null : name;
+}
+
+/** `--member mn-0=4bc7141c11bf71da`. */
+export function readMemberName(text: string): Read<MemberName> {
+  const found = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
+  const [, name, id] = found ?? [];
+  if (name === undefined || id === undefined) {
+    return refused(
+      `--member ${text}: give a name, "=" and the id in hex, as in mn-0=4bc7141c11bf71da.`,
+    );
+  }
+  return { ok: true, value: { name, id: id.toLowerCase() } };
+}
+
+/** How many of so many voters are a majority. */
+export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;

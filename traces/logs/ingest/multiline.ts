@@ -1,0 +1,122 @@
+/** Lines that a terminal, a mail program or a JSON formatter broke: joins them, or reads their pieces. */
+
+import { capnslogEnd, isSure, messagesIn, scan } from "./extract-message.ts";
+import type { Message, Scan } from "./extract-message.ts";
+
+type Give = (text: string, number: number, messages: readonly Message[]) => void;
+
+interface Piece {
+  readonly text: string;
+  readonly number: number;
+  /** Where they have been looked for. */
+  readonly messages?: readonly Message[];
+}
+
+/** One of etcd's objects printed field by field, or a line in a narrow window. */
+const piecesMax = 64;
+const lengthMax = 1 << 16;
+
+export interface Joiner {
+  readonly take: (line: string, number: number) => void;
+  readonly end: () => void;
+  /** How many lines were put together. */
+  readonly joined: () => number;
+}
+
+export function joiningLines(give: Give): Joiner {
+  let pieces: Piece[] = [];
+  let length = 0;
+  /** null: the pieces are text, which the next line may complete. */
+  let braces: Scan | null = null;
+  let joined = 0;
+  const hold = (piece: Piece): void => {
+    pieces.push(piece);
+    length += piece.text.length;
+  };
+  const settle = (isWhole: boolean): void => {
+    const [first] = pieces;
+    const whole = isWhole && first !== undefined ? together(pieces) : null;
+    const held = pieces;
+    pieces = [];
+    length = 0;
+    if (whole === null || first === undefined) {
+      for (const { text, number, messages } of held)
+        give(text, number, messages ?? messagesIn(text));
+    } else {
+      joined += 1;
+      give(whole.text, first.number, whole.messages);
+    }
+  };
+  const begin = (line: string, number: number): void => {
+    braces = openObject(line);
+    if (braces !== null) return hold({ text: line, number });
+    const messages = messagesIn(line);
+    if (isHalf(line, messages) || endsInValue(line)) hold({ text: line, number, messages });
+    else give(line, number, messages);
+  };
+  const take = (line: string, number: number): void => {
+    if (pieces.length === 0) return begin(line, number);
+    if (beginsAnew.test(line)) {
+      settle(false);
+      return begin(line, number);
+    }
+    if (braces === null) {
+      const isOwn = capnslogEnd(line) !== null || messagesIn(line).some(isSure);
+      const isClosed = !endsInValue(pieces.map(({ text }) => text).join("") + line, 2 * halfMax);
+      const isMore = !isOwn && isClosed && together([...pieces, { text: line, number }]) !== null;
+      if (isMore) hold({ text: line, number });
+      settle(isMore);
+      return isMore ? undefined : begin(line, number);
+    }
+    hold({ text: line, number });
+    if (scan(braces, unquoted(line), 0) !== -1) settle(true);
+    else if (pieces.length === piecesMax || length > lengthMax) settle(false);
+  };
+  return { take, end: () => settle(false), joined: () => joined };
+}
+
+/** A mail program breaks lines at a space and drops it; a terminal breaks them anywhere. */
+function together(pieces: readonly Piece[]): {
+  readonly text: string;
+  readonly messages: readonly Message[];
+} | null {
+  const [first, ...more] = pieces.map(({ text }) => text);
+  for (const between of ["", " "]) {
+    const text = [first, ...more.map(unquoted)].join(between);
+    const messages = messagesIn(text);
+    if (messages.some(isSure)) return { text, messages };
+  }
+  return null;
+}
+
+const unquoted = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
+
+/** An object with only a time and names before it. */
+const beginsAnew = /^[^"{}]{0,300}\{\s*"/;
+
+/** Where the open braces stand at the end of the line; null: no object is open. */
+function openObject(line: string): Scan | null {
+  if (line.endsWith("}") || !line.includes("{")) return null;
+  const opening = /\{\s*(?:"(?!")|$)/g;
+  for (let found = opening.exec(line); found !== null; found = opening.exec(line)) {
+    const state: Scan = { depth: 0, isQuoted: false, isEscaped: false };
+    const end = scan(state, line, found.index);
+    if (end === -1) return line.length < lengthMax ? state : null;
+    opening.lastIndex = end;
+  }
+  return null;
+}
+
+/** A line in etcd's own format, but without a known message: the next line may have the rest. */
+const isHalf = (line: string, messages: readonly Message[]): boolean =>
+  line.length < halfMax &&
+  !messages.some(isSure) &&
+  (messages.length > 0 ||
+    /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
+    capnslogEnd(line) !== null);
+
+/** Within the quotes of `key="value"`. */
+const endsInValue = (line: string, most = halfMax): boolean =>
+  line.length < most && line.includes('="') && line.split(/(?<!\\)"/).length % 2 === 0;
+
+const halfMax = 300;

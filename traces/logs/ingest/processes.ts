@@ -1,0 +1,211 @@
+/** Puts a member's lines from all files into one order, and numbers its processes. */
+
+import type { Place, Process, RaftLine, ServerLine, Stamp, StampBasis } from "../history/history.ts";
+import type { KeptLine } from "./log-file.ts";
+import type { Share } from "./members.ts";
+
+export interface Ordered {
+  readonly raft: readonly RaftLine[];
+  readonly server: readonly ServerLine[];
+  readonly processes: readonly Process[];
+  /** Remarks for the report: copies left out, lines reordered. */
+  readonly warnings: readonly string[];
+}
+
+export function orderedLines(shares: readonly Share[]): Ordered {
+  const warnings: string[] = [];
+  const kept = withoutCopies(shares, warnings);
+  const ofOneClock = kept.map((share) => ({ ...share, drafts: [...onOneClock(share.drafts)] }));
+  const sorted = ofOneClock.map((share) => inOrder(share, warnings)).toSorted(byStart);
+  return { ...numbered(sorted.flatMap((share) => share.drafts)), warnings };
+}
+
+/** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer stamps is kept. */
+function withoutCopies(shares: readonly Share[], warnings: string[]): readonly Share[] {
+  const finestFirst = shares.toSorted((one, other) => resolutionOf(one) - resolutionOf(other));
+  const kept: Share[] = [];
+  for (const share of finestFirst) {
+    const original = kept.find((one) => holds(one, share));
+    if (original === undefined) kept.push(share);
+    else warnings.push(`${share.file}: repeats the lines of ${original.file}; left out`);
+  }
+  return shares.filter((share) => kept.includes(share));
+}
+
+const resolutionOf = ({ drafts }: Share): number =>
+  drafts.find(({ said, stamp }) => said !== null && stamp !== null)?.stamp?.resolutionMs ??
+  Infinity;
+
+/** Does the first list contain every raft line of the second, in order? */
+function holds(first: Share, second: Share): boolean {
+  const wanted = second.drafts.filter(({ said }) => said !== null);
+  if (wanted.length < copyMin) return false;
+  let at = 0;
+  for (const { text, said } of first.drafts) {
+    if (said !== null && text === wanted[at]?.text) at += 1;
+  }
+  return at === wanted.length;
+}
+
+/** Fewer lines may really occur twice. */
+const copyMin = 4;
+
+/**
+ * The file's order is the member's, unless terms decrease in it and never do once its lines are sorted by
+ * fine stamps: then the lines were pasted in another order.
+ */
+function inOrder(share: Share, warnings: string[]): Share {
+  const { file, drafts } = share;
+  const isReverse = isNewestFirst(drafts);
+  if (!isReverse && (termsGoBack(drafts) === 0 || !hasFineStamps(drafts))) return share;
+  const sorted = isReverse
+    ? drafts.toReversed()
+    : drafts.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
+  if (!isReverse && termsGoBack(sorted) >= termsGoBack(drafts)) return share;
+  warnings.push(`${file}: its lines are not in the order of their stamps; they were put in order`);
+  return { ...share, drafts: sorted };
+}
+
+const termOf = ({ said }: KeptLine): number | null =>
+  said !== null && /^became/.test(said.kind) && "term" in said.fields ? said.fields.term : null;
+
+/** How often the term decreases; it never should, as a member keeps its term over a restart. */
+function termsGoBack(drafts: readonly KeptLine[]): number {
+  let last = 0;
+  let times = 0;
+  for (const draft of drafts) {
+    const term = termOf(draft);
+    if (term === null) continue;
+    if (term < last) times += 1;
+    last = term;
+  }
+  return times;
+}
+
+/** Log stores show the newest line first: no stamp is later than the one before it. */
+export function isNewestFirst(drafts: readonly KeptLine[]): boolean {
+  const [first, last] = [drafts[0]?.stamp, drafts.at(-1)?.stamp];
+  if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
+  return drafts.every(({ stamp }, at) => {
+    const before = drafts[at - 1]?.stamp ?? stamp;
+    return (
+      stamp !== null && before !== null && stamp.ms < before.ms + Math.max(1, before.resolutionMs)
+    );
+  });
+}
+
+const hasFineStamps = (drafts: readonly KeptLine[]): boolean =>
+  drafts.every(
+    ({ stamp }) =>
+      stamp !== null && stamp.resolutionMs < 1000 && stamp.basis === drafts[0]?.stamp?.basis,
+  );
+
+/** Files of one member are ordered by their first stamps, if those can be compared. */
+function byStart(...shares: readonly [Share, Share]): number {
+  const [first, second] = shares.map(
+    ({ drafts }) => drafts.find(({ stamp }) => stamp !== null)?.stamp ?? null,
+  );
+  return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
+}
+
+interface Building {
+  readonly number: number;
+  readonly pid: number | null;
+  readonly first: Place;
+  readonly begins: boolean;
+  end: Process["end"];
+}
+
+function numbered(drafts: readonly KeptLine[]): Omit<Ordered, "warnings"> {
+  const processes: Building[] = [];
+  const raft: RaftLine[] = [];
+  const server: ServerLine[] = [];
+  const beginnings = beginningsIn(drafts);
+  for (const [order, { place, stamp, text, said, event, pid }] of drafts.entries()) {
+    const current = processes.at(-1);
+    const begins = beginnings.has(order);
+    const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
+    const isNew =
+      current === undefined ||
+      current.end === "reboot" ||
+      hasOtherPid ||
+      (begins && (pid === null || current.pid === null));
+    const fresh = { number: processes.length, pid, first: place, begins, end: null };
+    if (isNew) processes.push(fresh);
+    const process = processes.at(-1) ?? fresh;
+    if (event?.kind === "panic") process.end = "panic";
+    if (event?.kind === "stopping") process.end = "signal";
+    if (event?.kind === "rebooted") process.end = "reboot";
+    if (event?.kind === "outOfMemory") process.end = "memory";
+    const line = { place, stamp, process: process.number, order, text };
+    if (said !== null) raft.push({ ...line, said });
+    else if (event !== null) server.push({ ...line, event });
+  }
+  return { raft, server, processes };
+}
+
+/**
+ * The first line of each start. A start has stages; if one comes again, or an earlier one, the next process
+ * has begun.
+ */
+function beginningsIn(drafts: readonly KeptLine[]): ReadonlySet<number> {
+  const found = new Set<number>();
+  const first = drafts.findIndex((draft) => !isBeforeStages(draft));
+  let reached = Infinity;
+  for (const [at, { stage, said, event }] of drafts.entries()) {
+    if (stage !== null) {
+      if (at === first) found.add(0);
+      else if (stage <= reached)
+        found.add(said?.kind === "newRaft" ? firstOfStart(drafts, at) : at);
+      reached = stage;
+    } else if ((said !== null && !startKinds.has(said.kind)) || event?.kind === "peerActive") {
+      reached = Infinity;
+    }
+  }
+  return found;
+}
+
+/** A start logs its settings, and what holds it up, before the stage that an excerpt may begin with. */
+const isBeforeStages = ({ event, stage }: KeptLine): boolean =>
+  stage === null &&
+  event !== null &&
+  (event.kind === "failure"
+    ? event.of === "stopped"
+    : ["name", "setting", "memberMap"].includes(event.kind));
+
+const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
+
+/**
+ * Before newRaft, raft logs its term and one configuration; further ones are changes in the process before.
+ */
+function firstOfStart(drafts: readonly KeptLine[], newRaft: number): number {
+  const kindAt = (at: number): string | undefined => drafts[at]?.said?.kind;
+  let at = newRaft;
+  if (kindAt(at - 1) === "becameFollower") at -= 1;
+  if (kindAt(at - 1) === "switchedConfiguration") at -= 1;
+  return at;
+}
+
+/**
+ * With 3.4 and capnslog under systemd, raft's lines have a stamp inside the journal's, and the server's
+ * have only the journal's. Lines with both show the difference: whole minutes, from the zone and year that
+ * the journal leaves out.
+ */
+function onOneClock(drafts: readonly KeptLine[]): readonly KeptLine[] {
+  const shifts = new Map<StampBasis, { readonly basis: StampBasis; readonly ms: number }>();
+  for (const { stamp, outer } of drafts) {
+    if (stamp === null || outer === null || stamp.basis === outer.basis) continue;
+    const ms = Math.round((stamp.ms - outer.ms) / minuteMs) * minuteMs;
+    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: stamp.basis, ms });
+  }
+  if (shifts.size === 0) return drafts;
+  const shifted = (stamp: Stamp): Stamp => {
+    const shift = shifts.get(stamp.basis);
+    return shift === undefined ? stamp : { ...stamp, ms: stamp.ms + shift.ms, basis: shift.basis };
+  };
+  return drafts.map((draft) =>
+    draft.stamp === null ? draft : { ...draft, stamp: shifted(draft.stamp) },
+  );
+}
+
+const minuteMs = 60_000;

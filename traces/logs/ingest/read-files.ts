@@ -1,0 +1,95 @@
+/** Logs on this machine: files, whole folders at any depth, archives, and standard input. */
+
+import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
+import { join, resolve } from "node:path";
+
+import { refused } from "../../schema/parse-json.ts";
+import type { Read } from "../../schema/parse-json.ts";
+import { reasonOf } from "../../schema/write.ts";
+import type { History } from "../history/history.ts";
+import { readLogs } from "./read-logs.ts";
+import type { ReadOptions, SourceFile } from "./read-logs.ts";
+
+export type { ReadOptions };
+
+/** A path, or a text or stream with the name under which its lines are cited. */
+export type LogSource = string | { readonly name: string; readonly text: string } | SourceFile;
+
+export interface ReadFilesOptions extends ReadOptions {
+  /** Told after each piece of a file: the bytes read so far, and of all files. */
+  readonly onRead?: (bytes: number, all: number) => void;
+}
+
+/** Paths of files and folders, "-" for standard input; or a text or stream with a name. */
+export async function readHistory(
+  sources: readonly LogSource[],
+  options: ReadFilesOptions = {},
+): Promise<Read<History>> {
+  const files: SourceFile[] = [];
+  const size = { read: 0, all: 0 };
+  const onPiece = (bytes: number): void => {
+    size.read += bytes;
+    options.onRead?.(size.read, size.all);
+  };
+  for (const source of sources) {
+    if (typeof source !== "string") {
+      files.push("text" in source ? { name: source.name, pieces: [source.text] } : source);
+      continue;
+    }
+    if (source === "-") {
+      files.push({ name: source, pieces: process.stdin });
+      continue;
+    }
+    try {
+      for (const path of pathsIn(source)) {
+        size.all += statSync(path).size;
+        files.push({ name: path, pieces: piecesOf(path, onPiece) });
+      }
+    } catch (error) {
+      return refused(
+        `${source}: cannot be read (${reasonOf(error)}). Give the path of a log that you may read.`,
+      );
+    }
+  }
+  return readLogs(files, options);
+}
+
+/**
+ * The path itself, or the files of a folder at any depth, by name.
+ * Kubernetes' folders have links to logs, which are followed, each log once. Links to folders are not: they
+ * may form circles.
+ */
+export function pathsIn(path: string): readonly string[] {
+  if (!statSync(path).isDirectory()) return [path];
+  const found = new Map<string, string>();
+  for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile() && !entry.isSymbolicLink()) continue;
+    // Node 20 has the second name before 20.12.
+    const file = join(entry.parentPath ?? entry.path, entry.name);
+    const real = entry.isFile() ? resolve(file) : linkedFile(file);
+    if (real !== null && !found.has(real)) found.set(real, file);
+  }
+  return [...found.values()].toSorted();
+}
+
+/** null: it leads to a folder, or nowhere. */
+function linkedFile(link: string): string | null {
+  try {
+    return statSync(link).isFile() ? realpathSync(link) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Files are opened one after another, as a bundle has thousands. */
+async function* piecesOf(
+  path: string,
+  onPiece: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  for await (const piece of createReadStream(path, {
+    highWaterMark: 1 << 16,
+  }) as AsyncIterable<Uint8Array>) {
+    onPiece(piece.length);
+    yield piece;
+  }
+}

@@ -1,0 +1,382 @@
+/** Makes a history from logs. It takes bytes from any source, so it also runs in a browser. */
+
+import { refused } from "../../schema/parse-json.ts";
+import type { Read } from "../../schema/parse-json.ts";
+import { shown } from "../../schema/read.ts";
+import { inEtcdsWords, productOf } from "../hashicorp/translate.ts";
+import type { Product } from "../hashicorp/lines.ts";
+import type { AbsentMember, History, Member, MemberName, SourceReport } from "../history/history.ts";
+import { readingLog } from "./log-file.ts";
+import type { KeptLine, LogFile, Room } from "./log-file.ts";
+import { namesOf, sharesOf } from "./members.ts";
+import type { Share } from "./members.ts";
+import { orderedLines } from "./processes.ts";
+import { isId } from "../etcd/server-lines.ts";
+import { linesFrom, unpacking } from "./archives.ts";
+import { settingsOf, versionOf } from "./versions.ts";
+
+/** A log, a compressed log, or an archive, even a nested one. */
+export interface SourceFile {
+  /** The name under which its lines are cited. */
+  readonly name: string;
+  /** Its content in pieces of any size: a stream of a file or of `fetch`, or an array. */
+  readonly pieces: Iterable<Uint8Array | string> | AsyncIterable<Uint8Array | string>;
+}
+
+export interface ReadOptions {
+  /** Names that the user gives; they win over those in the logs. */
+  readonly members?: readonly MemberName[];
+  /** The version of all members, if no line has it. */
+  readonly version?: string;
+  /** How many lines are kept in all; the oldest ones beyond are only counted. */
+  readonly keptMax?: number;
+  /** For a log that is still being written: told of each kept line at once. */
+  readonly onLine?: Room["onLine"];
+}
+
+/** Each takes some hundred bytes, so this fits into a small machine's memory. */
+const keptMaxDefault = 200_000;
+
+/**
+ * Files without a line of etcd are skipped. If no file has one, the error says why, and names the program
+ * whose logs they are.
+ */
+export async function readLogs(
+  files: Iterable<SourceFile> | AsyncIterable<SourceFile>,
+  options: ReadOptions = {},
+): Promise<Read<History>> {
+  const logs: LogFile[] = [];
+  const odd = new Map<string, string>();
+  const room: Room = { left: options.keptMax ?? keptMaxDefault, onLine: options.onLine };
+  const found = {
+    open: (name: string) => linesFrom(readingLog(name, room, (log) => logs.push(log))),
+    broken: (name: string, why: string) => void odd.set(name, why),
+  };
+  for await (const { name, pieces } of files) {
+    const bytes = unpacking(name, found);
+    try {
+      for await (const piece of pieces) {
+        if (!bytes.write(typeof piece === "string" ? new TextEncoder().encode(piece) : piece))
+          break;
+      }
+    } catch (error) {
+      found.broken(name, error instanceof Error ? error.message : String(error));
+    }
+    bytes.end();
+  }
+  const { own, leftOut } = ofOneLibrary(
+    logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
+  );
+  const product = productOf(own);
+  const read = historyOf(ofOneGroup(inEtcdsWords(own)), product, odd, options);
+  const history =
+    leftOut === null
+      ? read
+      : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
+  if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0))
+    return { ok: true, value: history };
+  return refused(refusalOf(logs, odd));
+}
+
+/** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
+function ofOneLibrary(logs: readonly LogFile[]): {
+  own: readonly LogFile[];
+  leftOut: string | null;
+} {
+  const all = logs.flatMap(({ drafts }) => drafts);
+  const ofEtcd = all.filter(
+    ({ said, event }) => said !== null || (event !== null && "peer" in event),
+  ).length;
+  if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null))
+    return { own: logs, leftOut: null };
+  const isEtcd = ofEtcd > all.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
+  const own = logs.map((log) => ({
+    ...log,
+    drafts: log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
+  }));
+  return { own, leftOut: isEtcd ? (productOf(logs) ?? "hashicorp/raft") : "etcd" };
+}
+
+/**
+ * Some databases run many raft groups in one process, with the same member ids. A history is about one
+ * group: the one with the most lines.
+ */
+function ofOneGroup(logs: readonly LogFile[]): readonly LogFile[] {
+  const counts = new Map<string, number>();
+  for (const { group } of logs.flatMap(({ drafts }) => drafts))
+    if (group !== null) counts.set(group, (counts.get(group) ?? 0) + 1);
+  if (counts.size < 2) return logs;
+  const [largest = "", ...others] = [...counts]
+    .toSorted(([, one], [, other]) => other - one)
+    .map(([name]) => name);
+  const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
+  const says = `told is the raft group ${largest}; for another (${names}) give its lines alone`;
+  return logs.map((log) => ({
+    ...log,
+    drafts: log.drafts.filter(({ group }) => group === null || group === largest),
+    report: { ...log.report, warnings: [...log.report.warnings, says] },
+  }));
+}
+
+/** Why these are not logs of etcd, and what to give instead. */
+function refusalOf(logs: readonly LogFile[], odd: ReadonlyMap<string, string>): string {
+  const [broken] = odd;
+  const [first] = logs;
+  const about = (says: string): string =>
+    `${logs.length === 1 ? (first?.report.file ?? "") : `${logs.length} files`}: ${says}`;
+  if (first === undefined && broken === undefined) return "no file is here. Give the logs of etcd.";
+  const programs = new Map<string, number>();
+  for (const [name, times] of logs.flatMap(({ foreign }) => [...foreign]))
+    programs.set(name, (programs.get(name) ?? 0) + times);
+  const [program] = [...programs].toSorted(([, one], [, other]) => other - one);
+  const lines = logs.reduce((sum, { report }) => sum + report.lines, 0);
+  if (program !== undefined) {
+    const [name, times] = program;
+    return about(
+      `no line of etcd in it, but ${times} of ${name}, which has a Raft of its own. ` +
+        "Give a log of etcd.",
+    );
+  }
+  if (broken !== undefined)
+    return `${broken[0]}: cannot be read (${broken[1]}). Give a whole file.`;
+  const noText = logs.find(({ report }) => report.warnings.length > 0)?.report.warnings[0];
+  if (noText !== undefined && lines === 0) return about(`${noText}. Give a log of etcd.`);
+  if (lines === 0) return about("is empty. Give a log of etcd.");
+  const near = logs.flatMap(({ report }) => report.unknown)[0];
+  return about(
+    `no line of raft in it, such as "… became follower at term 2". Give a log of etcd, Consul, Nomad or Vault.` +
+      (near === undefined ? "" : ` The nearest is line ${near.line}: ${shown(near.text)}`),
+  );
+}
+
+function historyOf(
+  logs: readonly LogFile[],
+  product: Product | null,
+  odd: ReadonlyMap<string, string>,
+  options: ReadOptions,
+): History {
+  const { shares: all, orphans } = sharesOf(logs);
+  const ids = largestOf(all);
+  const shares = all.filter(({ id }) => ids.has(id));
+  const names = namesOf(shares, [...listedIn(orphans), ...(options.members ?? [])]);
+  const warnings = new Map<string, string[]>();
+  const left = all.find(({ id }) => !ids.has(id));
+  if (left !== undefined)
+    warnings.set(left.file, [
+      `more than ${membersMax} members; told are those with the most lines`,
+    ]);
+  const members = [...ids].map((id) => {
+    const own = shares.filter((share) => share.id === id);
+    const { raft, server, processes, warnings: about } = orderedLines(own);
+    for (const says of about) {
+      const file = own[0]?.file ?? "";
+      warnings.set(file, [...(warnings.get(file) ?? []), says]);
+    }
+    return { ...identityOf(id, own, names, options, orphans), processes, raft, server };
+  });
+  // Of etcd's peers, some lines have only the host.
+  const isMember = product === null ? isId : () => true;
+  const [cluster = [], ...others] = clustersOf(
+    members.filter(({ raft, server }) => raft.length + server.length > 0),
+    isMember,
+  );
+  const sorted = cluster.toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  return {
+    members: sorted,
+    ofOtherClusters: others
+      .flat()
+      .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
+    absent: absentOf(sorted, names, options.members ?? [], isMember),
+    clusterSize: product === null ? sizeOf(sorted) : largestSize(sorted),
+    ...(product === null ? {} : { product }),
+    sources: logs.map(({ report }): SourceReport => {
+      const why = odd.get(report.file);
+      const broken = why === undefined ? [] : [`reading stopped before the end (${why})`];
+      const about = [...broken, ...report.warnings, ...(warnings.get(report.file) ?? [])];
+      return { ...report, warnings: about };
+    }),
+  };
+}
+
+/** No cluster has nearly as many. Members are compared with each other, so more would take too long. */
+const membersMax = 200;
+
+/** The ids of the members with the most lines, in the order of their first lines. */
+function largestOf(shares: readonly Share[]): ReadonlySet<string> {
+  const counts = new Map<string, number>();
+  for (const { id, drafts } of shares) counts.set(id, (counts.get(id) ?? 0) + drafts.length);
+  const ids = [...counts.keys()];
+  if (ids.length <= membersMax) return new Set(ids);
+  const largest = new Set(
+    ids
+      .toSorted((one, other) => (counts.get(other) ?? 0) - (counts.get(one) ?? 0))
+      .slice(0, membersMax),
+  );
+  return new Set(ids.filter((id) => largest.has(id)));
+}
+
+const listedIn = (drafts: readonly KeptLine[]): readonly MemberName[] =>
+  drafts.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
+
+type Identity = Pick<Member, "name" | "id" | "version" | "versionFrom" | "settings">;
+
+function identityOf(
+  id: string,
+  shares: readonly Share[],
+  names: ReadonlyMap<string, string>,
+  { version: given }: ReadOptions,
+  orphans: readonly KeptLine[],
+): Identity {
+  const drafts = shares.flatMap((share) => share.drafts);
+  const own = versionOf(drafts);
+  const files = new Set(shares.map(({ file }) => file));
+  const ofFile = orphans.filter(({ place }) => files.has(place.file));
+  const above = versionOf(ofFile);
+  const { version, from } = own.from !== "line" && above.from === "line" ? above : own;
+  const isGiven = from !== "line" && given !== undefined;
+  return {
+    name: names.get(id) ?? id,
+    id,
+    version: isGiven ? given : version,
+    versionFrom: isGiven ? "option" : from,
+    settings: settingsOf([...ofFile, ...drafts]),
+  };
+}
+
+/**
+ * Members that name each other, or the same peers, belong to one cluster; the cluster with the most lines
+ * comes first. A member whose lines name no other belongs to any.
+ */
+function clustersOf(
+  members: readonly Member[],
+  isMember: IsMember,
+): readonly (readonly Member[])[] {
+  const clusters: { ids: ReadonlySet<string>; members: readonly Member[] }[] = [];
+  const silent = members.filter((member) => namedBy(member, isMember).size < 2);
+  for (const member of members.filter((one) => !silent.includes(one))) {
+    let joined = { ids: namedBy(member, isMember), members: [member] as readonly Member[] };
+    for (const known of clusters.filter(({ ids }) => [...ids].some((id) => joined.ids.has(id)))) {
+      clusters.splice(clusters.indexOf(known), 1);
+      const ids = new Set([...known.ids, ...joined.ids]);
+      joined = { ids, members: [...known.members, ...joined.members] };
+    }
+    clusters.push(joined);
+  }
+  const linesOf = (all: readonly Member[]): number =>
+    all.reduce((sum, { raft }) => sum + raft.length, 0);
+  // Two pairs may well be of one cluster, unless each has its leader.
+  const hasLeader = ({ raft }: Member): boolean =>
+    raft.some(({ said }) => /^(?:elected|changed)Leader/.test(said.kind));
+  const parts = clusters.filter(
+    (cluster) =>
+      cluster.ids.size < 3 && sizeOf(cluster.members) === null && !cluster.members.some(hasLeader),
+  );
+  const [largest = [], ...others] = clusters
+    .filter((cluster) => !parts.includes(cluster))
+    .map((cluster) => cluster.members)
+    .toSorted((one, other) => linesOf(other) - linesOf(one));
+  return [[...largest, ...parts.flatMap((part) => part.members), ...silent], ...others];
+}
+
+type IsMember = (peer: string) => boolean;
+
+/** The ids in a member's lines, its own included. */
+function namedBy({ id, raft, server }: Member, isMember: IsMember): ReadonlySet<string> {
+  const named = new Set([id]);
+  for (const { said } of raft) {
+    const fields = said.fields as Readonly<Record<string, unknown>>;
+    for (const key of ["from", "to", "lead", "vote"]) {
+      const other = fields[key];
+      if (typeof other === "string" && other !== "0") named.add(other);
+    }
+  }
+  for (const { event } of server)
+    if ("peer" in event && event.peer !== null && isMember(event.peer)) named.add(event.peer);
+  return named;
+}
+
+/** Members that lines name but that have no lines. */
+function absentOf(
+  members: readonly Member[],
+  names: ReadonlyMap<string, string>,
+  given: readonly MemberName[],
+  isMember: IsMember,
+): readonly AbsentMember[] {
+  const present = new Set(members.map(({ id }) => id));
+  const told = members.flatMap((member) => [...namedBy(member, isMember)]);
+  const named = new Set([...given.map(({ id }) => id), ...told]);
+  return [...named]
+    .filter((id) => !present.has(id))
+    .toSorted()
+    .map((id) => ({ id, name: names.get(id) ?? null }));
+}
+
+/**
+ * The last configuration in a line; otherwise the members that are asked for votes; otherwise the quorum in
+ * tallies.
+ */
+function sizeOf(members: readonly Member[]): number | null {
+  let configured = 0;
+  let growing = 0;
+  let quorum = 0;
+  for (const { said } of members.flatMap(({ raft }) => raft)) {
+    // At a start, members are added one after another, and the log may end before the last one.
+    if (said.kind === "switchedConfiguration" || said.kind === "otherConfiguration") {
+      growing = said.fields.voters.filter((id) => id !== "0").length;
+    } else if (growing > 0 && said.kind !== "becameFollower") {
+      configured = growing;
+      growing = 0;
+    }
+    if (said.kind === "newRaft") {
+      const peers = said.fields.peers.filter((id) => id !== "");
+      if (peers.length > 0) configured = peers.length;
+    }
+    if (said.kind === "tally" && "quorum" in said.fields)
+      quorum = Math.max(quorum, said.fields.quorum);
+  }
+  if (configured > 0) return configured;
+  const asked = Math.max(0, ...members.map(votersAsked));
+  if (asked > 0) return asked;
+  return quorum > 0 ? quorum * 2 - 1 : null;
+}
+
+/**
+ * With autopilot a member that is away is removed and added again, so a configuration may lack some. Only
+ * leaders log it.
+ */
+function largestSize(members: readonly Member[]): number | null {
+  const sizes = members.flatMap(({ raft }) =>
+    raft.map(({ said }) => {
+      if (said.kind === "newRaft") return said.fields.peers.length;
+      if (said.kind === "switchedConfiguration") return said.fields.voters.length;
+      return said.kind === "tally" && "quorum" in said.fields ? said.fields.quorum * 2 - 1 : 0;
+    }),
+  );
+  return sizes.reduce((most, size) => Math.max(most, size), 0) || null;
+}
+
+/**
+ * How many members took part in the last complete campaign, itself included. A log may begin or end within
+ * a campaign; 0: none is complete.
+ */
+function votersAsked({ raft }: Member): number {
+  let size = 0;
+  let asked = new Set<string>();
+  let hasOwnVote = false;
+  for (const { said } of raft) {
+    if (said.kind === "sentVoteRequest") {
+      if (asked.size > 0) asked.add(said.fields.to);
+    } else if (said.kind === "receivedVote" && said.fields.from === said.fields.node) {
+      hasOwnVote = true;
+      asked.add(said.fields.node);
+    } else {
+      // A candidate that wins by its own vote and asks nobody is alone.
+      const isAlone = hasOwnVote && asked.size === 1 && said.kind === "becameLeader";
+      if (asked.size > 1 || isAlone) size = asked.size;
+      const begins = said.kind === "becameCandidate" || said.kind === "becamePreCandidate";
+      asked = new Set(begins ? [said.fields.node] : []);
+      hasOwnVote = false;
+    }
+  }
+  return size;
+}

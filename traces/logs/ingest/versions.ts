@@ -1,0 +1,102 @@
+/** etcd's version and settings, from a member's lines or from their wording. */
+
+import type { Member, Settings } from "../history/history.ts";
+import type { KeptLine } from "./log-file.ts";
+
+export interface VersionFound {
+  readonly version: string | null;
+  readonly from: "line" | "wording" | null;
+}
+
+/** The last one in any line: a member may have been upgraded. */
+export function versionOf(drafts: readonly KeptLine[]): VersionFound {
+  let said: string | null = null;
+  for (const { event } of drafts) {
+    if (event?.kind === "version" && event.version !== "") said = event.version;
+  }
+  if (said !== null) return { version: said, from: "line" };
+  if (drafts.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
+  const family = familyOf(drafts);
+  return { version: family, from: family === null ? null : "wording" };
+}
+
+/** The versions whose words these are. */
+function familyOf(drafts: readonly KeptLine[]): string | null {
+  if (drafts.some(({ said }) => said?.wordings.length === 0)) return "2.x-3.0";
+  const form = drafts.find((draft) => draft.family !== null)?.family;
+  if (form != null) return form;
+  const has = (test: (draft: KeptLine) => boolean): boolean => drafts.some(test);
+  if (has(({ said }) => said?.kind === "forgotLeader")) return "3.6";
+  const isNew = has(
+    ({ said }) =>
+      said?.kind === "switchedConfiguration" ||
+      (said?.kind === "tally" && !said.wordings.includes("3.1")),
+  );
+  if (isNew) return "3.4-3.6";
+  if (has(namesFalseLead)) return "3.1-3.2";
+  if (has(({ said }) => said?.kind === "tally" && !said.wordings.includes("3.4"))) return "3.1-3.3";
+  return null;
+}
+
+/** Before 3.3 raft.node names the sender of any message except a vote request as the leader. */
+const namesFalseLead = ({ said }: KeptLine): boolean =>
+  said?.kind === "changedLeader" && said.fields.from === said.fields.node;
+
+/** From options in lines, and from campaigns: a member that asks for pre-votes has pre-vote on. */
+export function settingsOf(drafts: readonly KeptLine[]): Settings {
+  let found: Settings = { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null };
+  for (const { event, said } of drafts) {
+    if (event?.kind === "setting") found = merged(found, event.settings);
+    if (event?.kind === "tickAdvance") found = { ...found, tickAdvance: !event.skipped };
+    if (said?.kind === "becamePreCandidate") found = { ...found, preVote: true };
+  }
+  return found;
+}
+
+const merged = (before: Settings, given: Partial<Settings>): Settings => ({
+  heartbeatMs: allowed(given.heartbeatMs) ?? before.heartbeatMs,
+  electionMs: allowed(given.electionMs) ?? before.electionMs,
+  preVote: given.preVote ?? before.preVote,
+  tickAdvance: given.tickAdvance ?? before.tickAdvance,
+});
+
+/** etcd refuses to start with a longer timeout (embed/config.go, `maxElectionMs`), or with none. */
+const electionMsMax = 50_000;
+
+const allowed = (ms: number | null | undefined): number | null =>
+  ms != null && ms >= 1 && ms <= electionMsMax ? ms : null;
+
+/** The ticks that leases had left, as voters log them; none has more than the election timeout. */
+export const leasesLeft = (members: readonly Pick<Member, "raft">[]): readonly number[] =>
+  members
+    .flatMap(({ raft }) =>
+      raft.flatMap(({ said }) => (said.kind === "leaseNotExpired" ? [said.fields.remaining] : [])),
+    )
+    .filter((ticks) => ticks <= electionMsMax);
+
+/** The version as one number, 3.10 as 310; null: unknown. */
+export function minorOf(version: string | null): number | null {
+  const found = /^v?(\d+)\.(\d+)/.exec(version ?? "");
+  return found === null ? null : Number(found[1]) * 100 + Number(found[2]);
+}
+
+/**
+ * The variant with the rules of a version and these settings; unknown settings are the version's defaults.
+ * A range such as "3.4-3.6" counts as its first version. null: no variant has them.
+ */
+export function variantFor(
+  version: string | null,
+  { preVote, tickAdvance }: Pick<Settings, "preVote" | "tickAdvance">,
+): string | null {
+  const minor = minorOf(version?.split("-")[0] ?? null);
+  if (minor === null) return version === "2.x-3.0" ? "etcd-3.1.4" : null;
+  if (minor < 303) {
+    // From 3.1.13 and 3.2.18 on, the election timer advances once peers are connected.
+    const patch = Number(/^v?\d+\.\d+\.(\d+)/.exec(version ?? "")?.[1] ?? 0);
+    return patch >= (minor === 301 ? 13 : 18) ? "etcd-3.1.4+late-tick-advance" : "etcd-3.1.4";
+  }
+  if (minor === 303) return "etcd-3.1.4+lead-fix";
+  const advance = tickAdvance === false ? "+no-tick-advance" : "";
+  if (minor === 304) return `etcd-3.4${preVote === true ? "+prevote" : ""}${advance}`;
+  return `etcd-3.${minor === 305 ? 5 : 6}${preVote === false ? "+no-prevote" : ""}${advance}`;
+}

@@ -1,0 +1,253 @@
+/** Turns text into a checked document, or says in one sentence what is wrong with it. */
+
+import { Ajv2020 } from "ajv/dist/2020.js";
+import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
+
+import { explanation } from "./explanation.ts";
+import type { Explanation } from "./explanation.ts";
+import {
+  comparison,
+  linksTable,
+  odds,
+  report,
+  scenarioFile,
+  simulation,
+  trace,
+  validation,
+  variantFile,
+} from "./documents.ts";
+import type {
+  Comparison,
+  LinksTable,
+  Odds,
+  Report,
+  ScenarioFile,
+  Simulation,
+  Trace,
+  Validation,
+  VariantFile,
+} from "./documents.ts";
+import { drill, sweep, sweepPlan } from "./sweep.ts";
+import type { Drill, Sweep, SweepPlan } from "./sweep.ts";
+import { keyPath, nearestNames, parseJson, refused, withoutDot } from "./parse-json.ts";
+import { currentFieldName, upgradeUserFile } from "./upgrade.ts";
+import type { Read } from "./parse-json.ts";
+import type { StartingMember } from "../../model/cluster/scenarios.ts";
+
+export type { Read } from "./parse-json.ts";
+
+export type QuorateDocument =
+  | Trace
+  | Report
+  | VariantFile
+  | ScenarioFile
+  | Comparison
+  | LinksTable
+  | Odds
+  | Validation
+  | SweepPlan
+  | Sweep
+  | Simulation
+  | Drill
+  | Explanation;
+
+type Format = QuorateDocument["format"];
+type DocumentOf<Name extends Format> = Extract<QuorateDocument, { readonly format: Name }>;
+
+export const schemas: Readonly<Record<Format, object>> = {
+  "quorate-trace": trace,
+  "quorate-report": report,
+  "quorate-variant": variantFile,
+  "quorate-scenario": scenarioFile,
+  "quorate-comparison": comparison,
+  "quorate-links": linksTable,
+  "quorate-odds": odds,
+  "quorate-validation": validation,
+  "quorate-simulation": simulation,
+  "quorate-sweep-plan": sweepPlan,
+  "quorate-sweep": sweep,
+  "quorate-drill": drill,
+  "quorate-explanation": explanation,
+};
+
+/** Every document is at version 2. */
+const version = 2;
+
+/** Names of variants, scenarios and members in a user's own file are left to the caller. */
+export function readDocument<Name extends Format>(
+  format: Name,
+  text: string,
+): Read<DocumentOf<Name>> {
+  const parsed = parseJson(text);
+  if (!parsed.ok) return parsed;
+  const value = upgradeUserFile(parsed.value);
+  const foreign = foreignFormat(format, value);
+  if (foreign !== null) return refused(foreign);
+  const fits = validatorOf(format);
+  if (!fits(value)) {
+    // If none of several schemas fits, the last error is about the whole choice.
+    const error = fits.errors?.at(-1);
+    if (error === undefined) throw new Error("ajv refused a document and gave no error");
+    return refused(describeSchemaError(error, value));
+  }
+  const document = value as QuorateDocument;
+  const invalid = document.format === "quorate-trace" ? invalidStart(document) : null;
+  return invalid === null ? { ok: true, value: value as DocumentOf<Name> } : refused(invalid);
+}
+
+/** Why this is not a document of this format and version, or null. */
+function foreignFormat(format: Format, value: unknown): string | null {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    return `the document: is ${shown(value)}; give an object with "format": "${format}".`;
+  }
+  const { format: own, version: found } = value as { format?: unknown; version?: unknown };
+  if (own !== format) {
+    return typeof own === "string" && Object.hasOwn(schemas, own)
+      ? `format: this is a ${own}, not a ${format}; give a ${format}.`
+      : `format: is ${shown(own)}; a ${format} has "format": "${format}".`;
+  }
+  if (found === 1) {
+    const advice =
+      format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
+    return `version: format version 1 is no longer supported, expected ${version}; ${advice}.`;
+  }
+  return found === version
+    ? null
+    : `version: is ${shown(found)}; this quorate reads version ${version} of ${format}.`;
+}
+
+const compiled = new Map<Format, ValidateFunction>();
+
+/** Compiled when first needed, as most commands read at most one document. */
+function validatorOf(format: Format): ValidateFunction {
+  const known = compiled.get(format);
+  if (known !== undefined) return known;
+  const options = { strict: true, strictRequired: false, allowUnionTypes: true };
+  const ajv = new Ajv2020({ ...options, verbose: true });
+  const found = ajv.compile(schemas[format]);
+  compiled.set(format, found);
+  return found;
+}
+
+/* What a schema cannot check in a start: that its logs, votes and leaders are possible. */
+
+/** The rest of a trace is checked by a replay. */
+const invalidStart = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
+  cluster === undefined ? null : invalidCluster(cluster, members, "scenarioSettings.cluster");
+
+/** One sentence on the first thing that is impossible in a cluster, or null. */
+export function invalidCluster(
+  cluster: readonly StartingMember[],
+  members: readonly { readonly name: string }[],
+  where: string,
+): string | null {
+  const names = members.map(({ name }) => name);
+  if (cluster.length !== names.length || cluster.some(({ name }, at) => name !== names[at])) {
+    return `${where}: give each of ${names.join(", ")} once, in this order.`;
+  }
+  for (const [at, member] of cluster.entries()) {
+    const invalid = invalidLog(member) ?? invalidRole(member, at + 1, cluster.length);
+    if (invalid !== null) return `${where}[${at}] (${member.name})${invalid}`;
+  }
+  return null;
+}
+
+function invalidLog({ log, term, commit }: StartingMember): string | null {
+  for (const [at, run] of log.entries()) {
+    const before = log[at - 1] ?? { term: 0, last: 0 };
+    if (run.last <= before.last || run.term <= before.term) {
+      return `.log[${at}]: give entries by ascending term and index, each run with one at least.`;
+    }
+  }
+  const [lastTerm, last] = [log.at(-1)?.term ?? 0, log.at(-1)?.last ?? 0];
+  if (lastTerm > term) {
+    return `.term: is ${term}, but the log has an entry of term ${lastTerm}; give ${lastTerm} or more.`;
+  }
+  return commit > last
+    ? `.commit: is ${commit}, but the log ends at index ${last}; give ${last} or less.`
+    : null;
+}
+
+function invalidRole(member: StartingMember, own: number, members: number): string | null {
+  const { role, condition, term, vote, lead } = member;
+  if (vote > members) return `.vote: is ${vote}; give a member's number, or 0.`;
+  if (lead > members) return `.lead: is ${lead}; give a member's number, or 0.`;
+  if (term === 0 && vote !== 0) return ".vote: nobody votes in term 0; give no vote.";
+  const hasBegunAnew = condition === "down" || condition === "restarted";
+  if (role === "follower") {
+    if (lead === own)
+      return ".lead: is the member itself, which does not lead; give another, or none.";
+    return hasBegunAnew && lead !== 0
+      ? `.lead: a member that is ${condition} knows no leader; leave it out.`
+      : null;
+  }
+  if (hasBegunAnew)
+    return `.role: a member that is ${condition} does not lead; make it a follower.`;
+  if (term === 0) return ".term: nobody leads in term 0; give 1 or more.";
+  return vote === own && lead === own
+    ? null
+    : ".vote: a leader has voted for itself; leave vote and lead out.";
+}
+
+/* The errors of ajv as one sentence: where, what, and how to fix it. */
+
+export function describeSchemaError(error: ErrorObject, value: unknown): string {
+  const where = pathOf(error.instancePath, value);
+  const params: Readonly<Record<string, unknown>> = error.params;
+  switch (error.keyword) {
+    case "required":
+      return `${where}: lacks ${quoted(params["missingProperty"])}; add it.`;
+    case "additionalProperties":
+      return unknownField(where, params["additionalProperty"], error);
+    default:
+      return `${where}: is ${shown(error.data)}; give ${wanted(error)}.`;
+  }
+}
+
+function unknownField(where: string, field: unknown, { parentSchema }: ErrorObject): string {
+  const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
+  const near = nearestNames(currentFieldName(String(field)) ?? String(field), known);
+  const names = (near.length > 0 ? near : known).map(quoted).join(", ");
+  const mend = near.length > 0 ? `did you mean ${names}?` : `the known ones are ${names}.`;
+  return `${where}: no field ${quoted(field)} is known; ${mend}`;
+}
+
+function wanted({ keyword, params, parentSchema, message }: ErrorObject): string {
+  const description: unknown = parentSchema?.["description"];
+  if (typeof description === "string") return description;
+  if (keyword === "const") return shown(params["allowedValue"]);
+  if (keyword === "enum") return oneOf(params["allowedValues"] as readonly unknown[]);
+  if (keyword === "type") return article(String(params["type"]));
+  return `what ${message ?? "its schema allows"}`;
+}
+
+const article = (type: string): string =>
+  /^[aeio]/.test(type) ? `an ${type}` : type === "null" ? type : `a ${type}`;
+
+const oneOf = (values: readonly unknown[]): string => `one of ${values.map(shown).join(", ")}`;
+
+/** A JSON pointer in a readable form: `steps[3].action.kind`; numbers are indexes of arrays. */
+function pathOf(pointer: string, value: unknown): string {
+  if (pointer === "") return "the document";
+  let at = value;
+  let path = "";
+  for (const part of pointer.slice(1).split("/")) {
+    const key = part.replaceAll("~1", "/").replaceAll("~0", "~");
+    path += Array.isArray(at) ? `[${key}]` : keyPath(key);
+    at = (at as Readonly<Record<string, unknown>> | undefined)?.[key];
+  }
+  return withoutDot(cutShort(path, 200));
+}
+
+const quoted = (name: unknown): string => shown(String(name));
+
+/** A value in an error message: as JSON, on one line, not too long. */
+export function shown(value: unknown): string {
+  if (value === undefined) return "absent";
+  if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
+  if (typeof value === "object" && value !== null) return "an object";
+  return cutShort(typeof value === "number" ? String(value) : JSON.stringify(value), 80);
+}
+
+const cutShort = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length)}…` : text;

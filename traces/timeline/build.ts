@@ -1,0 +1,308 @@
+/** Builds a timeline from a trace or from logs. */
+
+import { parseLogLine } from "../logs/etcd/raft-lines.ts";
+import type { Trace, TraceStep } from "../schema/documents.ts";
+import type { SentMessage } from "../schema/model-schema.ts";
+import { named, readingOf } from "../logs/history/raft-events.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import type { LoggedRun } from "./from-logs.ts";
+import { actionText, headline, times } from "./narrate.ts";
+import { readFact, requestsIn } from "./reads.ts";
+import { sentMessage } from "../trace/record.ts";
+import type { Arrow, Fact, MembersAt, Story, StoryMoment } from "./timeline.ts";
+
+/** Builds the timeline of logs, accumulating the state that their lines reveal. */
+export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
+  let before: MembersAt = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
+  const start = before;
+  const moments = steps.map((step, at): StoryMoment => {
+    const { member, atMs, facts, lines } = step;
+    const after = new Map(before);
+    for (const [name, fields] of Object.entries(step.fields)) {
+      after.set(name, { ...after.get(name), ...fields });
+    }
+    const says =
+      facts.length > 0
+        ? headline(facts)
+        : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
+    const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
+    before = after;
+    return moment;
+  });
+  const arrows = steps.flatMap(({ member, received }, at): readonly Arrow[] => {
+    if (received === null) return [];
+    const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
+    const fate = isIgnored ? "ignored" : "delivered";
+    const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
+    return [{ ...message, fate, isSendInferred, sentAt: sentIn ?? at, endsAt: at }];
+  });
+  const unknown = {
+    electionTick: null,
+    tickMs: null,
+    hasLeases: false,
+    loop: null,
+    led: new Set<string>(),
+  };
+  return { members, moments, initial: start, arrows, ...unknown };
+}
+
+/** Replaces hexadecimal member IDs in `text` with member names. */
+const replaceIdsWithNames = (text: string, members: Story["members"]): string =>
+  text.replaceAll(
+    /\b[0-9a-f]{4,16}\b/g,
+    (id) => members.find((member) => member.id === id)?.name ?? id,
+  );
+
+/**
+ * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
+ * timeline instead of from the trace's initial state.
+ */
+export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
+  const { members, steps, loop, rules, scenarioSettings } = trace;
+  const { electionTick, tickMs } = scenarioSettings;
+  const nameOf = namesIn(members);
+  const requests = requestsIn(trace);
+  const initial = since?.moments.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
+  const ticks = new Map<string, number>();
+  const knownLeaders = new Set(
+    since?.led ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
+  );
+  let [before, tick]: [MembersAt, number] = [initial, 0];
+  const moments = steps.map((step, at): StoryMoment => {
+    const { member, action, log } = step;
+    if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
+    tick = Math.max(tick, ticks.get(member) ?? 0);
+    const after = applyChanges(before, step);
+    const current = after.get(member) ?? {};
+    if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
+    const previous = before.get(member) ?? {};
+    const read = readFact(step, [previous, current], requests, nameOf);
+    const facts = [
+      ...(read === null ? [] : [read]),
+      ...deriveEvents(trace, step, previous, current, knownLeaders),
+      ...(trace.kind === "counterexample" && at === (trace.violatedAt ?? steps.length - 1)
+        ? [{ kind: "violated", member, property: trace.property } as const]
+        : []),
+    ];
+    const says = facts.length > 0 ? headline(facts) : `${actionText(step, current, nameOf)}.`;
+    const lines = log.map((text) => ({ text, place: null }));
+    // With free timers, ticks do not measure time.
+    const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
+    const atMs = trace.history?.stepTimesMs[at] ?? tickTimeMs;
+    const moment = { at, member, tick, atMs, facts, says, lines, before, after, step };
+    before = after;
+    return moment;
+  });
+  return {
+    members,
+    electionTick,
+    tickMs,
+    initial,
+    moments,
+    led: knownLeaders,
+    hasLeases: rules.checkQuorum,
+    arrows: buildArrows(moments, nameOf),
+    loop: loop === undefined ? null : { from: loop, lap: (steps.length - loop) / 2 },
+  };
+}
+
+/** Returns a function that maps a member's number to its name. */
+export const namesIn =
+  (members: Trace["members"]) =>
+  (node: number): string =>
+    members.find((member) => member.node === node)?.name ?? `member ${node}`;
+
+const initialMembers = ({ members, initial }: Trace): MembersAt =>
+  new Map(
+    members.map(({ name }) => [
+      name,
+      (Object.hasOwn(initial.members, name) ? initial.members[name] : undefined) ?? {},
+    ]),
+  );
+
+function applyChanges(before: MembersAt, { changes }: Pick<TraceStep, "changes">): MembersAt {
+  const after = new Map(before);
+  for (const [name, fields] of Object.entries(changes.members)) {
+    const values = Object.entries(fields).map(([field, [, value]]) => [field, value]);
+    after.set(name, { ...before.get(name), ...Object.fromEntries(values) });
+  }
+  return after;
+}
+
+/**
+ * Derives a step's events from its action (faults, operator requests) or else from its log lines.
+ */
+function deriveEvents(
+  { members }: Trace,
+  { action, member, log }: TraceStep,
+  previous: Fields,
+  current: Fields,
+  knownLeaders: ReadonlySet<string>,
+): readonly Fact[] {
+  if (current.panic != null && previous.panic === null)
+    return [{ kind: "panicked", member, text: current.panic }];
+  switch (action.kind) {
+    case "crash":
+    case "resume":
+    case "peersConnect":
+      return [{ kind: action.kind, member }];
+    case "stall":
+      return typeof previous.stalled === "number" ? [] : [{ kind: "stall", member }];
+    case "isolate":
+    case "cut":
+    case "heal": {
+      const to = action.link === undefined ? null : namesIn(members)(action.link.to);
+      return [{ kind: action.kind === "heal" ? "heal" : "cut", member, to }];
+    }
+    case "restart":
+      return [{ kind: "restarted", member, advance: action.advance }];
+    case "change": {
+      const { kind, member: target } = action.change;
+      const name = namesIn(members)(target);
+      const added = kind === "addVoter" ? `make ${name} a voter` : `add ${name} as a learner`;
+      return [
+        {
+          kind: "note",
+          member,
+          says: `is asked to ${kind === "remove" ? `remove ${name}` : added}`,
+        },
+      ];
+    }
+    case "transfer":
+      return [{ kind: "asked", member, to: namesIn(members)(action.to) }];
+    default: {
+      const nameOf = (id: string): string =>
+        members.find((identity) => identity.id === id)?.name ?? id;
+      const lines = named(
+        log.flatMap((line) => parseLogLine(line) ?? []),
+        nameOf,
+      );
+      let before = previous;
+      return lines.flatMap((_, at) => {
+        const { fact, news } = readingOf({ member, lines, at, was: before, led: knownLeaders });
+        before = { ...before, ...news };
+        return fact ?? [];
+      });
+    }
+  }
+}
+
+type MutableArrow = { -readonly [Field in keyof Arrow]: Arrow[Field] };
+
+/** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
+function buildArrows(
+  moments: readonly StoryMoment[],
+  nameOf: (node: number) => string,
+): readonly Arrow[] {
+  const arrows: MutableArrow[] = [];
+  let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
+  const send = (message: SentMessage, sentAt: number): (typeof inFlight)[number] => {
+    const { from, to, type, term = 0, reject = false } = message;
+    const isRoutine = /^Msg(App|Heartbeat)(Resp)?$/.test(type) && !reject;
+    const arrow: MutableArrow = {
+      from,
+      to,
+      type,
+      term,
+      reject,
+      sentAt,
+      isRoutine,
+      isSendInferred: false,
+      endsAt: null,
+      fate: "underWay",
+    };
+    arrows.push(arrow);
+    return { text: JSON.stringify(message), arrow };
+  };
+  for (const moment of moments) {
+    const { at, step, member, before, after } = moment;
+    if (step !== null && "message" in step.action) {
+      const message = sentMessage(step.action.message, nameOf);
+      const text = JSON.stringify(message);
+      const entry = inFlight.find((other) => other.text === text) ?? send(message, -1);
+      inFlight = inFlight.filter((other) => other !== entry);
+      if (step.action.kind === "duplicate")
+        inFlight = [send(message, entry.arrow.sentAt), ...inFlight];
+      Object.assign(
+        entry.arrow,
+        classifyDelivery(entry.arrow, moment, step.action.kind === "lose"),
+      );
+    }
+    // A message to a member that is down, or over a broken link, never reaches the inbox.
+    for (const message of step?.sent ?? []) {
+      const entry = send(message, at);
+      const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(
+        (members) => members.get(message.to)?.inbox,
+      );
+      if (queuedAfter > queuedBefore) inFlight = [...inFlight, entry];
+      else Object.assign(entry.arrow, { endsAt: at, fate: "gone" });
+    }
+    // A member that crashes or is partitioned loses the messages in flight to it.
+    if (after.get(member)?.inbox !== 0) continue;
+    const lost = inFlight.filter(({ arrow }) => arrow.to === member);
+    for (const { arrow } of lost) Object.assign(arrow, { endsAt: at, fate: "lost" });
+    inFlight = inFlight.filter((entry) => !lost.includes(entry));
+  }
+  return arrows;
+}
+
+function classifyDelivery(
+  { from, to, type, term, isRoutine }: Arrow,
+  { at, before, after, step }: StoryMoment,
+  isLost: boolean,
+): Partial<Arrow> {
+  if (isLost) return { endsAt: at, fate: "lost" };
+  const [previous, current] = [before.get(to), after.get(to)];
+  const isStale = term !== 0 && term < (previous?.term ?? 0);
+  const isAnswered = step?.sent.some((response) => response.to === from) === true;
+  const isIgnored = !isAnswered && (isStale || type === "MsgVote" || type === "MsgPreVote");
+  const changesState =
+    previous?.term !== current?.term ||
+    previous?.role !== current?.role ||
+    previous?.lead !== current?.lead;
+  return {
+    endsAt: at,
+    fate: isIgnored ? "ignored" : "delivered",
+    isRoutine: isRoutine && !changesState && !isStale,
+  };
+}
+
+/** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
+export function titleOf({ kind, property, variant, steps, loop, history }: Trace): string {
+  if (history !== undefined)
+    return `Execution of ${variant} that matches ${times(history.matchedLines, "log line")}`;
+  switch (kind) {
+    case "counterexample":
+      return `Counterexample: ${variant} violates ${property}`;
+    case "lasso": {
+      const hasElections = steps
+        .slice(loop)
+        .some(({ sent }) => sent.some(({ type }) => /^Msg(Pre)?Vote$/.test(type)));
+      return `Counterexample: ${hasElections ? "election livelock" : "no progress"} in ${variant} (${property})`;
+    }
+    case "witness":
+      return `Worst case: ${property} in ${variant}`;
+    case "walk":
+      return `Execution of ${variant}`;
+  }
+}
+
+/** Describes the configuration that produced a trace, as labelled values for a report. */
+export function describeModel({ variant, scenario, scenarioSettings, network }: Trace) {
+  const { delay, order, loss, dup, skew } = network;
+  const timing =
+    typeof delay === "number"
+      ? `bounded delay (${times(delay, "tick")})`
+      : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
+  const formatLimit = (limit: number, noun: string): string =>
+    limit === 0 ? "none" : `up to ${times(limit, noun)}`;
+  return {
+    variant,
+    scenario,
+    network: `${timing}, ${order === "fifo" ? "FIFO" : "with reordering"}`,
+    "election timeout": `${scenarioSettings.electionTick} ticks of ${scenarioSettings.tickMs} ms`,
+    "message loss": formatLimit(loss, "message"),
+    duplication: formatLimit(dup, "message"),
+    "clock skew": typeof skew === "number" ? formatLimit(skew, "tick") : "unbounded",
+  };
+}

@@ -1,0 +1,275 @@
+/** Reconstructs steps from logs by grouping the lines that one Raft step printed. */
+
+import type { ParsedLine } from "../logs/etcd/raft-lines.ts";
+import type { ServerEvent } from "../logs/history/history.ts";
+import { isOfRaft } from "../logs/history/causal-order.ts";
+import type { Moment } from "../logs/history/causal-order.ts";
+import { stampText } from "../logs/history/timestamps.ts";
+import type { LogStory } from "../logs/history/member-summary.ts";
+import { named } from "../logs/history/raft-events.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import { orderSteps } from "./logged-messages.ts";
+import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
+import { duration } from "./narrate.ts";
+import type { Fact, Place, StoryLine } from "./timeline.ts";
+
+/** The steps of a set of logs, as plain data that an HTML report can embed. */
+export interface LoggedRun {
+  readonly members: readonly { readonly name: string; readonly id: string }[];
+  /** Each member's state before its first line, by name, as far as the logs reveal it. */
+  readonly initial: Readonly<Record<string, Fields>>;
+  readonly steps: readonly LoggedStep[];
+}
+
+export interface LoggedStep {
+  readonly member: string;
+  /** The skew-corrected time, which never decreases between steps, or null without timestamps. */
+  readonly atMs: number | null;
+  readonly facts: readonly Fact[];
+  readonly lines: readonly (StoryLine & { readonly place: Place })[];
+  /** The fields that the step changes, by member name. */
+  readonly fields: Readonly<Record<string, Fields>>;
+  readonly received: ReceivedMessage | null;
+}
+
+type Line = Moment["line"];
+/** Maps a member ID to its name. */
+type NameOf = (id: string) => string;
+
+/** Groups history events, which must be in causal order, into steps with member names for IDs. */
+export function loggedRun(analysis: LogStory, moments: readonly Moment[]): LoggedRun {
+  const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
+    name: name ?? id,
+    id,
+  }));
+  const names = new Map(members.map(({ id, name }) => [id, name]));
+  const nameOf = (id: string): string => names.get(id) ?? id;
+  const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.moments.sentBy);
+  const ends = findProcessEnds(moments);
+  const known = inferInitialStates(moments, analysis);
+  const initial = Object.fromEntries(
+    [...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]),
+  );
+  let atMs: number | null = null;
+  const steps = ordered.map(({ group, received }): LoggedStep => {
+    const [
+      {
+        member: { id },
+        ms,
+      },
+    ] = group;
+    // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
+    if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
+    const ownDelta = fieldsAfter(group, analysis, ends);
+    const raftEvents = group.flatMap(({ line }) => analysis.readings.get(line)?.fact ?? []);
+    const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
+    for (const [memberId, fields] of stateDeltas)
+      known.set(memberId, { ...known.get(memberId), ...fields });
+    const facts = [
+      ...extractServerEvents(group, known.get(id)?.term, nameOf),
+      ...raftEvents.filter((fact) => !isStartupConfiguration(fact, group)),
+    ];
+    return {
+      member: nameOf(id),
+      atMs,
+      received: received && { ...received, from: nameOf(received.from) },
+      facts: named(facts, nameOf),
+      fields: Object.fromEntries(
+        stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)]),
+      ),
+      lines: group.map(({ line: { text, place, stamp } }) => ({
+        text,
+        place: { ...place, stamp: stampText(stamp) },
+      })),
+    };
+  });
+  return { members, initial, steps };
+}
+
+/** Returns the events logged by the server rather than by the Raft library. */
+function extractServerEvents(
+  group: LineGroup,
+  term: number | undefined,
+  nameOf: NameOf,
+): readonly Fact[] {
+  const member = group[0].member.id;
+  const verb = group[0].line.process > 0 ? "restarts" : "starts";
+  const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
+  const [event] = group.flatMap(({ line }) => ("event" in line ? [line.event] : []));
+  const note = event === undefined ? null : describeServerEvent(event, nameOf);
+  return [
+    ...(isStart(group) ? [{ kind: "starts", member, says } as const] : []),
+    ...(note === null ? [] : [{ kind: "note", member, says: note } as const]),
+  ];
+}
+
+/** Detects the configuration that is loaded at startup, which is not a membership change. */
+const isStartupConfiguration = ({ kind }: Fact, group: LineGroup): boolean =>
+  kind === "reconfigured" &&
+  (isStart(group) || group.some(({ line }) => "said" in line && line.said.kind === "newRaft"));
+
+/** Selects Raft lines, process starts, and the server lines that matter for elections. */
+const isShown = (moment: Moment): boolean =>
+  isOfRaft(moment) || isStart([moment]) || hasNote(moment.line);
+
+/** Returns the last line of each process that is known to have exited. */
+function findProcessEnds(moments: readonly Moment[]): ReadonlySet<Line> {
+  const last = new Map<string, Moment>();
+  for (const moment of moments) last.set(`${moment.member.id} ${moment.line.process}`, moment);
+  const ended = [...last.values()].filter(
+    ({ member, line }) => (member.processes[line.process]?.end ?? null) !== null,
+  );
+  return new Set(ended.map(({ line }) => line));
+}
+
+/** Groups lines into steps, ordered by their first lines. */
+function groupLines(moments: readonly Moment[]): readonly LineGroup[] {
+  const groups: [Moment, ...Moment[]][] = [];
+  const latest = new Map<string, [Moment, ...Moment[]]>();
+  for (const moment of moments) {
+    const open = latest.get(moment.member.id);
+    if (open !== undefined && continuesStep(open, moment)) {
+      open.push(moment);
+      continue;
+    }
+    const group: [Moment, ...Moment[]] = [moment];
+    groups.push(group);
+    latest.set(moment.member.id, group);
+  }
+  return groups;
+}
+
+type Kind = ParsedLine["kind"];
+const campaigning: readonly Kind[] = ["becamePreCandidate", "becameCandidate"];
+
+/** For each kind of line that can continue a step, the kinds that can directly precede it. */
+const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
+  startingElection: ["startedElectionForTransfer"],
+  becamePreCandidate: ["startingElection", "startedElectionForTransfer"],
+  becameCandidate: ["startingElection", "startedElectionForTransfer", "tally", "receivedVote"],
+  becameLeader: ["tally", "receivedVote", "becameCandidate"],
+  becameFollower: [
+    "higherTerm",
+    "quorumNotActive",
+    "newRaft",
+    "tally",
+    "switchedConfiguration",
+    "becameFollower",
+  ] as const,
+  newRaft: ["becameFollower", "switchedConfiguration"],
+  switchedConfiguration: ["newRaft", "becameFollower", "switchedConfiguration"],
+  sentVoteRequest: [...campaigning, "receivedVote", "tally", "sentVoteRequest"],
+  tally: ["receivedVote", "receivedVoteRejection"],
+  castVote: ["higherTerm", "becameFollower"],
+  rejectedVote: ["higherTerm", "becameFollower"],
+};
+
+/** Returns true if the line continues the member's latest step. */
+function continuesStep(group: LineGroup, moment: Moment): boolean {
+  const [first] = group;
+  const last = group.at(-1) ?? first;
+  if (first.line.process !== moment.line.process) return false;
+  if (!isOfRaft(moment)) return !isOfRaft(last) && last.line.text === moment.line.text;
+  if (!isOfRaft(last))
+    return isStart(group) && group.length === 1 && beginsRaft(moment.line.said.kind);
+  const [{ said }, before] = [moment.line, last.line.said];
+  switch (said.kind) {
+    case "receivedVote":
+      return said.fields.from === said.fields.node;
+    case "lostLeader":
+      return true;
+    case "electedLeader":
+    case "changedLeader":
+      return said.fields.lead === said.fields.node || adoptsTermFrom(group, said.fields.lead);
+    default:
+      return predecessorKinds[said.kind]?.includes(before.kind) === true;
+  }
+}
+
+/** The first Raft lines of a process belong to its startup step. */
+const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "becameFollower";
+
+/**
+ * Returns true if the step adopted a higher term from member `id`, other than by a vote request.
+ */
+const adoptsTermFrom = (group: LineGroup, id: string): boolean =>
+  group.some(
+    ({ line }) => "said" in line && line.said.kind === "higherTerm" && line.said.fields.from === id,
+  ) && !group.some(({ line }) => "said" in line && /Vote$/.test(line.said.kind));
+
+/** Returns true if these are the first lines of a process. */
+function isStart([{ member, line }]: LineGroup): boolean {
+  const process = member.processes[line.process];
+  const isFirst = process?.first.file === line.place.file && process.first.line === line.place.line;
+  return isFirst && process.begins;
+}
+
+/** Returns the fields of the member's state that these lines set. */
+function fieldsAfter(group: LineGroup, { readings }: LogStory, ends: ReadonlySet<Line>): Fields {
+  const start: Fields = isStart(group) ? { up: true, role: "follower", lead: null } : {};
+  const stateDeltas = group.map(({ line }) => readings.get(line)?.news);
+  const end: Fields = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
+  return Object.assign({}, start, ...stateDeltas, end) as Fields;
+}
+
+const leaderFields = (lead: string, term: number | undefined): Fields => ({
+  role: "leader",
+  lead,
+  ...(term === undefined ? {} : { term }),
+});
+
+/** Infers a leader's state from its followers' lines, because its own log may be missing. */
+const inferLeaders = (
+  facts: readonly Fact[],
+  known: ReadonlyMap<string, Fields>,
+): readonly (readonly [string, Fields])[] =>
+  facts.flatMap((fact) => {
+    if (fact.kind !== "follows" || fact.lead === null) return [];
+    const isNewTerm = (known.get(fact.lead)?.term ?? -1) < fact.term;
+    return isNewTerm ? [[fact.lead, leaderFields(fact.lead, fact.term)] as const] : [];
+  });
+
+/** Infers each member's state before its first line, keyed by member ID. */
+function inferInitialStates(
+  moments: readonly Moment[],
+  { readings }: LogStory,
+): Map<string, Fields> {
+  const initial = new Map<string, Fields>();
+  for (const moment of moments) {
+    const {
+      member: { id },
+      line,
+    } = moment;
+    const stateBefore = isStart([moment]) ? {} : readings.get(line)?.was;
+    if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
+  }
+  for (const { lead, term } of [...initial.values()])
+    if (lead != null) initial.set(lead, { ...initial.get(lead), ...leaderFields(lead, term) });
+  return initial;
+}
+
+const hasNote = (line: Line): boolean =>
+  "event" in line &&
+  (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
+
+/** Describes a server event as a predicate, or returns null if the event is not shown. */
+function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
+  switch (event.kind) {
+    case "peerInactive":
+      return `loses its connection to ${name(event.peer)}`;
+    case "clusterIdMismatch":
+      return "reports a cluster ID mismatch";
+    case "diskSlow":
+      return `waits ${event.tookMs === null ? "too long" : duration(event.tookMs)} for its disk to sync`;
+    case "heartbeatLate":
+      return "sends its heartbeats too late";
+    case "stopping":
+      return "begins to shut down";
+    case "panic":
+      return `panics: ${event.why.slice(0, 120)}`;
+    case "failure":
+      return `reports a failure: ${event.why.slice(0, 120)}`;
+    default:
+      return null;
+  }
+}

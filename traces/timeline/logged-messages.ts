@@ -1,0 +1,189 @@
+/**
+ * Pairs the messages that logs show as received with the steps that sent them.
+ *
+ * The history's causal order links only what terms prove. It leaves pre-votes unlinked, and links a
+ * MsgAppResp to the line at which its sender reached the term, which can be long before the request. A
+ * sequence diagram needs more, so this module pairs those messages by time.
+ */
+
+import type { ParsedLine } from "../logs/etcd/raft-lines.ts";
+import { isOfRaft } from "../logs/history/causal-order.ts";
+import type { Moment, Moments } from "../logs/history/causal-order.ts";
+
+/** The log lines that one step printed. */
+export type LineGroup = readonly [Moment, ...Moment[]];
+
+interface LoggedMessage {
+  readonly from: string;
+  readonly type: string;
+  /** Null if the log line does not contain the message's term. */
+  readonly term: number | null;
+  readonly isIgnored: boolean;
+}
+
+/** The message that triggers a step. */
+export interface ReceivedMessage extends LoggedMessage {
+  /** The index of the sending step, or null if no step can be identified. */
+  readonly sentIn: number | null;
+  /** True if no line records the send. etcd logs only the sending of vote requests and votes. */
+  readonly isSendInferred: boolean;
+}
+
+interface OrderedStep {
+  readonly group: LineGroup;
+  readonly received: ReceivedMessage | null;
+}
+
+interface PendingStep {
+  readonly group: LineGroup;
+  readonly member: string;
+  readonly receipt: (LoggedMessage & { readonly line: Moment["line"] }) | null;
+  /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
+  readonly sends: readonly string[];
+  /** The position in the result, once the step has been placed. */
+  index: number | null;
+}
+
+/** A send is paired by time only within this distance of the receipt. It covers one-second timestamps. */
+const pairingWindowMs = 1000;
+/** The number of the sender's upcoming steps that are searched for a send. */
+const maxLookahead = 8;
+
+/**
+ * Orders steps so that every message is sent before it is received. Each member's own order and the
+ * links in `sentBy` are preserved; otherwise a step moves only to wait for its message.
+ */
+export function orderSteps(
+  groups: readonly LineGroup[],
+  sentBy: Moments["sentBy"],
+): readonly OrderedStep[] {
+  // Each member's remaining steps, with the next one last.
+  const stacks = new Map<string, PendingStep[]>();
+  const stepByLine = new Map<Moment["line"] | undefined, PendingStep>();
+  for (const step of groups.map(toPendingStep).reverse()) {
+    const stack = stacks.get(step.member) ?? [];
+    stack.push(step);
+    stacks.set(step.member, stack);
+    for (const { line } of step.group) stepByLine.set(line, step);
+  }
+  // The latest placed step for each "SENDER TYPE RECEIVER" that has not been received yet.
+  const inFlight = new Map<string, PendingStep>();
+
+  const findCause = ({ receipt }: PendingStep): PendingStep | undefined =>
+    receipt === null ? undefined : stepByLine.get(sentBy.get(receipt.line));
+
+  const findSender = (step: PendingStep): PendingStep | undefined => {
+    if (step.receipt === null) return undefined;
+    const { from, type } = step.receipt;
+    const key = `${type} ${step.member}`;
+    const distanceMs = ({ group }: PendingStep): number =>
+      Math.abs((group[0].ms ?? 0) - (step.group[0].ms ?? 0));
+    const cause = findCause(step);
+    if (cause?.sends.includes(key)) return cause;
+    if (cause?.sends.includes(`${type} *`) && distanceMs(cause) <= pairingWindowMs) return cause;
+    const upcoming = stacks
+      .get(from)
+      ?.slice(-maxLookahead)
+      .findLast(({ sends }) => sends.includes(key));
+    return [inFlight.get(`${from} ${key}`), upcoming]
+      .filter((sender) => sender !== undefined)
+      .filter(
+        (sender) =>
+          distanceMs(sender) <= pairingWindowMs &&
+          (sender.index ?? Infinity) >= (cause?.index ?? 0),
+      )
+      .toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
+  };
+
+  const ordered: OrderedStep[] = [];
+  for (;;) {
+    const heads = [...stacks.values()].flatMap((stack) => stack.slice(-1));
+    heads.sort((a, b) => a.group[0].position - b.group[0].position);
+    const enabled = heads.filter((head) => findCause(head)?.index !== null);
+    // If every step waits, a pairing by time was wrong or the logs contradict each other.
+    const step = enabled.find((head) => findSender(head)?.index !== null) ?? enabled[0] ?? heads[0];
+    if (step === undefined) return ordered;
+
+    let received: ReceivedMessage | null = null;
+    if (step.receipt !== null) {
+      const { from, type, term, isIgnored } = step.receipt;
+      const sentIn = findSender(step)?.index ?? null;
+      received = {
+        from,
+        type,
+        term,
+        isIgnored,
+        sentIn,
+        isSendInferred: sentIn === null || !type.includes("Vote"),
+      };
+      inFlight.delete(`${from} ${type} ${step.member}`);
+    }
+    for (const key of step.sends) {
+      inFlight.set(`${step.member} ${key}`, step);
+      // A response that was sent earlier cannot answer this request.
+      const [type, to] = key.split(" ");
+      for (const peer of to === "*" ? stacks.keys() : [to])
+        inFlight.delete(`${peer} ${type}Resp ${step.member}`);
+    }
+    stacks.get(step.member)?.pop();
+    step.index = ordered.length;
+    ordered.push({ group: step.group, received });
+  }
+}
+
+function toPendingStep(group: LineGroup): PendingStep {
+  const member = group[0].member.id;
+  const lines = group.filter(isOfRaft).map(({ line }) => line);
+  const [receipt = null] = lines.flatMap((line) => {
+    const message = parseReceipt(line.said);
+    return message === null || message.from === member ? [] : [{ ...message, line }];
+  });
+  const sends = lines.flatMap((line) => parseSend(line.said) ?? []);
+  if (receipt?.type === "MsgApp" && !receipt.isIgnored) sends.push(`MsgAppResp ${receipt.from}`);
+  return { group, member, receipt, sends, index: null };
+}
+
+function parseSend({ kind, fields }: ParsedLine): string | null {
+  switch (kind) {
+    case "sentVoteRequest":
+      return `${fields.type} ${fields.to}`;
+    case "castVote":
+    case "rejectedVote":
+      return `${fields.type}Resp ${fields.from}`;
+    case "becameLeader":
+      return "MsgApp *";
+    default:
+      return null;
+  }
+}
+
+function parseReceipt({ kind, fields }: ParsedLine): LoggedMessage | null {
+  switch (kind) {
+    case "higherTerm":
+    case "lowerTerm": {
+      const { from, type, messageTerm: term } = fields;
+      return { from, type, term, isIgnored: kind === "lowerTerm" };
+    }
+    case "leaseNotExpired":
+      return { from: fields.from, type: fields.type, term: null, isIgnored: true };
+    case "castVote":
+    case "rejectedVote":
+    case "receivedVote":
+    case "receivedVoteRejection":
+      // For a pre-vote, the line has the receiver's term rather than the message's.
+      return {
+        from: fields.from,
+        type: fields.type,
+        term: fields.type.includes("Pre") ? null : fields.term,
+        isIgnored: false,
+      };
+    case "startedElectionForTransfer":
+      return { from: fields.from, type: "MsgTimeoutNow", term: fields.term, isIgnored: false };
+    // The line does not name the message, but a new leader's first message is a MsgApp.
+    case "electedLeader":
+    case "changedLeader":
+      return { from: fields.lead, type: "MsgApp", term: fields.term, isIgnored: false };
+    default:
+      return null;
+  }
+}

@@ -1,0 +1,398 @@
+/** Describes a timeline in sentences: election events and the routine activity between them. */
+
+import type { Message } from "../../model/raft/message.ts";
+import type { TraceStep } from "../schema/documents.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import type { Fact, FactKind, Story, StoryMoment } from "./timeline.ts";
+
+/** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
+export interface Passage {
+  /** A quiet passage contains nothing that affects the election. */
+  readonly kind: "event" | "quiet";
+  readonly at: number;
+  readonly to: number;
+  readonly says: string;
+}
+
+/** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
+export function narrate(timeline: Story): readonly Passage[] {
+  const { moments, loop } = timeline;
+  const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.lap];
+  const starts = [...new Set([0, ...iterationStarts])];
+  return starts.flatMap((start, part) => {
+    const end = starts[part + 1] ?? moments.length;
+    const passages: Passage[] = [];
+    const addQuietPassage = (to: number): void => {
+      const last = passages.at(-1);
+      const at = last === undefined ? start : last.to + 1;
+      const says = quietText(timeline, at, to);
+      if (says === "" && last !== undefined) passages[passages.length - 1] = { ...last, to };
+      else if (at <= to)
+        passages.push({ kind: "quiet", at, to, says: says || "No election events." });
+    };
+    for (const { at, to, facts } of groupEvents(
+      moments.slice(start, end),
+      timeline.tickMs ?? maxLogEffectDelayMs,
+    )) {
+      addQuietPassage(at - 1);
+      const says = facts.length > 0 ? headline(facts) : (moments[at]?.says ?? "");
+      passages.push({ kind: "event", at, to, says });
+    }
+    addQuietPassage(end - 1);
+    return passages;
+  });
+}
+
+/** In logs, steps further apart than this are never treated as cause and effect. */
+const maxLogEffectDelayMs = 1000;
+
+/** Returns true if the step has a log line or an event. */
+export const isTold = ({ lines, facts }: StoryMoment): boolean => lines.length + facts.length > 0;
+
+interface EventGroup {
+  readonly at: number;
+  to: number;
+  endsMs: number;
+  readonly facts: Fact[];
+}
+
+function groupEvents(moments: readonly StoryMoment[], pauseMs: number): readonly EventGroup[] {
+  const events: EventGroup[] = [];
+  for (const moment of moments.filter(isTold)) {
+    const { at, facts } = moment;
+    const current = events.at(-1);
+    const atMs = moment.atMs ?? 0;
+    // A message that was delayed by more than a tick starts an event of its own.
+    if (
+      current === undefined ||
+      atMs > current.endsMs + pauseMs ||
+      startsNewGroup(facts, current.facts)
+    ) {
+      events.push({ at, to: at, endsMs: atMs, facts: [...facts] });
+    } else {
+      current.to = at;
+      current.endsMs = atMs;
+      current.facts.push(...facts);
+    }
+  }
+  return events;
+}
+
+/** Event kinds that always start a new passage. */
+const triggerKinds: ReadonlySet<FactKind> = new Set<FactKind>([
+  "campaign",
+  "preCampaign",
+  "deposed",
+  "lostQuorum",
+  "panicked",
+  "restarted",
+  "asked",
+  "crash",
+  "cut",
+  "heal",
+  "peersConnect",
+  "stall",
+  "resume",
+  "starts",
+  "stops",
+  "read",
+]);
+
+/** Returns true if a step's events start a new passage instead of continuing the current one. */
+function startsNewGroup([cause]: readonly Fact[], current: readonly Fact[]): boolean {
+  if (cause === undefined) return false;
+  const hasCampaigned = current.some(
+    ({ kind, member }) =>
+      member === cause.member && (kind === "campaign" || kind === "preCampaign"),
+  );
+  if (cause.kind === "campaign" && cause.by === "wonPreVotes") return !hasCampaigned;
+  return cause.kind === "elected" ? !hasCampaigned : triggerKinds.has(cause.kind);
+}
+
+/** Summarizes related events in one sentence that starts with their cause. */
+export function headline(facts: readonly Fact[]): string {
+  const [cause, ...rest] = facts.filter((fact) => !isSuperseded(fact, facts));
+  if (cause === undefined) return "";
+  const isCampaign = cause.kind === "campaign" || cause.kind === "preCampaign";
+  // The outcome of a member's own campaign belongs in the first clause.
+  const outcomes = rest.filter(
+    ({ kind, member }) =>
+      isCampaign && member === cause.member && (kind === "campaign" || kind === "elected"),
+  );
+  const others = rest.filter((fact) => !outcomes.includes(fact) && !isImplied(fact, facts));
+  const first = describeEvent(cause, [cause.member]) + describeOutcomes(outcomes);
+  return `${[...new Set([first, ...mergeClauses(others)])].join("; ")}.`;
+}
+
+/** Detects a membership change that a later one by the same member supersedes. */
+const isSuperseded = (fact: Fact, facts: readonly Fact[]): boolean =>
+  fact.kind === "reconfigured" &&
+  facts.findLast(({ kind, member }) => kind === fact.kind && member === fact.member) !== fact;
+
+/** Detects votes and followers that the clause about an election already covers. */
+function isImplied(fact: Fact, facts: readonly Fact[]): boolean {
+  const elected = facts.filter(({ kind }) => kind === "elected").map(({ member }) => member);
+  return (
+    (fact.kind === "granted" && elected.includes(fact.candidate)) ||
+    (fact.kind === "follows" && fact.lead !== null && elected.includes(fact.lead))
+  );
+}
+
+const describeOutcomes = (outcomes: readonly Fact[]): string =>
+  outcomes
+    .map((fact, i) => {
+      if (fact.kind === "elected") return ` and becomes leader${describeVoters(fact.voters)}`;
+      const and = i === outcomes.length - 1 ? " and" : ",";
+      return fact.kind === "campaign"
+        ? `, wins them${and} starts an election at term ${fact.term}`
+        : "";
+    })
+    .join("");
+
+function describeVoters(voters: readonly string[] | null): string {
+  if (voters === null) return "";
+  if (voters.length === 0) return " with its own vote alone";
+  const [first] = voters;
+  return voters.length === 1 ? ` with ${first}'s vote` : ` with the votes of ${listed(voters)}`;
+}
+
+/** Returns one clause per event, merging identical responses from several members. */
+function mergeClauses(facts: readonly Fact[]): readonly string[] {
+  const groups = new Map<string, { readonly fact: Fact; readonly members: Set<string> }>();
+  for (const fact of facts) {
+    const isResponse = "candidate" in fact || fact.kind === "follows";
+    const key = JSON.stringify(isResponse ? { ...fact, member: "" } : fact);
+    const group = groups.get(key) ?? { fact, members: new Set() };
+    group.members.add(fact.member);
+    groups.set(key, group);
+  }
+  return [...groups.values()].map(({ fact, members }) => describeEvent(fact, [...members]));
+}
+
+/** Describes an event with `members` as the grammatical subject. */
+function describeEvent(fact: Fact, members: readonly string[]): string {
+  const subject = listed(members);
+  const s = members.length === 1 ? "s" : "";
+  if ("candidate" in fact) return `${subject} ${describeVoteResponse(fact, members.length === 1)}`;
+  switch (fact.kind) {
+    case "campaign":
+      return `${subject} ${campaignPhrases[fact.by]} election at term ${fact.term}`;
+    case "preCampaign":
+      return `${subject} requests pre-votes for term ${fact.term}`;
+    case "elected":
+      return `${subject} becomes leader at term ${fact.term}${describeVoters(fact.voters)}`;
+    case "gaveUp":
+      return `${subject} loses the election at term ${fact.term}`;
+    case "deposed":
+      return `${subject} steps down as leader of term ${fact.term}${describeStepDownCause(fact)}`;
+    case "lostQuorum":
+      return `${subject} steps down as leader of term ${fact.term}, because CheckQuorum failed`;
+    case "follows":
+      return fact.lead === null
+        ? `${subject} ${members.length === 1 ? "has" : "have"} no leader at term ${fact.term}`
+        : `${subject} follow${s} ${fact.lead} at term ${fact.term}`;
+    case "falseLead":
+      return `${subject} wrongly treats ${fact.lead} as leader of term ${fact.term}`;
+    case "asked":
+      return `${subject} is asked to transfer its leadership to ${fact.to}`;
+    case "reconfigured":
+      return `${subject} applies a membership change: ${describeMembership(fact)}`;
+    case "panicked":
+      return `${subject} panics: ${fact.text}`;
+    case "restarted":
+      return `${subject} restarts${fact.advance === 0 ? "" : `, ${describeTickAdvance(fact.advance)}`}`;
+    case "violated":
+      return `${fact.property} is violated`;
+    case "cut":
+    case "heal":
+      return `${subject} ${describeLinkChange(fact)}`;
+    case "crash":
+    case "stall":
+    case "resume":
+    case "peersConnect":
+      return `${subject} ${faultPhrases[fact.kind]}`;
+    case "note":
+    case "read":
+    case "starts":
+    case "stops":
+      return `${subject} ${fact.says}`;
+  }
+}
+
+function describeMembership({
+  voters,
+  learners,
+}: Extract<Fact, { readonly kind: "reconfigured" }>): string {
+  return `voters ${voters.join(", ")}${learners.length === 0 ? "" : `; learners ${learners.join(", ")}`}`;
+}
+
+const campaignPhrases = {
+  timeout: "starts a new",
+  wonPreVotes: "wins its pre-votes and starts an",
+  transfer: "receives MsgTimeoutNow and starts an",
+} as const;
+
+function describeLinkChange({
+  kind,
+  to,
+}: Extract<Fact, { readonly kind: "cut" | "heal" }>): string {
+  if (to === null) return kind === "cut" ? "is partitioned" : "is reconnected";
+  return `${kind === "cut" ? "loses" : "regains"} its link to ${to}`;
+}
+
+const faultPhrases = {
+  crash: "crashes",
+  stall: "is paused",
+  resume: "resumes",
+  peersConnect: "connects to its peers, so its server begins to advance its election timer",
+} as const;
+
+const describeTickAdvance = (ticks: number): string =>
+  `and its server advances its election timer by ${times(ticks, "tick")}`;
+
+function describeStepDownCause({
+  by,
+  term,
+  newTerm,
+}: Extract<Fact, { readonly kind: "deposed" }>): string {
+  if (by !== null) return `, because of ${by.from}'s ${by.type} of term ${newTerm}`;
+  return newTerm === term ? "" : `: the term is now ${newTerm}`;
+}
+
+type VoteResponse = Extract<Fact, { readonly candidate: string }>;
+
+function describeVoteResponse(
+  { kind, candidate, term, isBehind, isPreVote }: VoteResponse,
+  isSingular: boolean,
+): string {
+  const s = isSingular ? "s" : "";
+  const request = `${candidate}'s ${isPreVote ? "pre-vote" : "vote"} request${term === null ? "" : ` for term ${term}`}`;
+  switch (kind) {
+    case "granted":
+      return `grant${s} ${request}`;
+    case "rejected":
+      return `reject${s} ${request}${isBehind ? `, because ${candidate}'s log is behind` : ""}`;
+    case "heldLease":
+      return `ignore${s} ${request}, because ${isSingular ? "its lease has" : "their leases have"} not expired`;
+    case "wasAhead":
+      return `ignore${s} ${request}, because ${isSingular ? "its" : "their"} own term is higher`;
+  }
+}
+
+/** Formats a list as "a, b and c". A long list ends with "and N others". */
+export function listed(items: readonly string[]): string {
+  const omitted = items.length - maxListedNames;
+  const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
+  return names.length < 2
+    ? names.join("")
+    : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+}
+
+/** Enough to name every member of a large cluster. */
+const maxListedNames = 9;
+
+/** Formats a count with a regular noun: "1 tick", "3 ticks". */
+export const times = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+/**
+ * Formats milliseconds in a suitable unit: "85 ms", "1.4 s", "95 s", "10 min", "12 h", "3 days".
+ */
+export function duration(ms: number): string {
+  if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
+  if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
+  const minutes = ms / 60_000;
+  if (minutes < 600) return `${Math.round(minutes)} min`;
+  return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
+}
+
+/** Describes the action of a trace step, given the state of its member after the step. */
+export function actionText(
+  { action, member, sent }: TraceStep,
+  state: Fields,
+  nameOf: (node: number) => string,
+): string {
+  if (action.kind === "propose") return `${member} receives a proposal`;
+  if (action.kind === "stall") return `${member} is paused and misses a tick`;
+  if (!("message" in action)) {
+    const what = action.kind === "tick" ? "ticks" : "is advanced by one tick";
+    if (state.role === "leader") return `${member} ${what} and sends heartbeats`;
+    return `${member} ${what} (election timer: ${state.electionElapsed ?? 0})`;
+  }
+  const { type, from, term } = action.message;
+  const message = `${nameOf(from)}'s ${type}${term === 0 ? "" : ` of term ${term}`}`;
+  if (action.kind === "lose") return `${message} to ${member} is lost`;
+  const copy = action.kind === "duplicate" ? ", and a duplicate stays in flight" : "";
+  if (!isFromStaleLeader(action.message, state)) return `${message} reaches ${member}${copy}`;
+  return sent.length > 0
+    ? `${member} responds to ${message} with its own term ${state.term}${copy}`
+    : `${member} ignores ${message}${copy}`;
+}
+
+/** Detects a message from a stale leader. The response deposes that leader but is not logged. */
+const isFromStaleLeader = (
+  { type, term }: Pick<Message, "type" | "term">,
+  state: Fields,
+): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
+
+/** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
+export function quietText({ moments }: Story, at: number, to: number): string {
+  const quiet = moments.slice(at, to + 1).filter((moment) => !isTold(moment));
+  const arrived: string[] = [];
+  const others: string[] = [];
+  for (const { step, member, after, says } of quiet) {
+    const action = step?.action;
+    if (action === undefined || /^(?:tick|advance|stall)$/.test(action.kind)) continue;
+    if (action.kind === "deliver" && !isFromStaleLeader(action.message, after.get(member) ?? {})) {
+      const { type, reject } = action.message;
+      arrived.push(reject ? "rejection" : (messageNouns[type] ?? type));
+    } else others.push(says.slice(0, -1));
+  }
+  const arrivals = [...new Set(arrived)].map((noun) =>
+    times(arrived.filter((other) => other === noun).length, noun),
+  );
+  const commits = [...(quiet.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
+    commit === quiet[0]?.before.get(name)?.commit ? [] : [`${name} has committed up to ${commit}`],
+  );
+  const clauses = [
+    ...describeTicks(quiet, moments),
+    ...(arrivals.length === 0
+      ? []
+      : [`${listed(arrivals)} arrive${arrived.length === 1 ? "s" : ""}`]),
+    ...new Set(others),
+    ...commits,
+  ];
+  return clauses.length === 0 ? "" : `${clauses.join("; ")}.`;
+}
+
+const messageNouns: Readonly<Record<string, string>> = {
+  MsgHeartbeat: "heartbeat",
+  MsgHeartbeatResp: "heartbeat response",
+  MsgApp: "append",
+  MsgAppResp: "append response",
+  MsgVoteResp: "vote",
+  MsgPreVoteResp: "pre-vote",
+};
+
+/** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
+function describeTicks(
+  quiet: readonly StoryMoment[],
+  all: readonly StoryMoment[],
+): readonly string[] {
+  const ticks = quiet.filter(({ step }) => step?.action.kind === "tick");
+  const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>
+    fields.up === true ? [name] : [],
+  );
+  const counts = up.map((name) => ticks.filter(({ member }) => member === name).length);
+  if (Math.max(...counts) - Math.min(...counts) <= 1) {
+    const passed = ticks.reduce((sum, { at, tick }) => sum + tick - (all[at - 1]?.tick ?? 0), 0);
+    return passed === 0 ? [] : [`${times(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
+  }
+  return [...new Set(counts)].flatMap((count) => {
+    const names = up.filter((_, at) => counts[at] === count);
+    const repetitions = count === 1 ? "" : ` ${count} times`;
+    return count === 0
+      ? []
+      : [`${listed(names)} tick${names.length === 1 ? "s" : ""}${repetitions}`];
+  });
+}

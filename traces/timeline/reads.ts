@@ -1,0 +1,72 @@
+/** Describes the steps of a trace that belong to client reads (the ReadIndex protocol). */
+
+import type { Trace, TraceStep } from "../schema/documents.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import type { Fact } from "./timeline.ts";
+
+/** Maps the context of each read request to a letter, in the order of the requests. */
+export type Requests = ReadonlyMap<string, string>;
+
+export function requestsIn({ steps }: Trace): Requests {
+  const contexts = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
+  return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));
+}
+
+/** Returns the read event of a step, or null if the step is not part of a read. */
+export function readFact(
+  { action, member, sent }: TraceStep,
+  [before, after]: readonly [Fields, Fields],
+  requests: Requests,
+  nameOf: (node: number) => string,
+): Fact | null {
+  const wasWaiting = action.kind === "read" || (before.reading?.waiting.length ?? 0) > 0;
+  const isAnswered = wasWaiting && after.reading?.waiting.length === 0;
+  const suffix =
+    isAnswered && before.lead === after.lead
+      ? `${describeSend(sent)}, and responds to the client`
+      : describeSend(sent);
+  const toEvent = (says: string): Fact => ({ kind: "read", member, says: says + suffix });
+  if (action.kind === "read" || action.kind === "readAgain") {
+    const request = `request ${requests.get(action.context) ?? action.context}`;
+    const isResend = before.reading?.waiting.includes(action.context) === true;
+    const retry = `times out waiting for a read index and ${isResend ? "resends" : "sends"} ${request}`;
+    return toEvent(action.kind === "read" ? `receives a client read (${request})` : retry);
+  }
+  if (action.kind !== "deliver" || action.message.context === "") return null;
+  const { type, from, context } = action.message;
+  const request = requests.has(context)
+    ? `request ${requests.get(context) ?? ""}`
+    : "its pending reads";
+  const sender = nameOf(from);
+  switch (type) {
+    case "MsgReadIndex":
+      return toEvent(`receives ${request} from ${sender}`);
+    case "MsgReadIndexResp":
+      return toEvent(`receives ${sender}'s response to ${request}`);
+    case "MsgHeartbeat":
+      return toEvent(`receives ${sender}'s heartbeat for ${request}`);
+    case "MsgHeartbeatResp":
+      return toEvent(`receives ${sender}'s heartbeat response for ${request}`);
+    default:
+      return null;
+  }
+}
+
+/** Describes the read message that the step sends, as a trailing clause, or returns "". */
+function describeSend(sent: TraceStep["sent"]): string {
+  const [first] = sent.filter(
+    ({ type, context }) => context !== undefined || type === "MsgReadIndex",
+  );
+  switch (first?.type) {
+    case "MsgReadIndex":
+      return `, and forwards it to leader ${first.to}`;
+    case "MsgReadIndexResp":
+      return `, and responds to ${first.to}`;
+    case "MsgHeartbeat":
+      return ", and sends heartbeats to confirm its leadership";
+    case "MsgHeartbeatResp":
+      return ", and acknowledges it";
+    default:
+      return "";
+  }
+}

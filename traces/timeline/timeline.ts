@@ -1,0 +1,100 @@
+/** The timeline: an execution as a sequence of annotated steps, built from a trace or from logs. */
+
+import type { TraceStep } from "../schema/documents.ts";
+import type { Fields, RaftFact } from "../logs/history/raft-events.ts";
+
+export interface Story {
+  readonly members: readonly { readonly name: string; readonly id: string }[];
+  /** The election timeout in ticks, or null if it is unknown. */
+  readonly electionTick: number | null;
+  /** The length of a tick, or null if the timeline was built from logs. */
+  readonly tickMs: number | null;
+  /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
+  readonly hasLeases: boolean;
+  readonly initial: MembersAt;
+  readonly moments: readonly StoryMoment[];
+  readonly arrows: readonly Arrow[];
+  /** Every known leader as "TERM NAME", such as "152 mn-0". Used to detect false leaders. */
+  readonly led: ReadonlySet<string>;
+  /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
+  readonly loop: { readonly from: number; readonly lap: number } | null;
+}
+
+/** Member states by name, in the order of the timeline's members. */
+export type MembersAt = ReadonlyMap<string, Fields>;
+
+/** One step of one member. */
+export interface StoryMoment {
+  readonly at: number;
+  readonly member: string;
+  /** The highest tick count of any member after this step. Always 0 for logs. */
+  readonly tick: number;
+  /**
+   * Milliseconds since the start of a trace, or the skew-corrected timestamp of a log line. It
+   * never decreases from one step to the next, and is null if there is no timestamp.
+   */
+  readonly atMs: number | null;
+  readonly facts: readonly Fact[];
+  /** Describes the step in one sentence. */
+  readonly says: string;
+  readonly lines: readonly StoryLine[];
+  readonly before: MembersAt;
+  readonly after: MembersAt;
+  /** The underlying trace step, or null for logs. */
+  readonly step: TraceStep | null;
+}
+
+/** A log line; `place` is null if the model printed it. */
+export interface StoryLine {
+  readonly text: string;
+  readonly place: Place | null;
+}
+
+export interface Place {
+  readonly file: string;
+  readonly line: number;
+  /** The line's own timestamp, not corrected for clock skew. */
+  readonly stamp: string | null;
+}
+
+/** A message in the sequence diagram. */
+export interface Arrow {
+  readonly from: string;
+  readonly to: string;
+  readonly type: string;
+  /** The message's term, or 0 if it is unknown or the message has none. */
+  readonly term: number;
+  readonly reject: boolean;
+  /** The index of the sending step, or -1 if the message is in flight in the initial state. */
+  readonly sentAt: number;
+  /** True if no log line records the send, so that `sentAt` is an estimate. */
+  readonly isSendInferred: boolean;
+  /**
+   * The index of the step that delivers or loses it, or null if it is still in flight at the end.
+   */
+  readonly endsAt: number | null;
+  readonly fate: "delivered" | "ignored" | "lost" | "gone" | "underWay";
+  /** True for a heartbeat, append or response that does not affect the election. */
+  readonly isRoutine: boolean;
+}
+
+/** An event that is relevant to leader election. */
+export type Fact =
+  | RaftFact
+  | ({ readonly member: string } &
+      /** These events occur only in traces, because servers do not log them. */
+      (
+        | { readonly kind: "panicked"; readonly text: string }
+        | { readonly kind: "restarted"; readonly advance: number }
+        | { readonly kind: "crash" | "peersConnect" | "stall" | "resume" }
+        /** `to` is the peer of a single link, or null for all links of the member. */
+        | { readonly kind: "cut" | "heal"; readonly to: string | null }
+        /** Marks the violating step of a counterexample. */
+        | { readonly kind: "violated"; readonly property: string }
+        /** Progress of a client read. The text is a predicate whose subject is the member. */
+        | { readonly kind: "read"; readonly says: string }
+        /** Occurs only in logs. The text is a predicate whose subject is the member. */
+        | { readonly kind: "starts" | "stops"; readonly says: string }
+      ));
+
+export type FactKind = Fact["kind"];

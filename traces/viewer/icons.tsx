@@ -1,0 +1,162 @@
+/** Event icons, term colours and the legend that explains them. */
+
+import type { ComponentChildren } from "preact";
+
+import type { Fact, FactKind } from "../timeline/timeline.ts";
+import { Facts } from "./shell.tsx";
+
+interface Icon {
+  readonly label: string;
+  /**
+   * An SVG path centred on (0, 0), about 16 px wide, so that meaning never depends on colour alone.
+   */
+  readonly path: string;
+  readonly tone: "good" | "bad" | "plain";
+}
+
+const [flag, down, play] = ["M-6 9V-8L8 -3L-4 2V9Z", "M-8 -6H8L0 8Z", "M-6 -8L8 0L-6 8Z"];
+const [triangle, diamond] = ["M0 -9L9 8H-9Z", "M0 -9L9 0L0 9L-9 0Z"];
+const star = "M0 -9L2.6 -3.2L9 -2.6L4.2 1.6L5.7 8L0 4.6L-5.7 8L-4.2 1.6L-9 -2.6L-2.6 -3.2Z";
+const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
+
+/** Icons in descending order of importance. */
+const icons: Partial<Readonly<Record<FactKind, Icon>>> = {
+  violated: { label: "violation", path: triangle, tone: "bad" },
+  panicked: { label: "panic", path: triangle, tone: "bad" },
+  deposed: { label: "step-down", path: down, tone: "bad" },
+  lostQuorum: { label: "quorum lost", path: down, tone: "bad" },
+  elected: { label: "elected", path: star, tone: "good" },
+  falseLead: { label: "false leader", path: diamond, tone: "bad" },
+  crash: { label: "crash", path: cross, tone: "bad" },
+  cut: { label: "link cut", path: cross, tone: "bad" },
+  heal: { label: "link healed", path: play, tone: "plain" },
+  stall: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
+  resume: { label: "resumed", path: play, tone: "plain" },
+  restarted: { label: "start", path: play, tone: "plain" },
+  starts: { label: "start", path: play, tone: "plain" },
+  campaign: { label: "campaign", path: flag, tone: "plain" },
+  preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
+};
+
+export const signKinds = Object.keys(icons) as FactKind[];
+
+/** Returns the distinct icons of these events, most important first. */
+export const signsOf = (facts: readonly Fact[]): readonly FactKind[] =>
+  signKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
+
+export const wordOf = (kind: FactKind): string => icons[kind]?.label ?? "";
+
+/** Draws an icon inside an existing SVG element. */
+export function SignShape({ kind, x, y }: { kind: FactKind; x: number; y: number }) {
+  const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
+  return (
+    <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-sign={kind}>
+      <circle r="11" />
+      <path d={path} transform="scale(0.72)" />
+    </g>
+  );
+}
+
+export function SignIcon({ kind }: { kind: FactKind }) {
+  return (
+    <svg viewBox="-12 -12 24 24" width="16" height="16" aria-hidden="true">
+      <SignShape kind={kind} x={0} y={0} />
+    </svg>
+  );
+}
+
+/** Shows an icon with its label, for use in text. */
+export function Chip({ kind }: { kind: FactKind }) {
+  return (
+    <span class={`chip ${icons[kind]?.tone}`}>
+      <SignIcon kind={kind} />
+      <span class="word">{wordOf(kind)}</span>
+    </span>
+  );
+}
+
+/**
+ * Terms cycle through these colours. A test checks that neighbours stay distinct under each colour
+ * vision deficiency.
+ */
+export const termColours = [
+  "#0072b2",
+  "#e69f00",
+  "#009e73",
+  "#cc79a7",
+  "#d55e00",
+  "#56b4e9",
+] as const;
+
+/** The opacity of a non-leader's band, in percent. */
+export const bandShare = 55;
+
+export const termClass = (term: number | null | undefined): string =>
+  term == null ? "term-none" : `term-${term % termColours.length}`;
+
+export const paletteCss = (): string =>
+  termColours
+    .map(
+      (colour, i) =>
+        `.term-${i}{--term:${colour};--on-term:${i === 0 ? "#fff" : "#000"};` +
+        `--band:color-mix(in srgb,${colour} ${bandShare}%,var(--ground))}`,
+    )
+    .join("");
+
+export function TermChip({
+  term,
+  children,
+}: {
+  term: number | undefined;
+  children?: ComponentChildren;
+}) {
+  return <span class={`term-chip ${termClass(term)}`}>{children ?? term ?? "?"}</span>;
+}
+
+const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
+  [
+    "follower (the colour and number give the term)",
+    <rect class="band" x="9" width="14" height="18" />,
+  ],
+  ["leader", <rect class="band leader" x="9" width="14" height="18" />],
+  ["candidate", <rect fill="url(#stripes)" x="9" width="14" height="18" />],
+  ["lease active: vote requests are ignored", <path class="lead lease" d="M16 0V18" />],
+  ["follows a member that was not elected", <path class="lead false" d="M16 0V18" />],
+  ["message, coloured by term", <path class="arrow" d="M1 9H30M24 4L30 9L24 14" />],
+  ["ignored", <path class="arrow ignored" d="M1 9H30M24 4L30 9L24 14" />],
+  ["send time inferred, not logged", <circle class="inferred" cx="16" cy="9" r="3.5" />],
+  ["lost", <path class="arrow lost" d="M1 9H20M15 4L25 14M25 4L15 14" />],
+];
+
+const shortcuts = {
+  "← →": "previous or next row",
+  e: "switch between events and every step",
+  "/": "search; Enter selects the next match",
+};
+
+const isFirstWithLabel = (kind: FactKind, i: number): boolean =>
+  signKinds.findIndex((other) => wordOf(other) === wordOf(kind)) === i;
+
+export function Legend() {
+  return (
+    <details>
+      <summary>Legend and keyboard shortcuts</summary>
+      <ul class="legend">
+        {legendEntries.map(([meaning, shape]) => (
+          <li key={meaning}>
+            <svg class="term-0" viewBox="0 0 32 18" width="32" height="18" aria-hidden="true">
+              {shape}
+            </svg>
+            {meaning}
+          </li>
+        ))}
+        {signKinds.filter(isFirstWithLabel).map((kind) => (
+          <li key={kind}>
+            <SignIcon kind={kind} /> {wordOf(kind)}
+          </li>
+        ))}
+      </ul>
+      <Facts facts={shortcuts} />
+    </details>
+  );
+}

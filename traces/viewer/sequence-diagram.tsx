@@ -1,0 +1,350 @@
+/**
+ * The sequence diagram: one lane per member and one arrow per message, drawn beside the step list.
+ */
+
+import { same } from "../schema/parse-json.ts";
+import type { Fields } from "../logs/history/raft-events.ts";
+import type { Arrow, Story } from "../timeline/timeline.ts";
+import { placeLabels } from "./label-layout.ts";
+import type { Box, Label } from "./label-layout.ts";
+import { visible } from "./page-data.ts";
+import { SignShape, signsOf, termClass } from "./icons.tsx";
+
+/** Dimensions of the diagram, in pixels. */
+export interface Geometry {
+  /** The space left of the lanes, for time labels and the cycle bracket. */
+  readonly gutter: number;
+  /** The distance between the centres of adjacent lanes. */
+  readonly lane: number;
+  readonly band: number;
+  readonly isNarrow: boolean;
+}
+
+export function geometryFor(isNarrow: boolean, members: number): Geometry {
+  const availableWidth = isNarrow ? 180 : 520;
+  const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
+  return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
+}
+
+export const lanesWidth = ({ gutter, lane }: Geometry, members: number): number =>
+  gutter + lane * members + 6;
+
+interface DrawingProps {
+  readonly timeline: Story;
+  readonly lanes: readonly Lane[];
+  readonly geometry: Geometry;
+  /** The steps to draw: `from` inclusive, `to` exclusive. */
+  readonly from: number;
+  readonly to: number;
+  readonly selected: number;
+  readonly height: number;
+  /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
+  readonly y: (at: number) => number;
+  readonly times: readonly { readonly at: number; readonly label: string }[];
+}
+
+export function Drawing(props: DrawingProps) {
+  const { timeline, lanes, geometry, from, to, height, y } = props;
+  const isShown = (run: Stretch<unknown>): boolean => run.to >= from && run.from < to;
+  const arrows = timeline.arrows
+    .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
+    .flatMap((arrow) => routeArrow(arrow, props) ?? []);
+  // The row beside the diagram lists all events of a step; the lane shows the most important one.
+  const icons = timeline.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
+    const [kind] = signsOf(facts);
+    const lane = lanes.findIndex(({ name }) => name === member);
+    return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
+  });
+  const labels = placeLabels(
+    [...labelTerms(props), ...labelArrows(arrows, geometry)],
+    icons.map((icon): Box => ({ ...icon, width: 23, height: 23 })),
+    lanesWidth(geometry, lanes.length),
+  );
+  return (
+    <svg
+      class="drawing"
+      aria-hidden="true"
+      width={lanesWidth(geometry, lanes.length)}
+      height={height}
+    >
+      <defs>
+        <pattern id="stripes" {...stripes}>
+          <rect width="3" height="7" />
+        </pattern>
+      </defs>
+      <TimeLabels {...props} />
+      <Cycle {...props} />
+      {lanes.map(({ name, bands, leads }, at) => (
+        <g key={name}>
+          {bands.filter(isShown).map((run) => (
+            <BandShape key={run.from} run={run} x={laneX(geometry, at)} {...props} />
+          ))}
+          {leads.filter(isShown).map((run) => (
+            <LeadShape key={run.from} run={run} x={laneX(geometry, at)} {...props} />
+          ))}
+        </g>
+      ))}
+      {arrows.map((route, i) => (
+        <ArrowShape key={i} {...route} />
+      ))}
+      {icons.map((icon, i) => (
+        <SignShape key={i} {...icon} />
+      ))}
+      {labels.map((label, i) => (
+        <text key={i} class={`label ${label.kind}`} x={label.x} y={label.y}>
+          {label.text}
+        </text>
+      ))}
+    </svg>
+  );
+}
+
+/** The fill pattern of candidates and pre-candidates. */
+const stripes = {
+  width: 7,
+  height: 7,
+  patternUnits: "userSpaceOnUse",
+  patternTransform: "rotate(45)",
+} as const;
+
+/** Draws a labelled horizontal line wherever the time changes. */
+function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
+  const { gutter, isNarrow } = geometry;
+  return times.map(({ at, label }) => (
+    <g key={at} class="time">
+      <path d={`M${gutter - 4} ${y(at)}H${lanesWidth(geometry, lanes.length)}`} />
+      {isNarrow ? null : (
+        <text x={gutter - 8} y={y(at) + 4}>
+          {label}
+        </text>
+      )}
+    </g>
+  ));
+}
+
+export const laneX = ({ gutter, lane }: Geometry, at: number): number => gutter + lane * (at + 0.5);
+
+/** Draws a bracket for each iteration of a lasso's cycle. */
+function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
+  if (loop === null) return null;
+  const x = geometry.isNarrow ? 3 : 4;
+  return [loop.from, loop.from + loop.lap].map((start, lap) => {
+    const end = start + loop.lap - 1;
+    if (end < from || start >= to) return null;
+    const [top, bottom] = [y(start) - 9, y(end) + 9];
+    return (
+      <g key={start} class="cycle" data-lap={lap + 1}>
+        <path d={`M${x + 7} ${top}H${x}V${bottom}H${x + 7}`} />
+        <text transform={`translate(${x + 4} ${top + 8}) rotate(90)`}>
+          {lap === 0 ? "cycle" : "repeats"}
+        </text>
+      </g>
+    );
+  });
+}
+
+type LaneShapeProps<Value> = DrawingProps & { readonly run: Stretch<Value>; readonly x: number };
+
+/** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
+function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: LaneShapeProps<Band>) {
+  const { term, role, isUp, isCut } = value;
+  const [top, bottom] = [y(from), y(to)];
+  if (!isUp) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
+  const height = Math.max(0, bottom - top);
+  const box = { x: x - band / 2, y: top, width: band, height };
+  const isCampaigning = role === "candidate" || role === "preCandidate";
+  const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
+  return (
+    <g class={termClass(term)}>
+      <rect class={`band ${role ?? ""}`} {...box} />
+      {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
+      {isCut ? (
+        <path class="cut-off" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
+      ) : null}
+    </g>
+  );
+}
+
+/** Draws a line beside a lane while the member knows a leader. */
+function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<Lead>) {
+  const { isFalse, hasLease } = value;
+  const [top, bottom] = [y(from) + 1, y(to) - 1];
+  const side = x + geometry.band / 2 + 4;
+  const style = hasLease ? "lead lease" : "lead";
+  return <path class={isFalse ? "lead false" : style} d={`M${side} ${top}V${bottom}`} />;
+}
+
+/** The fraction of the distance to the receiver that an arrow covers. */
+const reachByOutcome: Readonly<Record<Arrow["fate"], number>> = {
+  delivered: 1,
+  ignored: 1,
+  lost: 0.62,
+  gone: 0.4,
+  underWay: 0.4,
+};
+
+/** A message with its end points, in pixels. */
+interface ArrowRoute {
+  readonly arrow: Arrow;
+  readonly isSelected: boolean;
+  readonly x1: number;
+  readonly y1: number;
+  readonly x2: number;
+  readonly y2: number;
+}
+
+/** Computes the end points of a message, or returns null if it does not connect two lanes. */
+function routeArrow(
+  arrow: Arrow,
+  { lanes, geometry, selected, y }: DrawingProps,
+): ArrowRoute | null {
+  const { fate, sentAt, endsAt } = arrow;
+  const from = lanes.findIndex(({ name }) => name === arrow.from);
+  const to = lanes.findIndex(({ name }) => name === arrow.to);
+  if (from < 0 || to < 0 || from === to) return null;
+  const side = Math.sign(to - from) * (geometry.band / 2);
+  const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
+  const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[fate];
+  const y2 =
+    y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * reachByOutcome[fate]);
+  return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
+}
+
+function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
+  const { from, to, fate, isRoutine, isSendInferred, type, term } = arrow;
+  const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
+  const tip = fate === "lost" || fate === "gone" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
+  const classes = ["arrow", fate, termClass(term === 0 ? null : term)];
+  if (isRoutine) classes.push("routine");
+  if (isSelected) classes.push("selected");
+  return (
+    <g class={classes.join(" ")}>
+      <path d={`M${x1} ${y1}L${x2} ${y2}`} />
+      <path class="tip" d={tip} transform={`translate(${x2} ${y2}) rotate(${degrees})`} />
+      {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
+      <title>
+        {visible(`${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`)}
+      </title>
+    </g>
+  );
+}
+
+/** Requests a term number near the top of each band that is tall enough. */
+function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
+  return lanes.flatMap(({ bands }, lane) =>
+    bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
+      if (term === null || !isUp) return [];
+      const candidates = [9, 20, 44]
+        .map((offset) => ({ x: laneX(geometry, lane), y: y(from) + offset }))
+        .filter((point) => point.y + 6 <= y(to));
+      return [{ text: String(term), kind: `term ${role ?? ""} ${termClass(term)}`, candidates }];
+    }),
+  );
+}
+
+/**
+ * Requests a label on each selected or non-routine message, selected ones first. Positions are tried
+ * from the receiver's end, where the arrows of a broadcast are furthest apart.
+ */
+function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): readonly Label[] {
+  return routes
+    .filter(({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.fate !== "gone"))
+    .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
+    .map(({ arrow, x1, y1, x2, y2 }) => {
+      const width = Math.abs(x2 - x1);
+      // A label would hide a short arrow, so it goes above it.
+      const lift = Math.hypot(width, y2 - y1) < 70 ? 12 : 0;
+      const gapCentres: number[] = [];
+      for (let offset = (lane - band) / 2; offset < width; offset += lane)
+        gapCentres.unshift(offset);
+      const candidates = [0, 0.15 * lane, -0.15 * lane].flatMap((shift) =>
+        gapCentres.map((offset) => {
+          const fraction = (offset + shift) / width;
+          return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction - lift };
+        }),
+      );
+      return { text: visible(arrow.type.replace(/^Msg/, "")), kind: "message", candidates };
+    });
+}
+
+export interface Lane {
+  readonly name: string;
+  readonly bands: readonly Stretch<Band>[];
+  readonly leads: readonly Stretch<Lead>[];
+}
+
+/** A value that holds from step `from` (-1 for the initial state) until step `to` changes it. */
+export interface Stretch<Value> {
+  readonly from: number;
+  readonly to: number;
+  readonly value: Value;
+}
+
+export interface Band {
+  readonly term: number | null;
+  readonly role: NonNullable<Fields["role"]> | null;
+  readonly isUp: boolean;
+  readonly isCut: boolean;
+}
+
+export interface Lead {
+  /** The member that is believed to be the leader. */
+  readonly lead: string;
+  /** True if that member was not elected in this term. */
+  readonly isFalse: boolean;
+  /** True while the follower ignores vote requests because of the leader's lease. */
+  readonly hasLease: boolean;
+}
+
+export const lanesOf = (timeline: Story): readonly Lane[] =>
+  timeline.members.map(({ name }) => {
+    const falseLeads = new Set(
+      timeline.moments.flatMap(({ facts }) =>
+        facts.flatMap((fact) =>
+          fact.kind === "falseLead" && fact.member === name ? [`${fact.term} ${fact.lead}`] : [],
+        ),
+      ),
+    );
+    const leads = runsOf(timeline, name, (fields) => leadOf(fields, timeline, falseLeads));
+    return {
+      name,
+      bands: runsOf(timeline, name, bandOf),
+      leads: leads.flatMap(({ value, ...run }) => (value === null ? [] : [{ ...run, value }])),
+    };
+  });
+
+function bandOf({ term, role, up = true, cut = false }: Fields): Band {
+  return { term: term ?? null, role: role ?? null, isUp: up, isCut: cut };
+}
+
+function leadOf(fields: Fields, timeline: Story, falseLeads: ReadonlySet<string>): Lead | null {
+  const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
+  if (lead == null || !up) return null;
+  const isWithinTimeout = electionElapsed < (timeline.electionTick ?? 0);
+  return {
+    lead,
+    isFalse: falseLeads.has(`${term} ${lead}`),
+    hasLease: timeline.hasLeases && isWithinTimeout && role !== "leader",
+  };
+}
+
+/** Splits a member's history into maximal spans in which `valueOf` is constant. */
+export function runsOf<Value>(
+  { initial, moments }: Story,
+  name: string,
+  valueOf: (fields: Fields) => Value,
+): readonly Stretch<Value>[] {
+  const runs: Stretch<Value>[] = [];
+  let fields = initial.get(name) ?? {};
+  let [from, value] = [-1, valueOf(fields)];
+  for (const { at, after } of moments) {
+    const now = after.get(name) ?? {};
+    if (now === fields) continue;
+    fields = now;
+    const next = valueOf(now);
+    if (same(value, next)) continue;
+    runs.push({ from, to: at, value });
+    [from, value] = [at, next];
+  }
+  return [...runs, { from, to: moments.length, value }];
+}
