@@ -10,9 +10,9 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import type { Metafile } from "esbuild";
 
-import { versionOfSources } from "../checker/sweep/store.ts";
-import { schemas } from "../traces/schema/read.ts";
-import { openPage, writeBundles } from "../traces/viewer/page.tsx";
+import { hashSourceFiles } from "../checker/sweep/store.ts";
+import { schemasByFormat } from "../traces/schema/read.ts";
+import { renderFileDropPage, writeBundles } from "../traces/viewer/page.tsx";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
@@ -44,7 +44,7 @@ export async function bundle(outdir: string): Promise<Metafile> {
     format: "esm",
     platform: "node",
     target: "node20",
-    define: { QUORATE_RULES_VERSION: JSON.stringify(versionOfSources()) },
+    define: { QUORATE_RULES_VERSION: JSON.stringify(hashSourceFiles()) },
     banner: { js: banner },
     chunkNames: "[name]-[hash]",
     jsx: "automatic",
@@ -96,12 +96,12 @@ export async function buildPackage(withTypes: boolean): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicences(await bundle(dist));
   await writeBundles(dist);
-  writeFileSync(join(dist, "quorate.html"), await openPage(example()));
+  writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(example()));
   // `quorate incident` reads it.
   writeFileSync(join(dist, example().name), example().text);
   if (withTypes) (await import("./types.ts")).writeTypes(root, join(dist, "types"));
   mkdirSync(join(dist, "schema"));
-  for (const schema of Object.values(schemas)) {
+  for (const schema of Object.values(schemasByFormat)) {
     const { $id } = schema as { readonly $id: string };
     writeFileSync(join(dist, "schema", $id), `${JSON.stringify(schema, null, 1)}\n`);
   }

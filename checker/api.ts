@@ -8,39 +8,44 @@
 import { scenarios as namedScenarios } from "../model/cluster/scenarios.ts";
 import type { Explanation } from "../traces/schema/explanation.ts";
 import type {
-  Exploration,
+  SearchStatistics,
   Odds,
-  Result,
+  PropertyResult,
   Trace,
   Validation,
   VariantFile,
 } from "../traces/schema/documents.ts";
-import { readDocument } from "../traces/schema/read.ts";
-import type { History, MemberName } from "../traces/logs/history/history.ts";
+import { parseDocument } from "../traces/schema/read.ts";
+import type { History, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistory } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
-import { evaluateAll } from "./check/evaluate.ts";
-import { replayed } from "./check/replay.ts";
-import { oddsOf } from "./check/odds.ts";
-import { checkedProperty, propertiesNamed } from "./check/user-files.ts";
-import { limitsOf, silent, silentRun } from "./check/search-context.ts";
-import type { SearchRun } from "./check/search-context.ts";
-import { refuseReductions } from "./check/plan.ts";
-import { setupOf, variantsAndMutants, setupForCheck } from "./check/setup.ts";
+import { evaluateProperties } from "./check/evaluate.ts";
+import { verifyTrace } from "./check/replay.ts";
+import { computeOdds } from "./check/odds.ts";
+import { validateUserProperty, resolveProperties } from "./check/user-files.ts";
+import { resolveLimits, silentProgress, createSilentContext } from "./check/search-context.ts";
+import type { SearchContext } from "./check/search-context.ts";
+import { rejectUnsoundReductions } from "./check/plan.ts";
+import { resolveSetup, variantsAndMutants, setupForCheck } from "./check/setup.ts";
 import type { SetupOptions } from "./check/setup.ts";
-import { explanationOf } from "./commands/explain.ts";
-import { exporters } from "./commands/exporters.ts";
-import { validationOf } from "./commands/validate.ts";
+import { explainWithModel } from "./commands/explain.ts";
+import { traceExporters } from "./commands/exporters.ts";
+import { validateAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
-import { allProperties, defaultProperties, propertyNamed } from "./properties/properties.ts";
-import { adapted, environmentView, memberView } from "./properties/user-property.ts";
+import { allProperties, defaultProperties, findInvariant } from "./properties/properties.ts";
+import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
-import { valid } from "./usage-error.ts";
+import { unwrap } from "./usage-error.ts";
 
-export type { Budgets, Regime } from "../model/cluster/config.ts";
+export type { Budgets, SearchConfig } from "../model/cluster/config.ts";
 export type { Explanation } from "../traces/schema/explanation.ts";
-export type { Exploration, Odds, Result, ScenarioFile } from "../traces/schema/documents.ts";
+export type {
+  SearchStatistics,
+  Odds,
+  PropertyResult,
+  ScenarioFile,
+} from "../traces/schema/documents.ts";
 export type {
   Trace,
   TraceStep,
@@ -48,7 +53,7 @@ export type {
   VariantFile,
   Verdict,
 } from "../traces/schema/documents.ts";
-export type { History, MemberName } from "../traces/logs/history/history.ts";
+export type { History, MemberAlias } from "../traces/logs/history/history.ts";
 export type { LogSource } from "../traces/logs/ingest/read-files.ts";
 export type { SetupOptions } from "./check/setup.ts";
 export type { SearchProgress } from "./explore/explore.ts";
@@ -62,17 +67,17 @@ export { exportTrace } from "./commands/export.ts";
 export { UsageError } from "./usage-error.ts";
 
 /** For lists and choices, with a sentence each. */
-export interface Named {
+export interface CatalogEntry {
   readonly name: string;
   readonly description: string;
 }
 
-const named = ({ name, description }: Named): Named => ({ name, description });
-export const variants: readonly Named[] = variantsAndMutants.map(named);
-export const scenarios: readonly Named[] = namedScenarios.map(named);
-export const properties: readonly Named[] = allProperties.map(named);
+const named = ({ name, description }: CatalogEntry): CatalogEntry => ({ name, description });
+export const variants: readonly CatalogEntry[] = variantsAndMutants.map(named);
+export const scenarios: readonly CatalogEntry[] = namedScenarios.map(named);
+export const properties: readonly CatalogEntry[] = allProperties.map(named);
 /** The formats that `exportTrace` can write. */
-export const exportFormats: readonly Named[] = exporters.map(named);
+export const exportFormats: readonly CatalogEntry[] = traceExporters.map(named);
 
 /** Rules, start and regime. Absent fields have the defaults of `quorate check`. */
 export interface ModelConfig extends SetupOptions {
@@ -90,9 +95,9 @@ export interface SearchOptions {
   readonly onProgress?: (progress: SearchProgress) => void;
 }
 
-const runOf = ({ signal, onProgress, ...limits }: SearchOptions): SearchRun => ({
-  ...silentRun(limitsOf(limits)),
-  progress: { ...silent, show: (_label, progress) => onProgress?.(progress) },
+const runOf = ({ signal, onProgress, ...limits }: SearchOptions): SearchContext => ({
+  ...createSilentContext(resolveLimits(limits)),
+  progress: { ...silentProgress, show: (_label, progress) => onProgress?.(progress) },
   isInterrupted: () => signal?.aborted === true,
 });
 
@@ -103,10 +108,10 @@ export interface CheckOptions extends SearchOptions {
 
 export interface CheckResult {
   /** In the order of the searches: built-in properties first, then your own. */
-  readonly results: readonly Result[];
+  readonly results: readonly PropertyResult[];
   /** The trace that shows a result, by property: a counterexample, a lasso, or a worst case. */
   readonly traces: Readonly<Record<string, Trace>>;
-  readonly explorations: readonly Exploration[];
+  readonly explorations: readonly SearchStatistics[];
 }
 
 /** Explores and evaluates, as `quorate check` does. */
@@ -118,22 +123,24 @@ export async function check(
   const setup = setupForCheck(variant, names, start);
   const given = options.properties ?? defaultProperties(setup.regime.network);
   const users = given.flatMap((one, at) =>
-    typeof one === "string" ? [] : [adapted(checkedProperty(one, `properties[${at}]`), one.name)],
+    typeof one === "string"
+      ? []
+      : [adaptUserProperty(validateUserProperty(one, `properties[${at}]`), one.name)],
   );
-  const asked = propertiesNamed(
+  const asked = resolveProperties(
     given.filter((one) => typeof one === "string"),
     users,
   );
-  refuseReductions(asked, setup.regime, start.regime ?? {});
+  rejectUnsoundReductions(asked, setup.regime, start.regime ?? {});
   const traces: Record<string, Trace> = {};
   const keep = (trace: Trace): null => {
     traces[trace.property] = trace;
     return null;
   };
-  return { ...(await evaluateAll(setup, asked, runOf(options), keep)), traces };
+  return { ...(await evaluateProperties(setup, asked, runOf(options), keep)), traces };
 }
 
-export interface OddsAsked extends Omit<ModelConfig, "budgets" | "regime"> {
+export interface OddsConfig extends Omit<ModelConfig, "budgets" | "regime"> {
   /**
    * Seconds for which to give the probability of "so long or longer"; default: the length of the incident.
    */
@@ -141,12 +148,12 @@ export interface OddsAsked extends Omit<ModelConfig, "budgets" | "regime"> {
 }
 
 /** The exact distribution of the time to a stable leader, on a prompt network. */
-export const odds = ({ variant, atLeastSeconds, ...start }: OddsAsked): Odds =>
-  oddsOf(setupOf(variant, start), { atLeast: atLeastSeconds });
+export const odds = ({ variant, atLeastSeconds, ...start }: OddsConfig): Odds =>
+  computeOdds(resolveSetup(variant, start), { atLeast: atLeastSeconds });
 
 export interface LogOptions {
   /** Names that replace those in the logs. */
-  readonly members?: readonly MemberName[];
+  readonly members?: readonly MemberAlias[];
   /** The version of members whose logs do not have it, such as "3.4.9". */
   readonly etcdVersion?: string;
 }
@@ -157,7 +164,7 @@ export async function parseLogs(
   { members = [], etcdVersion }: LogOptions = {},
 ): Promise<History> {
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
-  return valid(await readHistory(sources, { members, ...version }));
+  return unwrap(await readHistory(sources, { members, ...version }));
 }
 
 export interface ExplainOptions {
@@ -170,7 +177,9 @@ export const explain = async (
   history: History,
   { model = true }: ExplainOptions = {},
 ): Promise<Explanation> =>
-  await Promise.resolve(explanationOf(history, { gain: model, episodes: model }, silent));
+  await Promise.resolve(
+    explainWithModel(history, { gain: model, episodes: model }, silentProgress),
+  );
 
 export interface ValidateOptions {
   /** A name or a file; default: "auto", the version in the logs. */
@@ -186,13 +195,15 @@ export function validate(
   { variant = "auto", maxSeconds = 10, ...options }: ValidateOptions = {},
 ): { readonly validation: Validation } {
   const endMs = Date.now() + maxSeconds * 1000;
-  return { validation: validationOf(history, { variant, ...options }, () => Date.now() > endMs) };
+  return {
+    validation: validateAgainstVariants(history, { variant, ...options }, () => Date.now() > endMs),
+  };
 }
 
 /** A trace from its JSON, checked against the schema. */
-export const parseTrace = (text: string): Trace => valid(readDocument("quorate-trace", text));
+export const parseTrace = (text: string): Trace => unwrap(parseDocument("quorate-trace", text));
 
-export type Replayed =
+export type ReplayResult =
   /** The first state, and one after each step. */
   | { readonly ok: true; readonly states: readonly StateView[] }
   /** The index of the step that does not fit (-1: something before the first step), and why. */
@@ -202,15 +213,17 @@ export type Replayed =
  * Replays a trace in the model: every state, message and log line must fit, and a counterexample must
  * violate its property at the end. Your own property is evaluated if it is given.
  */
-export function replay(trace: Trace, property: UserProperty | null = null): Replayed {
+export function replay(trace: Trace, property: UserProperty | null = null): ReplayResult {
   const own =
-    property === null ? null : adapted(checkedProperty(property, "the property"), property.name);
-  const found = replayed(trace, own ?? propertyNamed(trace.property));
+    property === null
+      ? null
+      : adaptUserProperty(validateUserProperty(property, "the property"), property.name);
+  const found = verifyTrace(trace, own ?? findInvariant(trace.property));
   if (!found.ok) return found;
   return { ok: true, states: found.states.map((state) => viewOf(state, trace.members)) };
 }
 
 const viewOf = ({ parts, shared }: MachineState, members: Trace["members"]): StateView => ({
-  members: parts.map((part) => memberView(part, members)),
-  environment: environmentView(shared),
+  members: parts.map((part) => toMemberView(part, members)),
+  environment: toEnvironmentView(shared),
 });

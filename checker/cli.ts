@@ -16,43 +16,43 @@ import type { Argument } from "commander";
 
 import manifest from "../package.json" with { type: "json" };
 import { describeRenamedArgument } from "./check/renamed.ts";
-import type { CheckOptions } from "./commands/check.ts";
+import type { CheckCommandOptions } from "./commands/check.ts";
 import type { CompareOptions } from "./commands/compare.ts";
 import type { DrillOptions } from "./commands/drill.ts";
 import type { ExplainCommandOptions } from "./commands/explain.ts";
 import type { ReplayOptions } from "./commands/export.ts";
-import { exporters } from "./commands/exporters.ts";
+import { traceExporters } from "./commands/exporters.ts";
 import type { IncidentOptions } from "./commands/incident.ts";
 import type { LinksOptions } from "./commands/links.ts";
-import type { MuseumOptions } from "./commands/bugs.ts";
+import type { BugsOptions } from "./commands/bugs.ts";
 import type { OddsCommandOptions } from "./commands/odds.ts";
 import {
-  collect,
-  formats,
-  listOf,
-  milliseconds,
-  seconds,
-  wholeNumber,
-  withLimits,
-  withQuiet,
-  withSetupOptions,
-  withStartOptions,
-  withSweptOptions,
+  collectRepeatedOption,
+  createFormatOption,
+  listParser,
+  millisecondsParser,
+  parseSeconds,
+  integerParser,
+  addLimitOptions,
+  addQuietOption,
+  addSetupOptions,
+  addInitialStateOptions,
+  addMultiValueSetupOptions,
 } from "./commands/options.ts";
 import type { SimulateOptions } from "./commands/simulate.ts";
 import type { SweepOptions } from "./commands/sweep.ts";
-import type { ValidateOptions } from "./commands/validate.ts";
-import { reasonOf } from "../traces/schema/write.ts";
-import { faultNames, faults } from "./drill/faults.ts";
-import { UsageError, terminalText } from "./usage-error.ts";
+import type { ValidateCommandOptions } from "./commands/validate.ts";
+import { describeSystemError } from "../traces/schema/write.ts";
+import { faultNames, drillFaults } from "./drill/faults.ts";
+import { UsageError, escapeControlCharacters } from "./usage-error.ts";
 
-export interface Streams {
+export interface OutputStreams {
   readonly out: (line: string) => void;
   readonly err: (text: string) => void;
 }
 
-const standard: Streams = {
-  out: (text) => print(`${terminalText(text)}\n`),
+const standard: OutputStreams = {
+  out: (text) => print(`${escapeControlCharacters(text)}\n`),
   err: (text) => process.stderr.write(text),
 };
 
@@ -74,7 +74,7 @@ function print(text: string): void {
 }
 
 /** Adds commands to the program. */
-type Add = (quorate: Command, setExit: (code: number) => void, out: Streams["out"]) => void;
+type Add = (quorate: Command, setExit: (code: number) => void, out: OutputStreams["out"]) => void;
 
 const variant = "a name (quorate list variants) or a .json file";
 
@@ -90,55 +90,59 @@ const addCheck: Add = (quorate, setExit, out) => {
     .option(
       "--property <names>",
       "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",
-      collect,
+      collectRepeatedOption,
       [],
     )
-    .option("--expect <name=verdict>", expectHelp, collect, []);
-  withQuiet(withLimits(withSetupOptions(check)).optionsGroup(output))
+    .option("--expect <name=verdict>", expectHelp, collectRepeatedOption, []);
+  addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup(output))
     .option(
       "--out <dir>",
       "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
     )
     .option("--no-out", "do not save traces")
-    .addOption(formats("report", "text", "json", "junit", "github"))
+    .addOption(createFormatOption("report", "text", "json", "junit", "github"))
     .option("--verbose", "print every invariant, every counterexample and search statistics", false)
-    .action(async (names: string[], options: CheckOptions) => {
-      const { check: run } = await import("./commands/check.ts");
+    .action(async (names: string[], options: CheckCommandOptions) => {
+      const { runCheckCommand: run } = await import("./commands/check.ts");
       setExit(await run(names, options, out));
     });
 };
 
 const addLinks: Add = (quorate, setExit, out) => {
-  withQuiet(quorate.command("links"))
+  addQuietOption(quorate.command("links"))
     .description("analyze every pattern of broken links")
     .argument("[variant...]", "names or .json files; default: etcd-3.5 with pre-vote and without")
-    .option("--nodes, --members <n>", "3; or 5, which takes a minute", wholeNumber(1), 3)
+    .option("--nodes, --members <n>", "3; or 5, which takes a minute", integerParser(1), 3)
     .option(
       "--election-tick <ticks>",
       "in ticks; default: 10, or 5 for five members",
-      wholeNumber(1),
+      integerParser(1),
     )
-    .option("--broken <links>", "only these links: 1--2 both ways, '1->2' one way", listOf(String))
+    .option(
+      "--broken <links>",
+      "only these links: 1--2 both ways, '1->2' one way",
+      listParser(String),
+    )
     .option("--one-way", "also links that are broken one way; three members only", false)
     .option(
       "--max-states <n>",
       "stop after so many states for each pattern (verdict unknown)",
-      wholeNumber(1),
+      integerParser(1),
       200_000,
     )
-    .addOption(formats("table", "text", "json", "md"))
+    .addOption(createFormatOption("table", "text", "json", "md"))
     .action(async (names: string[], options: LinksOptions) => {
-      const { links } = await import("./commands/links.ts");
-      setExit(links(names, options, out));
+      const { runLinksCommand } = await import("./commands/links.ts");
+      setExit(runLinksCommand(names, options, out));
     });
 };
 
 const addCompare: Add = (quorate, setExit, out) => {
   const withRows = (command: Command): Command =>
-    withQuiet(withLimits(withSweptOptions(command)).optionsGroup(output))
+    addQuietOption(addLimitOptions(addMultiValueSetupOptions(command)).optionsGroup(output))
       .option("--out <dir>", "folder for the traces that show each finding")
-      .option("--jobs <n>", "number of worker threads", wholeNumber(1), availableParallelism())
-      .addOption(formats("table", "text", "json", "md"));
+      .option("--jobs <n>", "number of worker threads", integerParser(1), availableParallelism())
+      .addOption(createFormatOption("table", "text", "json", "md"));
   withRows(quorate.command("compare"))
     .description("compare variants side by side")
     .argument(
@@ -150,22 +154,22 @@ const addCompare: Add = (quorate, setExit, out) => {
       "LinearizableReads: only which way to read is safe in which network",
     )
     .action(async (names: string[], options: CompareOptions) => {
-      const { compare } = await import("./commands/compare.ts");
-      setExit(await compare(names, options, out));
+      const { runCompareCommand } = await import("./commands/compare.ts");
+      setExit(await runCompareCommand(names, options, out));
     });
-  withQuiet(quorate.command("incident"))
+  addQuietOption(quorate.command("incident"))
     .description("reproduce the etcd 3.1.4 incident, verify the fix")
     .option("--out <dir>", "folder for traces and pages", join("traces-out", "incident"))
     .action(async (options: IncidentOptions) => {
-      const { incident } = await import("./commands/incident.ts");
-      setExit(await incident(options, out));
+      const { runIncidentCommand } = await import("./commands/incident.ts");
+      setExit(await runIncidentCommand(options, out));
     });
 };
 
 const addOdds: Add = (quorate, setExit, out) => {
   const severalSeconds = (text: string, before: readonly number[]): readonly number[] => [
     ...before,
-    seconds(text),
+    parseSeconds(text),
   ];
   const odds = quorate
     .command("odds")
@@ -180,15 +184,15 @@ const addOdds: Add = (quorate, setExit, out) => {
     .option(
       "--max-states <n>",
       "stop after so many states for each order of ticks",
-      wholeNumber(1),
+      integerParser(1),
     );
-  withStartOptions(odds)
-    .option("--election-tick <ticks>", "election timeout in ticks", wholeNumber(0))
+  addInitialStateOptions(odds)
+    .option("--election-tick <ticks>", "election timeout in ticks", integerParser(0))
     .optionsGroup(output)
-    .addOption(formats("answer", "text", "json"))
+    .addOption(createFormatOption("answer", "text", "json"))
     .action(async (name: string, options: OddsCommandOptions) => {
-      const { oddsCommand } = await import("./commands/odds.ts");
-      setExit(oddsCommand(name, options, out));
+      const { runOddsCommand } = await import("./commands/odds.ts");
+      setExit(runOddsCommand(name, options, out));
     });
 };
 
@@ -203,30 +207,30 @@ const addSimulate: Add = (quorate, setExit, out) => {
     .command("simulate")
     .description("test safety on random executions")
     .argument("<variant>", variant)
-    .option("--seed <n>", "seed of the first walk; each further walk adds 1", wholeNumber(0), 1)
-    .option("--walks <n>", "number of walks", wholeNumber(1), 200)
-    .option("--steps <n>", "maximum steps per walk", wholeNumber(1), 400)
-    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", seconds)
+    .option("--seed <n>", "seed of the first walk; each further walk adds 1", integerParser(0), 1)
+    .option("--walks <n>", "number of walks", integerParser(1), 200)
+    .option("--steps <n>", "maximum steps per walk", integerParser(1), 400)
+    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", parseSeconds)
     .option(
       "--property <names>",
       "safety properties, with commas between; default: all",
-      collect,
+      collectRepeatedOption,
       [],
     )
-    .option("--expect <name=verdict>", expectHelp, collect, []);
-  withQuiet(withSetupOptions(simulate).optionsGroup(output))
+    .option("--expect <name=verdict>", expectHelp, collectRepeatedOption, []);
+  addQuietOption(addSetupOptions(simulate).optionsGroup(output))
     .option("--out <dir>", "directory for counterexamples; default: traces-out")
     .option("--no-out", "do not save traces")
-    .addOption(formats("answer", "text", "json"))
+    .addOption(createFormatOption("answer", "text", "json"))
     .addHelpText("after", simulationHelp)
     .action(async (name: string, options: SimulateOptions) => {
-      const { simulateCommand } = await import("./commands/simulate.ts");
-      setExit(await simulateCommand(name, options, out));
+      const { runSimulateCommand } = await import("./commands/simulate.ts");
+      setExit(await runSimulateCommand(name, options, out));
     });
 };
 
 const addLogs: Add = (quorate, setExit, out) => {
-  withQuiet(quorate.command("explain"))
+  addQuietOption(quorate.command("explain"))
     .description("diagnose etcd, Consul, Nomad or Vault logs")
     .argument(
       "[log...]",
@@ -235,54 +239,54 @@ const addLogs: Add = (quorate, setExit, out) => {
     .option(
       "--member <name=id>",
       "a member's name, if the logs do not have it; may be repeated",
-      collect,
+      collectRepeatedOption,
       [],
     )
     .option("--etcd-version <version>", "etcd's version, if the logs do not have it")
     .option("--full", "add a timeline, the evidence by file and line, and the model's odds", false)
     .option("--model", "add the model's odds")
     .option("--no-model", "leave out the model's odds")
-    .addOption(formats("explanation", "text", "md", "html", "json"))
+    .addOption(createFormatOption("explanation", "text", "md", "html", "json"))
     .action(async (paths: string[], options: ExplainCommandOptions) => {
-      const { explainLogs } = await import("./commands/explain.ts");
-      setExit(await explainLogs(paths, options, out));
+      const { runExplainCommand } = await import("./commands/explain.ts");
+      setExit(await runExplainCommand(paths, options, out));
     });
-  withQuiet(quorate.command("validate"))
+  addQuietOption(quorate.command("validate"))
     .description("check that logs conform to the model")
     .argument("<log...>", "files or folders; - is standard input")
     .option("--variant <name>", "a name, a .json file, or auto: the version in the logs", "auto")
     .option(
       "--member <name=id>",
       "a member's name, if the logs do not have it; may be repeated",
-      collect,
+      collectRepeatedOption,
       [],
     )
     .option(
       "--election-tick <ticks>",
       "election timeout in ticks, if the logs do not have it",
-      wholeNumber(2),
+      integerParser(2),
     )
     .option("--out <dir>", "search for the executions that produce the logs, and write them here")
     .option(
       "--heartbeat-interval <time>",
       "with --out: such as 100ms, if the logs do not have it",
-      milliseconds(1),
+      millisecondsParser(1),
     )
     .option(
       "--max-states <n>",
       "with --out: state limit for each episode (default: 50000)",
-      wholeNumber(1),
+      integerParser(1),
     )
     .option(
       "--max-seconds <time>",
       "stop after this time (verdict unknown), such as 90s",
-      seconds,
+      parseSeconds,
       60,
     )
-    .addOption(formats("answer", "text", "json"))
-    .action(async (paths: string[], options: ValidateOptions) => {
-      const { validateLogs } = await import("./commands/validate.ts");
-      setExit(await validateLogs(paths, options, out));
+    .addOption(createFormatOption("answer", "text", "json"))
+    .action(async (paths: string[], options: ValidateCommandOptions) => {
+      const { runValidateCommand } = await import("./commands/validate.ts");
+      setExit(await runValidateCommand(paths, options, out));
     });
 };
 
@@ -293,7 +297,7 @@ has a machine of its own (a network namespace, no root needed), whose interface 
 Otherwise relays on loopback ports cut servers off.
 
 Faults:
-${Object.entries(faults)
+${Object.entries(drillFaults)
   .map(([name, { description }]) => `  ${name.padEnd(12)} ${description}`)
   .join("\n")}
   late-acknowledgements: the leader hears late from the others, and stands still. On some releases a
@@ -307,7 +311,7 @@ Exit code 1: something differs from the model.`;
 const addDrill: Add = (quorate, setExit, out) => {
   const choice = (flags: string, says: string): Option =>
     new Option(flags, says).choices(["on", "off", "both"]).default("both");
-  withQuiet(quorate.command("drill"))
+  addQuietOption(quorate.command("drill"))
     .description("inject faults into three real etcd servers")
     .addOption(
       new Option("--fault <name>", "what fails, see below")
@@ -318,11 +322,21 @@ const addDrill: Add = (quorate, setExit, out) => {
     .option(
       "--runs <n>",
       "runs of each setting; several clusters run side by side",
-      wholeNumber(1),
+      integerParser(1),
       3,
     )
-    .option("--heartbeat-interval, --heartbeat-ms <time>", "as etcd's flag", milliseconds(10), 100)
-    .option("--election-timeout, --election-ms <time>", "as etcd's flag", milliseconds(50), 500)
+    .option(
+      "--heartbeat-interval, --heartbeat-ms <time>",
+      "as etcd's flag",
+      millisecondsParser(10),
+      100,
+    )
+    .option(
+      "--election-timeout, --election-ms <time>",
+      "as etcd's flag",
+      millisecondsParser(50),
+      500,
+    )
     .addOption(choice("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
     .addOption(choice("--tick-advance <setting>", "its initial-election-tick-advance, from 3.4 on"))
     .addOption(
@@ -336,11 +350,11 @@ const addDrill: Add = (quorate, setExit, out) => {
       false,
     )
     .option("--out <dir>", "folder for the document, each run's logs, and what clients did")
-    .addOption(formats("table", "text", "json", "md"))
+    .addOption(createFormatOption("table", "text", "json", "md"))
     .addHelpText("after", drillHelp)
     .action(async (options: DrillOptions) => {
-      const { drill } = await import("./commands/drill.ts");
-      setExit(await drill(options, out));
+      const { runDrillCommand } = await import("./commands/drill.ts");
+      setExit(await runDrillCommand(options, out));
     });
 };
 
@@ -351,21 +365,21 @@ const addTraces: Add = (quorate, setExit, out) => {
     .argument("<trace>", "a trace's JSON file")
     .option("--property <file>", "your own property, if the trace is about one")
     .action(async (path: string, options: ReplayOptions) => {
-      const { replayTrace } = await import("./commands/export.ts");
-      setExit(await replayTrace(path, out, options));
+      const { runReplayCommand } = await import("./commands/export.ts");
+      setExit(await runReplayCommand(path, out, options));
     });
   const to = new Option(
     "--to, --format <format>",
-    exporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
+    traceExporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
   );
   quorate
     .command("export")
     .description("convert a trace to HTML, Markdown, logs or JSON")
     .argument("<trace>", "a trace's JSON file")
-    .addOption(to.choices(exporters.map(({ name }) => name)).makeOptionMandatory())
+    .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
     .action(async (path: string, { format }: { readonly format: string }) => {
-      const { exportTrace, traceIn } = await import("./commands/export.ts");
-      out((await exportTrace(traceIn(path), format, path)).replace(/\n$/, ""));
+      const { exportTrace, readTraceFile } = await import("./commands/export.ts");
+      out((await exportTrace(readTraceFile(path), format, path)).replace(/\n$/, ""));
     });
 };
 
@@ -375,19 +389,19 @@ const addSweeps: Add = (quorate, setExit, out) => {
   const jobs = [
     "--jobs <n>",
     "number of worker threads",
-    wholeNumber(1),
+    integerParser(1),
     availableParallelism(),
   ] as const;
-  withQuiet(quorate.command("sweep"))
+  addQuietOption(quorate.command("sweep"))
     .description("run a matrix of checks, with cached results")
     .argument("<plan>", "a JSON file")
     .option(...jobs)
     .addOption(queue())
     .option("--store <dir>", "directory of cached results; default: in the user's cache")
-    .addOption(formats("results", "text", "json", "csv", "md"))
+    .addOption(createFormatOption("results", "text", "json", "csv", "md"))
     .action(async (path: string, options: SweepOptions) => {
-      const { sweep } = await import("./commands/sweep.ts");
-      setExit(await sweep(path, options, out));
+      const { runSweepCommand } = await import("./commands/sweep.ts");
+      setExit(await runSweepCommand(path, options, out));
     });
   quorate
     .command("worker")
@@ -395,8 +409,8 @@ const addSweeps: Add = (quorate, setExit, out) => {
     .addOption(queue().makeOptionMandatory())
     .option(...jobs)
     .action(async (options: { readonly queue: string; readonly jobs: number }) => {
-      const { worker } = await import("./commands/sweep.ts");
-      await worker(options);
+      const { runWorkerCommand } = await import("./commands/sweep.ts");
+      await runWorkerCommand(options);
     });
 };
 
@@ -406,26 +420,26 @@ const addSources: Add = (quorate, setExit, out) => {
     .description("replay recordings of the etcd raft library")
     .argument("<recording...>", ".jsonl and .jsonl.gz files, or folders of them")
     .action(async (paths: string[]) => {
-      const { conformCommand } = await import("./commands/conform.ts");
-      setExit(await conformCommand(paths, out));
+      const { runConformCommand } = await import("./commands/conform.ts");
+      setExit(await runConformCommand(paths, out));
     });
-  withQuiet(quorate.command("bugs"))
+  addQuietOption(quorate.command("bugs"))
     .description("reproduce known Raft bugs and check their fixes")
     .argument("[name]", "its name; default: all")
     .option("--variant <name>", "does this variant fail in the same way? a name or a .json file")
     .option("--out <dir>", "folder for traces, and pages to step through")
-    .addOption(formats("report", "text", "json"))
-    .action(async (exhibit: string | undefined, options: MuseumOptions) => {
-      const { museum } = await import("./commands/bugs.ts");
-      setExit(await museum(exhibit, options, out));
+    .addOption(createFormatOption("report", "text", "json"))
+    .action(async (exhibit: string | undefined, options: BugsOptions) => {
+      const { runBugsCommand } = await import("./commands/bugs.ts");
+      setExit(await runBugsCommand(exhibit, options, out));
     });
   quorate
     .command("list")
     .description("list variants, scenarios and properties")
     .argument("[topic]")
     .action(async (topic: string | undefined) => {
-      const { list } = await import("./commands/list.ts");
-      list(topic, out);
+      const { runListCommand } = await import("./commands/list.ts");
+      runListCommand(topic, out);
     });
 };
 
@@ -526,7 +540,7 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof UsageError)) throw error;
-    err(`quorate: ${terminalText(error.message)}\n`);
+    err(`quorate: ${escapeControlCharacters(error.message)}\n`);
     return 2;
   }
 }
@@ -537,7 +551,7 @@ const exitOfFault = 70;
 function endByFault(error: unknown): void {
   const what = error instanceof Error ? (error.stack ?? error.message) : String(error);
   process.stderr.write(
-    `quorate: internal error; please report it, with the command and its input:\n${terminalText(what)}\n`,
+    `quorate: internal error; please report it, with the command and its input:\n${escapeControlCharacters(what)}\n`,
   );
   process.exit(exitOfFault);
 }
@@ -553,7 +567,7 @@ function guardOutput(): void {
     if (error.code === "EPIPE" || isReported) return;
     isReported = true;
     process.stderr.write(
-      `quorate: standard output: cannot be written (${reasonOf(error)}). Give it a place with room.\n`,
+      `quorate: standard output: cannot be written (${describeSystemError(error)}). Give it a place with room.\n`,
     );
     process.on("exit", () => (process.exitCode = 2));
   });

@@ -1,5 +1,5 @@
-import type { Read } from "../traces/schema/parse-json.ts";
-import { isSource } from "./sweep/worker-entry.ts";
+import type { Result } from "../traces/schema/parse-json.ts";
+import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
 /** A mistake of the user, in one sentence: where, what, and how to fix it. Exit code 2. */
 export class UsageError extends Error {
@@ -12,7 +12,7 @@ export class UsageError extends Error {
 }
 
 /** The value that was read, or a usage error that says what is wrong with it. */
-export function valid<Value>(read: Read<Value>, where?: string): Value {
+export function unwrap<Value>(read: Result<Value>, where?: string): Value {
   if (!read.ok) throw new UsageError(where === undefined ? read.error : `${where}: ${read.error}`);
   return read.value;
 }
@@ -23,7 +23,7 @@ export function valid<Value>(read: Read<Value>, where?: string): Value {
  * Control characters are printed as their code, such as `\u001b`, which means the same in JSON. Colours
  * stay, as quorate writes them itself; those in a log are removed when it is read.
  */
-export const terminalText = (text: string): string =>
+export const escapeControlCharacters = (text: string): string =>
   text.replaceAll(
     // eslint-disable-next-line no-control-regex -- these are the characters that are meant
     /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
@@ -35,8 +35,12 @@ const codeOf = (character: string): string =>
 
 /* Commands that a user can copy from a report: in the repository, through npx, or installed. */
 
-export function commandHint(args: string): string {
+export function formatCommandHint(args: string): string {
   const isThroughNpx = process.env["npm_command"] === "exec";
-  const program = isSource ? "npm run -s quorate --" : isThroughNpx ? "npx quorate" : "quorate";
+  const program = isRunningFromSource
+    ? "npm run -s quorate --"
+    : isThroughNpx
+      ? "npx quorate"
+      : "quorate";
   return `${program} ${args}`;
 }

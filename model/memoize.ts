@@ -1,7 +1,7 @@
 /** Memoized pure functions. */
 
 /** By object; the value is forgotten with the object. */
-export function memoizedByObject<Key extends object, Value>(
+export function memoizeByObject<Key extends object, Value>(
   compute: (key: Key) => Value,
 ): (key: Key) => Value {
   const known = new WeakMap<Key, Value>();
@@ -15,7 +15,7 @@ export function memoizedByObject<Key extends object, Value>(
 }
 
 /** By text. */
-export function memoizedByText<Value>(compute: (text: string) => Value): (text: string) => Value {
+export function memoizeByString<Value>(compute: (text: string) => Value): (text: string) => Value {
   const known = new Map<string, Value>();
   return (text) => {
     const found = known.get(text);

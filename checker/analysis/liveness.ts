@@ -1,9 +1,9 @@
 /** What must happen in the end, and what can always still happen. */
 
-import type { Graph } from "../explore/graph.ts";
-import { componentsOf, flagWhatReaches, flagWhereEdge, sharedComponents } from "./scc.ts";
-import { shortLasso, shortestPath } from "./paths.ts";
-import type { Lasso, LassoOptions, Path } from "./paths.ts";
+import type { StateGraph } from "../explore/graph.ts";
+import { findSccs, flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "./scc.ts";
+import { findShortLasso, findShortestPath } from "./paths.ts";
+import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
 
 export interface EventuallyOptions {
   /** Bits of edges on which time passes. */
@@ -17,10 +17,10 @@ export interface EventuallyOptions {
 /** How many states are meant, and the shortest path to one, along any edges. */
 interface Some {
   readonly states: number;
-  readonly path: Path;
+  readonly path: GraphPath;
 }
 
-export type Eventually =
+export type EventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }
   | ({ readonly kind: "stuck" } & Some);
@@ -39,26 +39,26 @@ export type Eventually =
  *
  * In a partial graph, frontier states might be good. What is violated or stuck remains so.
  */
-export function alwaysEventually(
-  graph: Graph,
+export function checkAlwaysEventually(
+  graph: StateGraph,
   good: Uint8Array,
   options: EventuallyOptions,
-): Eventually {
+): EventuallyResult {
   const { time, faults } = options;
-  const components = componentsOf(graph, { without: faults, avoid: good });
+  const components = findSccs(graph, { without: faults, avoid: good });
   const lasso = lassoInTime(graph, components.componentOf, options);
   if (lasso !== null) return { kind: "violated", lasso };
-  const canMove = flagWhereEdge(graph, faults, (bits, target) => {
+  const canMove = flagStatesWithEdge(graph, faults, (bits, target) => {
     return (bits & time) !== 0 || target >= graph.states || good[target] !== 0;
   });
-  flagWhatReaches(graph, components, faults, canMove);
+  flagBackwardReachable(graph, components, faults, canMove);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) canMove[state] = 1;
   const stuck = unflagged(graph, canMove);
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
 }
 
 /** `canReach` is 0 for the states that violate the property. */
-export type EventuallyPossible =
+export type ReachabilityResult =
   | { readonly kind: "holds" }
   | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & Some);
 
@@ -66,34 +66,34 @@ export type EventuallyPossible =
  * Can a good state be reached from every reachable state (AG EF good), along edges without any bit of
  * `without`? In a partial graph frontier states might be good, so a violation remains one.
  */
-export function alwaysEventuallyPossible(
-  graph: Graph,
+export function checkAlwaysReachable(
+  graph: StateGraph,
   good: Uint8Array,
   { without }: { readonly without: number },
-): EventuallyPossible {
-  const components = sharedComponents(graph, without);
-  const flags = flagWhereEdge(graph, without, (_marks, target) => target >= graph.states);
+): ReachabilityResult {
+  const components = findSccsCached(graph, without);
+  const flags = flagStatesWithEdge(graph, without, (_marks, target) => target >= graph.states);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
-  flagWhatReaches(graph, components, without, flags);
+  flagBackwardReachable(graph, components, without, flags);
   const lost = unflagged(graph, flags);
   return lost === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...lost };
 }
 
 function lassoInTime(
-  graph: Graph,
+  graph: StateGraph,
   componentOf: Int32Array,
   { time, faults, isTelling }: EventuallyOptions,
 ): Lasso | null {
   if (!hasEdgeInside(graph, componentOf, time, faults)) return null;
   const isWanted = (edge: number): boolean => ((graph.marks[edge] as number) & time) !== 0;
-  const lasso = shortLasso(graph, componentOf, { without: faults, isWanted, isTelling });
+  const lasso = findShortLasso(graph, componentOf, { without: faults, isWanted, isTelling });
   if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
   return lasso;
 }
 
 /** Does an edge with a wanted bit, and none of `without`, have both ends in one component? */
 function hasEdgeInside(
-  { states, starts, targets, marks }: Graph,
+  { states, starts, targets, marks }: StateGraph,
   componentOf: Int32Array,
   wanted: number,
   without: number,
@@ -113,18 +113,18 @@ function hasEdgeInside(
 }
 
 /** How many states have no flag, and the shortest path to one; null: none. */
-function unflagged(graph: Graph, flags: Uint8Array): Some | null {
+function unflagged(graph: StateGraph, flags: Uint8Array): Some | null {
   let states = 0;
   for (const flag of flags) if (flag === 0) states += 1;
   if (states === 0) return null;
-  const path = shortestPath(graph, (state) => flags[state] === 0);
+  const path = findShortestPath(graph, (state) => flags[state] === 0);
   if (path === null) throw new Error("a state of the graph is not reachable from state 0");
   return { states, path };
 }
 
 /* Stability, computed on the explored graph. */
 
-export interface StableOptions {
+export interface StableStateOptions {
   /** Bits of edges that end stability. */
   readonly restless: number;
   /** Bits of edges on which the environment makes something fail. */
@@ -142,17 +142,17 @@ export interface StableOptions {
  * In a partial graph a state with 0 is unstable, and one with 1 may still turn out to be. So a lasso that
  * avoids the 1s avoids the stable states, and a cut search causes no false violation.
  */
-export function stableStates(
-  graph: Graph,
+export function findStableStates(
+  graph: StateGraph,
   hasLeader: Uint8Array,
-  { restless, faults }: StableOptions,
+  { restless, faults }: StableStateOptions,
 ): Uint8Array {
-  const components = sharedComponents(graph, faults);
-  const flags = flagWhereEdge(graph, faults, (bits) => (bits & restless) !== 0);
+  const components = findSccsCached(graph, faults);
+  const flags = flagStatesWithEdge(graph, faults, (bits) => (bits & restless) !== 0);
   for (let state = 0; state < graph.states; state += 1) {
     if (hasLeader[state] === 0) flags[state] = 1;
   }
-  flagWhatReaches(graph, components, faults, flags);
+  flagBackwardReachable(graph, components, faults, flags);
   for (let state = 0; state < graph.states; state += 1) flags[state] = flags[state] === 0 ? 1 : 0;
   return flags;
 }

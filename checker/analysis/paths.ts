@@ -1,50 +1,55 @@
 /** Paths through the graph, found breadth first, so that each is as short as possible. */
 
-import type { Graph } from "../explore/graph.ts";
+import type { StateGraph } from "../explore/graph.ts";
 
 /**
  * A walk along edges, given as positions in `graph.targets`, which tell parallel edges apart. `states` has
  * one more: edge i leads from state i to state i + 1.
  */
-export interface Path {
+export interface GraphPath {
   readonly states: readonly number[];
   readonly edges: readonly number[];
 }
 
 /** An infinite execution: the stem leads to the cycle, which has at least one edge. */
 export interface Lasso {
-  readonly stem: Path;
-  readonly cycle: Path;
+  readonly stem: GraphPath;
+  readonly cycle: GraphPath;
 }
 
 /** Is an edge not part of the path, possibly part of it, or its last one? */
-export type Visit = "ignore" | "follow" | "arrive";
+export type EdgeDecision = "ignore" | "follow" | "arrive";
 
 /** `length` counts the edges from the path's first state up to and including this edge. */
-export type Judge = (edge: number, source: number, target: number, length: number) => Visit;
+export type EdgeVisitor = (
+  edge: number,
+  source: number,
+  target: number,
+  length: number,
+) => EdgeDecision;
 
 /** The shortest path from state 0 to one that satisfies `isGoal`, along any edges; null: none. */
-export function shortestPath(
-  graph: Graph,
+export function findShortestPath(
+  graph: StateGraph,
   isGoal: (state: number) => boolean,
-  walker = new Walker(graph),
-): Path | null {
-  if (isGoal(0)) return justStart;
-  const judge: Judge = (_edge, _source, target) => (isGoal(target) ? "arrive" : "follow");
+  walker = new BfsPathFinder(graph),
+): GraphPath | null {
+  if (isGoal(0)) return emptyPath;
+  const judge: EdgeVisitor = (_edge, _source, target) => (isGoal(target) ? "arrive" : "follow");
   return walker.find(0, judge);
 }
 
-export const justStart: Path = { states: [0], edges: [] };
+export const emptyPath: GraphPath = { states: [0], edges: [] };
 
 /** Is the exploration complete, so that every state's successors are known? */
-export function isClosed(graph: Graph): boolean {
+export function isFullyExplored(graph: StateGraph): boolean {
   const { states, targets } = graph;
   for (const target of targets) if (target >= states) return false;
   return states > 0;
 }
 
 /** The state that an edge leaves: the last one whose edges start at or before it. */
-export function sourceOf(graph: Graph, edge: number): number {
+export function findEdgeSource(graph: StateGraph, edge: number): number {
   let low = 0;
   let high = graph.states;
   // As starts[low] <= edge < starts[high], low is the source once low + 1 = high.
@@ -63,13 +68,13 @@ const isStart = -1;
  * Breadth-first walks, one after another, in 8 bytes per state. The arrays serve many walks, and each
  * clears only what it has used.
  */
-export class Walker {
-  readonly #graph: Graph;
+export class BfsPathFinder {
+  readonly #graph: StateGraph;
   /** The edge by which a state was reached, plus one. */
   readonly #arrivals: Int32Array<ArrayBuffer>;
   readonly #queue: Int32Array<ArrayBuffer>;
 
-  constructor(graph: Graph) {
+  constructor(graph: StateGraph) {
     this.#graph = graph;
     this.#arrivals = new Int32Array(graph.states);
     this.#queue = new Int32Array(graph.states);
@@ -80,7 +85,7 @@ export class Walker {
    * it arrives; null: none. A frontier state can only be the last one. The search order
    * is fixed, so the same graph gives the same path.
    */
-  find(from: number, judge: Judge): Path | null {
+  find(from: number, judge: EdgeVisitor): GraphPath | null {
     if (from >= this.#graph.states) return null;
     this.#queue[0] = from;
     this.#arrivals[from] = isStart;
@@ -91,7 +96,7 @@ export class Walker {
   }
 
   /** `last`: the edge at which it arrived; null: none. */
-  #walk(judge: Judge): { readonly last: number | null; readonly reached: number } {
+  #walk(judge: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
     const { states, starts, targets } = this.#graph;
     const arrivals = this.#arrivals;
     const queue = this.#queue;
@@ -117,11 +122,11 @@ export class Walker {
     return { last: null, reached };
   }
 
-  #pathBy(last: number): Path {
+  #pathBy(last: number): GraphPath {
     const edges = [last];
     const states = [this.#graph.targets[last] as number];
     for (;;) {
-      const source = sourceOf(this.#graph, edges.at(-1) ?? last);
+      const source = findEdgeSource(this.#graph, edges.at(-1) ?? last);
       states.push(source);
       const arrival = this.#arrivals[source] as number;
       if (arrival === isStart) break;
@@ -149,18 +154,18 @@ const candidatesMax = 64;
  * A lasso whose cycle stays in one component (`of` as in Components): short, as the
  * wanted edges nearest to state 0 are tried. null: no such edge is reachable.
  */
-export function shortLasso(
-  graph: Graph,
+export function findShortLasso(
+  graph: StateGraph,
   componentOf: Int32Array,
   { without, isWanted, isTelling }: LassoOptions,
 ): Lasso | null {
   if (isTelling !== undefined) {
     const isBoth = (edge: number, source: number): boolean =>
       isTelling(source) && isWanted(edge, source);
-    const telling = shortLasso(graph, componentOf, { without, isWanted: isBoth });
+    const telling = findShortLasso(graph, componentOf, { without, isWanted: isBoth });
     if (telling !== null) return telling;
   }
-  const walker = new Walker(graph);
+  const walker = new BfsPathFinder(graph);
   const isInside = (edge: number, source: number, target: number): boolean => {
     if (target >= graph.states || ((graph.marks[edge] as number) & without) !== 0) return false;
     return componentOf[source] !== -1 && componentOf[source] === componentOf[target];
@@ -170,7 +175,7 @@ export function shortLasso(
     if (isInside(edge, source, target) && isWanted(edge, source)) candidates.push({ edge, length });
     return candidates.length === candidatesMax ? "arrive" : "follow";
   });
-  let cycle: Path | null = null;
+  let cycle: GraphPath | null = null;
   let totalMin = Infinity;
   for (const { edge, length } of candidates) {
     const found = cycleThrough(graph, edge, isInside, walker, totalMin - 1 - length);
@@ -178,20 +183,20 @@ export function shortLasso(
   }
   if (cycle === null) return null;
   const onCycle = new Set(cycle.states);
-  const stem = shortestPath(graph, (state) => onCycle.has(state), walker);
+  const stem = findShortestPath(graph, (state) => onCycle.has(state), walker);
   return stem === null ? null : { stem, cycle: turnedTo(cycle, stem.states.at(-1) ?? 0) };
 }
 
 /** The shortest cycle that starts with this edge; null: it has more edges than `most`. */
 function cycleThrough(
-  graph: Graph,
+  graph: StateGraph,
   edge: number,
   isInside: (edge: number, source: number, target: number) => boolean,
-  walker: Walker,
+  walker: BfsPathFinder,
   most: number,
-): Path | null {
+): GraphPath | null {
   if (most < 1) return null;
-  const source = sourceOf(graph, edge);
+  const source = findEdgeSource(graph, edge);
   const target = graph.targets[edge] as number;
   if (source === target) return { states: [source, source], edges: [edge] };
   const back = walker.find(target, (next, from, to, length) => {
@@ -202,7 +207,7 @@ function cycleThrough(
 }
 
 /** The same cycle, from another of its states on. */
-function turnedTo({ states, edges }: Path, first: number): Path {
+function turnedTo({ states, edges }: GraphPath, first: number): GraphPath {
   const at = Math.max(0, states.indexOf(first));
   return {
     states: [...states.slice(at, -1), ...states.slice(0, at), first],

@@ -3,35 +3,35 @@
  * could hide something, what is not refuted is "unknown", never "holds".
  */
 
-import { marks, senderOf } from "../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/environment.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Explored } from "../explore/explore.ts";
-import type { Graph } from "../explore/graph.ts";
-import { countMarks, worstCase } from "./worst-case.ts";
-import type { Weights, Worst } from "./worst-case.ts";
-import { alwaysEventually, alwaysEventuallyPossible, stableStates } from "./liveness.ts";
-import { Walker, isClosed } from "./paths.ts";
-import type { Lasso, Path } from "./paths.ts";
+import type { SearchResult } from "../explore/explore.ts";
+import type { StateGraph } from "../explore/graph.ts";
+import { weightsForEdgeLabels, findWorstCase } from "./worst-case.ts";
+import type { EdgeWeights, WorstCasePath } from "./worst-case.ts";
+import { checkAlwaysEventually, checkAlwaysReachable, findStableStates } from "./liveness.ts";
+import { BfsPathFinder, isFullyExplored } from "./paths.ts";
+import type { Lasso, GraphPath } from "./paths.ts";
 import {
-  hasUsableLeader,
-  isDisturber,
-  isFollowedByAll,
-  isHeldByAll,
+  hasLeaderWithQuorum,
+  isDisruptiveServer,
+  isLeaderFollowedByAll,
+  isLogReplicatedToAll,
 } from "../properties/invariants.ts";
-import { worstNames } from "../properties/properties.ts";
-import type { LivenessName, WorstName } from "../properties/properties.ts";
+import { worstCaseMetrics } from "../properties/properties.ts";
+import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
 import type { Verdict } from "../../traces/schema/documents.ts";
 
-export type ClusterExplored = Explored<Member, Environment>;
+export type ClusterSearchResult = SearchResult<Member, Environment>;
 
 /** The path that shows a finding: an execution that attains it, or one that goes on for ever. */
 export type WitnessPath =
-  | { readonly kind: "witness"; readonly path: Path }
+  | { readonly kind: "witness"; readonly path: GraphPath }
   | { readonly kind: "lasso"; readonly lasso: Lasso };
 
-export interface WorstFinding {
-  readonly name: WorstName;
+export interface WorstCaseFinding {
+  readonly name: WorstCaseMetric;
   /** null: unknown, as the search was cut or a bound was hit. */
   readonly worst: number | "unbounded" | null;
   /** The most that was found, if `worst` is null. */
@@ -49,23 +49,23 @@ export interface LivenessFinding {
 export interface ProgressFindings {
   /** Bounds that were hit and could hide something, and how often. */
   readonly limitingBounds: Readonly<Record<string, number>>;
-  readonly worst: readonly WorstFinding[];
+  readonly worst: readonly WorstCaseFinding[];
   readonly liveness: readonly LivenessFinding[];
   readonly stableStates: number;
 }
 
 /** Bounds of the search, which may hide something. All other bounds belong to the question. */
-export const searchBounds = ["capacity", "campaigns", "farGap"] as const;
-export type SearchBound = (typeof searchBounds)[number];
+export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
+export type SearchBoundName = (typeof searchBoundNames)[number];
 
 /** `asked`: which findings about all members to compute, as these look at every state. */
-export function progressOf(
-  explored: ClusterExplored,
+export function analyzeProgress(
+  explored: ClusterSearchResult,
   asked: readonly string[] = [],
 ): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
-  const limitingBounds = searchBounds.flatMap((name): [string, number][] => {
+  const limitingBounds = searchBoundNames.flatMap((name): [string, number][] => {
     const count = explored.boundHits[name] ?? 0;
     return count > 0 ? [[name, count]] : [];
   });
@@ -76,13 +76,13 @@ export function progressOf(
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
   return {
     limitingBounds: Object.fromEntries(limitingBounds),
-    worst: worstNames.map((name) =>
+    worst: worstCaseMetrics.map((name) =>
       worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
     ),
     liveness: [
       afOf("EventuallyStableLeader", graph, stable, { isWhole, isTelling: isLeaderless }),
       stableLeaderReachable(graph, stable, { isWhole, isTelling: isLeaderless }),
-      ...aboutEveryone
+      ...allMemberLivenessGoals
         .filter(({ name }) => asked.includes(name))
         .map((one) => afOfEveryone(one, explored, graph, isWhole)),
     ],
@@ -91,43 +91,43 @@ export function progressOf(
 }
 
 /** 1 for each state with a leader that stays, unless something else fails. */
-const stableIn = (graph: Graph, hasLeader: Uint8Array): Uint8Array =>
-  stableStates(graph, hasLeader, { restless, faults: marks.fault });
+const stableIn = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
+  findStableStates(graph, hasLeader, { restless, faults: edgeLabelBits.fault });
 
 /**
  * Can the first leader stay in its place, whatever the environment still does? null: unknown, as the search
  * was cut. `isOver`: has everything been done in this state that will be?
  */
-export function mayKeepLeader(
-  explored: ClusterExplored,
-  isOver: (state: ReturnType<ClusterExplored["stateAt"]>) => boolean,
+export function canKeepInitialLeader(
+  explored: ClusterSearchResult,
+  isOver: (state: ReturnType<ClusterSearchResult["stateAt"]>) => boolean,
 ): boolean | null {
   const { graph, stateAt } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
   const stable = stableIn(graph, statesWithLeader(explored));
   const isKept = (state: number): boolean => stable[state] === 1 && isOver(stateAt(state));
-  const path = new Walker(graph).find(0, (edge, _source, target) => {
-    if (((graph.marks[edge] ?? 0) & marks.election) !== 0) return "ignore";
+  const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
+    if (((graph.marks[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
     return target < graph.states && isKept(target) ? "arrive" : "follow";
   });
-  return path !== null || (isClosed(graph) ? false : null);
+  return path !== null || (isFullyExplored(graph) ? false : null);
 }
 
 /**
  * What ends stability. A failed campaign does not, as by a member that leases lock out: it neither deposes
  * the leader nor elects another.
  */
-const restless = marks.election | marks.deposition;
+const restless = edgeLabelBits.election | edgeLabelBits.deposition;
 
 /**
  * 1 for each state with a leader that has its quorum. If every member is well, a leader has one: a quorum
  * elected it, and a member that leaves its term deposes it.
  */
-function statesWithLeader({ flagStates, stateAt }: ClusterExplored): Uint8Array {
+function statesWithLeader({ flagStates, stateAt }: ClusterSearchResult): Uint8Array {
   const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
   const isUnwell = flagStates((_slot, { up, cut, broken }) => !up || cut || broken !== undefined);
   return hasLeader.map((flag, state) =>
-    flag === 0 || isUnwell[state] === 0 || hasUsableLeader(stateAt(state).parts) ? flag : 0,
+    flag === 0 || isUnwell[state] === 0 || hasLeaderWithQuorum(stateAt(state).parts) ? flag : 0,
   );
 }
 
@@ -137,25 +137,25 @@ interface Leaderships {
 }
 
 function worstOf(
-  name: WorstName,
-  graph: Graph,
+  name: WorstCaseMetric,
+  graph: StateGraph,
   { stable, isLeaderless }: Leaderships,
-  explored: ClusterExplored,
-): Worst {
-  const counting = (weights: Weights): Worst =>
-    worstCase(graph, { weights, until: null, endsWith: 0 });
+  explored: ClusterSearchResult,
+): WorstCasePath {
+  const counting = (weights: EdgeWeights): WorstCasePath =>
+    findWorstCase(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
     case "ElectionRounds":
-      return counting(countMarks(marks.campaign));
+      return counting(weightsForEdgeLabels(edgeLabelBits.campaign));
     case "Elections":
-      return counting(countMarks(marks.election));
+      return counting(weightsForEdgeLabels(edgeLabelBits.election));
     case "StepDowns":
-      return counting(countMarks(marks.deposition));
+      return counting(weightsForEdgeLabels(edgeLabelBits.deposition));
     case "TimeToStableLeader":
-      return worstCase(graph, {
-        weights: countMarks(marks.time),
+      return findWorstCase(graph, {
+        weights: weightsForEdgeLabels(edgeLabelBits.time),
         until: stable,
-        endsWith: marks.election,
+        endsWith: edgeLabelBits.election,
         isTelling: isLeaderless,
       });
     case "Disruptions":
@@ -164,15 +164,19 @@ function worstOf(
 }
 
 /** Counts depositions by a member that could not be elected, of a leader that had its quorum. */
-function disruptions(graph: Graph, explored: ClusterExplored): Weights {
+function disruptions(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
     const own = graph.marks[edge] ?? 0;
-    if ((own & marks.deposition) === 0 || senderOf(own) === 0) return 0;
-    return isDisturber(explored.stateAt(source).parts, senderOf(own)) ? 1 : 0;
+    if ((own & edgeLabelBits.deposition) === 0 || decodeSenderLabel(own) === 0) return 0;
+    return isDisruptiveServer(explored.stateAt(source).parts, decodeSenderLabel(own)) ? 1 : 0;
   };
 }
 
-function worstFinding(name: WorstName, found: Worst, isWhole: boolean): WorstFinding {
+function worstFinding(
+  name: WorstCaseMetric,
+  found: WorstCasePath,
+  isWhole: boolean,
+): WorstCaseFinding {
   if (found.kind === "unbounded") {
     const shown = { kind: "lasso", lasso: found.lasso } as const;
     return { name, worst: "unbounded", atLeast: null, shown };
@@ -190,15 +194,19 @@ interface AboutEveryone {
 }
 
 /** What all members that can reach the leader do, again and again. */
-export const aboutEveryone: readonly AboutEveryone[] = [
-  { name: "EventuallyFollowed", isTrue: isFollowedByAll, never: "somebody never follows" },
-  { name: "EventuallyCaughtUp", isTrue: isHeldByAll, never: "somebody never has the leader's log" },
+export const allMemberLivenessGoals: readonly AboutEveryone[] = [
+  { name: "EventuallyFollowed", isTrue: isLeaderFollowedByAll, never: "somebody never follows" },
+  {
+    name: "EventuallyCaughtUp",
+    isTrue: isLogReplicatedToAll,
+    never: "somebody never has the leader's log",
+  },
 ];
 
 function afOfEveryone(
   { name, isTrue, never }: AboutEveryone,
-  { stateAt }: ClusterExplored,
-  graph: Graph,
+  { stateAt }: ClusterSearchResult,
+  graph: StateGraph,
   isWhole: boolean,
 ): LivenessFinding {
   const good = Uint8Array.from({ length: graph.states }, (_, at) =>
@@ -215,13 +223,13 @@ interface AfOptions {
 
 function afOf(
   name: LivenessName,
-  graph: Graph,
+  graph: StateGraph,
   good: Uint8Array,
   { isWhole, never = "livelock: no leader becomes stable", isTelling }: AfOptions,
 ): LivenessFinding {
-  const found = alwaysEventually(graph, good, {
-    time: marks.time,
-    faults: marks.fault,
+  const found = checkAlwaysEventually(graph, good, {
+    time: edgeLabelBits.time,
+    faults: edgeLabelBits.fault,
     ...(isTelling && { isTelling }),
   });
   switch (found.kind) {
@@ -245,11 +253,11 @@ function afOf(
 }
 
 function stableLeaderReachable(
-  graph: Graph,
+  graph: StateGraph,
   stable: Uint8Array,
   { isWhole, isTelling }: AfOptions,
 ): LivenessFinding {
-  const found = alwaysEventuallyPossible(graph, stable, { without: marks.fault });
+  const found = checkAlwaysReachable(graph, stable, { without: edgeLabelBits.fault });
   const name = "StableLeaderReachable";
   if (found.kind === "holds") {
     return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
@@ -258,9 +266,9 @@ function stableLeaderReachable(
   const verdict = isWhole ? "violated" : "unknown";
   // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a
   // cycle of them. There is none only if time cannot pass, for example because every member is down.
-  const trapped = alwaysEventually(graph, found.canReach, {
-    time: marks.time,
-    faults: marks.fault,
+  const trapped = checkAlwaysEventually(graph, found.canReach, {
+    time: edgeLabelBits.time,
+    faults: edgeLabelBits.fault,
     isTelling,
   });
   if (trapped.kind === "violated")

@@ -1,22 +1,22 @@
 /** Strongly connected components, found without recursion in 16 bytes per state. */
 
-import type { Graph } from "../explore/graph.ts";
+import type { StateGraph } from "../explore/graph.ts";
 
 /** The part of the graph that an analysis covers. */
-export interface Part {
+export interface Subgraph {
   /** Edges with any of these mark bits are left out; 0: none. */
   readonly without: number;
   /** States with 1 here are left out, with their edges; null: none. */
   readonly avoid: Uint8Array | null;
 }
 
-export const everything: Part = { without: 0, avoid: null };
+export const entireGraph: Subgraph = { without: 0, avoid: null };
 
 /**
  * Components are numbered in reverse topological order: an edge leads into its own component or one with a
  * lower number. So an analysis that follows `order` meets each component after all that it leads to.
  */
-export interface Components {
+export interface SccDecomposition {
   readonly count: number;
   /** Per state its component's number; -1: left out. */
   readonly componentOf: Int32Array<ArrayBuffer>;
@@ -29,25 +29,25 @@ export interface Components {
  * components", 2016), with explicit stacks. Targets outside the graph are skipped: states at the frontier
  * have no known successors, so they close no cycle.
  */
-export function componentsOf(graph: Graph, part: Part = everything): Components {
+export function findSccs(graph: StateGraph, part: Subgraph = entireGraph): SccDecomposition {
   const tarjan = new Tarjan(graph, part);
   for (let root = 0; root < graph.states; root += 1) tarjan.visitFrom(root);
   return tarjan.components();
 }
 
 /** The components of graphs that are still in use. */
-const shared = new WeakMap<Graph, Map<number, Components>>();
+const shared = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
 
 /**
  * Components of all states, memoized by graph; their arrays must not be changed. If no edge has a bit of
  * `without`, the components are those of the whole graph.
  */
-export function sharedComponents(graph: Graph, without: number): Components {
-  const known = shared.get(graph) ?? new Map<number, Components>();
+export function findSccsCached(graph: StateGraph, without: number): SccDecomposition {
+  const known = shared.get(graph) ?? new Map<number, SccDecomposition>();
   shared.set(graph, known);
   const leavesOut = without !== 0 && graph.marks.some((bits) => (bits & without) !== 0);
   const key = leavesOut ? without : 0;
-  const components = known.get(key) ?? componentsOf(graph, { without: key, avoid: null });
+  const components = known.get(key) ?? findSccs(graph, { without: key, avoid: null });
   known.set(key, components);
   return components;
 }
@@ -58,7 +58,7 @@ const leftOut = -1;
 const inFirst = -2;
 
 class Tarjan {
-  readonly #graph: Graph;
+  readonly #graph: StateGraph;
   readonly #without: number;
   /**
    * For a state in progress, the lowest index (from 1) that it is known to reach; for one whose component
@@ -76,7 +76,7 @@ class Tarjan {
   #waiting: number;
   #count = 0;
 
-  constructor(graph: Graph, { without, avoid }: Part) {
+  constructor(graph: StateGraph, { without, avoid }: Subgraph) {
     this.#graph = graph;
     this.#without = without;
     this.#found = new Int32Array(graph.states);
@@ -90,7 +90,7 @@ class Tarjan {
     }
   }
 
-  components(): Components {
+  components(): SccDecomposition {
     const componentOf = this.#found;
     for (let state = 0; state < componentOf.length; state += 1) {
       componentOf[state] = inFirst - (componentOf[state] as number);
@@ -185,9 +185,9 @@ class Tarjan {
  * Components come in reverse topological order, so all flags that a component leads to are final when its
  * turn comes. Its own states reach each other, and get the same flag.
  */
-export function flagWhatReaches(
-  graph: Graph,
-  { componentOf, order }: Components,
+export function flagBackwardReachable(
+  graph: StateGraph,
+  { componentOf, order }: SccDecomposition,
   without: number,
   flags: Uint8Array,
 ): void {
@@ -205,7 +205,7 @@ export function flagWhatReaches(
 
 /** Is the state flagged, or does one of its edges lead to a flagged one? */
 function leadsToFlag(
-  { states, starts, targets, marks }: Graph,
+  { states, starts, targets, marks }: StateGraph,
   state: number,
   without: number,
   flags: Uint8Array,
@@ -224,8 +224,8 @@ function leadsToFlag(
  * A new array with 1 for each state that has a wanted edge without any bit of `without`. The successors of
  * frontier states are unknown; `isWanted` decides what an edge to one means.
  */
-export function flagWhereEdge(
-  { states, starts, targets, marks }: Graph,
+export function flagStatesWithEdge(
+  { states, starts, targets, marks }: StateGraph,
   without: number,
   isWanted: (marks: number, target: number) => boolean,
 ): Uint8Array {

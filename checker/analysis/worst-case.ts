@@ -1,19 +1,19 @@
 /** Exact worst cases: the most that can be counted along any one execution. */
 
-import type { Graph } from "../explore/graph.ts";
-import { sharedComponents } from "./scc.ts";
-import type { Components } from "./scc.ts";
-import { Walker, justStart, shortLasso } from "./paths.ts";
-import type { Lasso, LassoOptions, Path } from "./paths.ts";
+import type { StateGraph } from "../explore/graph.ts";
+import { findSccsCached } from "./scc.ts";
+import type { SccDecomposition } from "./scc.ts";
+import { BfsPathFinder, emptyPath, findShortLasso } from "./paths.ts";
+import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
 
 /**
  * What an edge counts, an integer from 0 on: by its marks, in a table of 256 entries, or by the edge
  * itself. A function is called about three times per edge.
  */
-export type Weights = Uint8Array | ((edge: number, source: number) => number);
+export type EdgeWeights = Uint8Array | ((edge: number, source: number) => number);
 
-export interface WorstOptions {
-  readonly weights: Weights;
+export interface WorstCaseOptions {
+  readonly weights: EdgeWeights;
   /** Edges count only if their source has 0 here; null: everywhere. */
   readonly until: Uint8Array | null;
   /**
@@ -25,18 +25,18 @@ export interface WorstOptions {
   readonly isTelling?: LassoOptions["isTelling"];
 }
 
-export type Worst =
+export type WorstCasePath =
   | {
       readonly kind: "bounded";
       /** In a partial graph, the most found so far. */
       readonly worst: number;
       /** A shortest path on which that much is counted. */
-      readonly path: Path;
+      readonly path: GraphPath;
     }
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
 /** A table of weights: 1 for edges with any of these mark bits. */
-export const countMarks = (bits: number): Uint8Array =>
+export const weightsForEdgeLabels = (bits: number): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_none, marks) => ((marks & bits) === 0 ? 0 : 1));
 
 /**
@@ -53,24 +53,24 @@ export const countMarks = (bits: number): Uint8Array =>
  * states makes the result unbounded. If nothing fails after an execution has become stable, its last
  * election is the stable leader's.
  */
-export function worstCase(graph: Graph, options: WorstOptions): Worst {
+export function findWorstCase(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
   const { endsWith, isTelling } = options;
   const counting = { weigh: weighing(graph, options), endsWith };
-  const components = sharedComponents(graph, 0);
+  const components = findSccsCached(graph, 0);
   const { componentOf } = components;
   const longest = new Int32Array(components.count);
   const isBounded = fillLongest(graph, components, longest, counting);
   if (!isBounded) {
     const isWanted = (edge: number, source: number): boolean => counting.weigh(edge, source) > 0;
-    const lasso = shortLasso(graph, componentOf, { without: 0, isWanted, isTelling });
+    const lasso = findShortLasso(graph, componentOf, { without: 0, isWanted, isTelling });
     if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
     return { kind: "unbounded", lasso };
   }
   const worst = graph.states === 0 ? noEnd : (longest[componentOf[0] as number] as number);
   if (worst === noEnd || (worst === 0 && endsWith === 0)) {
-    return { kind: "bounded", worst: 0, path: justStart };
+    return { kind: "bounded", worst: 0, path: emptyPath };
   }
-  const path = shortestWorst(graph, componentOf, longest, counting, new Walker(graph));
+  const path = shortestWorst(graph, componentOf, longest, counting, new BfsPathFinder(graph));
   return { kind: "bounded", worst, path };
 }
 
@@ -79,7 +79,7 @@ interface Counting {
   readonly endsWith: number;
 }
 
-function weighing({ marks }: Graph, { weights, until }: WorstOptions): Counting["weigh"] {
+function weighing({ marks }: StateGraph, { weights, until }: WorstCaseOptions): Counting["weigh"] {
   const weigh: Counting["weigh"] =
     typeof weights === "function" ? weights : (edge) => weights[marks[edge] as number] as number;
   if (until === null) return weigh;
@@ -95,8 +95,8 @@ const noEnd = -1;
  * one pass in order is enough.
  */
 function fillLongest(
-  graph: Graph,
-  { componentOf, order }: Components,
+  graph: StateGraph,
+  { componentOf, order }: SccDecomposition,
   longest: Int32Array,
   counting: Counting,
 ): boolean {
@@ -116,7 +116,7 @@ function fillLongest(
 
 /** The most counted from a state, given the values of its targets; Infinity: unbounded. */
 function mostFrom(
-  { states, starts, targets, marks }: Graph,
+  { states, starts, targets, marks }: StateGraph,
   source: number,
   componentOf: Int32Array,
   longest: Int32Array,
@@ -146,12 +146,12 @@ function mostFrom(
  * value make up the value of their source. The path ends as soon as nothing is left to count.
  */
 function shortestWorst(
-  { states, marks }: Graph,
+  { states, marks }: StateGraph,
   componentOf: Int32Array,
   longest: Int32Array,
   { weigh, endsWith }: Counting,
-  walker: Walker,
-): Path {
+  walker: BfsPathFinder,
+): GraphPath {
   const path = walker.find(0, (edge, source, target) => {
     const left = (longest[componentOf[source] as number] as number) - weigh(edge, source);
     const mayEnd = endsWith === 0 || ((marks[edge] as number) & endsWith) !== 0;

@@ -1,8 +1,8 @@
 /** The model in a page's worker. */
 
-import { choicesAfter } from "./live.ts";
-import type { LiveQuestion } from "../../traces/viewer/live-panel.tsx";
+import { listNextSteps } from "./live.ts";
+import type { NextStepsRequest } from "../../traces/viewer/live-panel.tsx";
 
-addEventListener("message", ({ data }: MessageEvent<LiveQuestion>) =>
-  postMessage(choicesAfter(data)),
+addEventListener("message", ({ data }: MessageEvent<NextStepsRequest>) =>
+  postMessage(listNextSteps(data)),
 );

@@ -1,16 +1,21 @@
 /** Leaves a trace at any of its steps: what can happen there, and what follows. */
 
-import { eachBudget, overrideConfig } from "../../model/cluster/config.ts";
+import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
-import { recordStep, replay } from "../../traces/trace/record.ts";
+import { recordStep, replaySteps } from "../../traces/trace/record.ts";
 import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
-import type { LiveQuestion, Here } from "../../traces/viewer/live-panel.tsx";
-import { clusterIn, machineOf } from "../check/concretize.ts";
+import type { NextStepsRequest, NextStepsResponse } from "../../traces/viewer/live-panel.tsx";
+import { createClusterForTrace, createStateMachine } from "../check/concretize.ts";
 import type { TraceSetup } from "../check/concretize.ts";
 
 /** Throws if the trace does not fit the model. */
-export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): Here {
-  const machine = machineOf(clusterIn(mayFail ? withFaults(trace) : trace));
+export function listNextSteps({
+  trace,
+  after,
+  mayFail,
+  chosen,
+}: NextStepsRequest): NextStepsResponse {
+  const machine = createStateMachine(createClusterForTrace(mayFail ? withFaults(trace) : trace));
   const start = stateAfter(trace, after);
   let state = mayFail ? mended(start, trace) : start;
   const recorded = (step: MachineStep): TraceStep =>
@@ -31,14 +36,14 @@ export function choicesAfter({ trace, after, mayFail, chosen }: LiveQuestion): H
 
 function stateAfter({ loop, loopIterations, ...trace }: Trace, after: number): MachineState {
   const begun: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
-  const machine = machineOf(clusterIn(trace));
-  const replayed = replay(begun, machine);
+  const machine = createStateMachine(createClusterForTrace(trace));
+  const replayed = replaySteps(begun, machine);
   if (!replayed.ok) throw new Error(replayed.why);
   return replayed.states.at(-1) ?? machine.initial;
 }
 
 /** How often each fault may happen from here on. */
-const faults = eachBudget(2);
+const faults = uniformBudgets(2);
 const losses = 3;
 
 const withFaults = (trace: Trace): TraceSetup => ({

@@ -1,59 +1,66 @@
 /** A row of a comparison: safety, exact worst cases, liveness and odds of one setup. */
 
-import { titleOf } from "../../model/cluster/scenarios.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type {
   ComparisonRow,
-  Exploration,
+  SearchStatistics,
   Odds,
-  Report,
-  Result,
+  CheckReport,
+  PropertyResult,
   Verdict,
 } from "../../traces/schema/documents.ts";
-import { progressPropertyNamed, safetyProperties, worstNames } from "../properties/properties.ts";
-import type { LivenessName, WorstName } from "../properties/properties.ts";
-import { analysesOf, decidingFor, evaluateAll } from "./evaluate.ts";
-import type { Analysis } from "./evaluate.ts";
-import { oddsOf } from "./odds.ts";
+import {
+  findProgressProperty,
+  safetyProperties,
+  worstCaseMetrics,
+} from "../properties/properties.ts";
+import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
+import { runProgressAnalyses, pickDecidingAnalysis, evaluateProperties } from "./evaluate.ts";
+import type { ProgressAnalysis } from "./evaluate.ts";
+import { computeOdds } from "./odds.ts";
 import { evaluateProgress } from "./progress.ts";
-import type { Evaluated } from "./progress.ts";
-import { begun, nextOf } from "./search-context.ts";
-import type { SearchRun, WriteTrace } from "./search-context.ts";
-import { forProgress } from "./plan.ts";
-import type { AskedProperties } from "./plan.ts";
-import type { Setup } from "./setup.ts";
+import type { ResultWithTrace } from "./progress.ts";
+import { startSearchClock, allocateTimeShare } from "./search-context.ts";
+import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { withProgressReductions } from "./plan.ts";
+import type { RequestedProperties } from "./plan.ts";
+import type { ModelSetup } from "./setup.ts";
 
 /** `write`: for the traces that show each finding; null: without traces. */
-export async function rowOf(
-  setup: Setup,
-  run: SearchRun,
-  write: WriteTrace | null = null,
+export async function computeComparisonRow(
+  setup: ModelSetup,
+  run: SearchContext,
+  write: TraceWriter | null = null,
 ): Promise<ComparisonRow> {
-  const all = begun(run);
-  const row = await progressRowOf(setup, nextOf(2, all), write);
-  return withSafety(row, await evaluateAll(setup, safetyAsked, all, write));
+  const all = startSearchClock(run);
+  const row = await computeProgressRow(setup, allocateTimeShare(2, all), write);
+  return withSafetyVerdict(row, await evaluateProperties(setup, safetyAsked, all, write));
 }
 
-const safetyAsked: AskedProperties = { properties: safetyProperties, progress: [] };
+const safetyAsked: RequestedProperties = { properties: safetyProperties, progress: [] };
 
 /** A row whose safety is still to be decided, by another search. */
-export async function progressRowOf(
-  setup: Setup,
-  run: SearchRun,
-  write: WriteTrace | null = null,
+export async function computeProgressRow(
+  setup: ModelSetup,
+  run: SearchContext,
+  write: TraceWriter | null = null,
 ): Promise<ComparisonRow> {
   const { scenario, variant, regime } = setup;
   const note = (phase: string): void => run.progress.note(`${variant.name}: ${phase}`);
-  const analyses = await analysesOf({ ...setup, regime: forProgress(regime) }, run);
+  const analyses = await runProgressAnalyses(
+    { ...setup, regime: withProgressReductions(regime) },
+    run,
+  );
   const [{ progress, explored: one }] = analyses;
   note("odds");
-  const odds = hasOdds(setup) ? oddsOf(setup) : noOdds;
+  const odds = hasOdds(setup) ? computeOdds(setup) : noOdds;
   run.progress.done();
-  const worstFinding = (name: WorstName) =>
-    decidingFor(name, analyses).progress.worst.find((found) => found.name === name);
-  const worst = (name: WorstName) => worstFinding(name)?.worst ?? null;
+  const worstFinding = (name: WorstCaseMetric) =>
+    pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);
+  const worst = (name: WorstCaseMetric) => worstFinding(name)?.worst ?? null;
   const liveness = (name: LivenessName) =>
-    decidingFor(name, analyses).progress.liveness.find((found) => found.name === name)?.verdict ??
-    "unknown";
+    pickDecidingAnalysis(name, analyses).progress.liveness.find((found) => found.name === name)
+      ?.verdict ?? "unknown";
   const seconds = (ticks: number | null) =>
     ticks === null ? null : (ticks * scenario.tickMs) / 1000;
   const row: ComparisonRow = {
@@ -72,13 +79,13 @@ export async function progressRowOf(
     states: 0,
     transitions: 0,
     depth: 0,
-    scenario: titleOf(scenario),
+    scenario: scenarioTitle(scenario),
     ...regime,
     electionTick: scenario.electionTick,
     tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),
     lowerBounds: Object.fromEntries(
-      worstNames.flatMap((name) => {
+      worstCaseMetrics.flatMap((name) => {
         const atLeast = worstFinding(name)?.atLeast ?? null;
         return atLeast === null ? [] : [[name, atLeast]];
       }),
@@ -95,7 +102,7 @@ export async function progressRowOf(
 }
 
 /** The row with the verdict on safety, which says itself where its search was cut. */
-export const withSafety = (
+export const withSafetyVerdict = (
   row: ComparisonRow,
   { results, explorations }: Findings,
 ): ComparisonRow => ({
@@ -104,7 +111,7 @@ export const withSafety = (
   traces: { ...tracesOf(results), ...row.traces },
 });
 
-type Findings = Pick<Report, "results" | "explorations">;
+type Findings = Pick<CheckReport, "results" | "explorations">;
 
 const tracesOf = (results: Findings["results"]): ComparisonRow["traces"] =>
   Object.fromEntries(
@@ -114,7 +121,7 @@ const tracesOf = (results: Findings["results"]): ComparisonRow["traces"] =>
 /** Counts what these searches have seen as well. */
 const withSearches = (
   row: ComparisonRow,
-  searches: readonly Pick<Exploration, "states" | "transitions" | "depth">[],
+  searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
 ): ComparisonRow => ({
   ...row,
   states: searches.reduce((sum, { states }) => sum + states, row.states),
@@ -123,7 +130,7 @@ const withSearches = (
 });
 
 /** Odds assume no faults, no changes of membership, and appends of any size. */
-const hasOdds = ({ scenario }: Setup): boolean =>
+const hasOdds = ({ scenario }: ModelSetup): boolean =>
   scenario.steps === undefined &&
   !scenario.oneEntryPerAppend &&
   Object.values(scenario.budgets).every((budget) => budget === 0);
@@ -133,22 +140,24 @@ const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = {
   p99Ticks: null,
 };
 
-function verdictOf(results: readonly Pick<Result, "verdict">[]): Verdict {
+function verdictOf(results: readonly Pick<PropertyResult, "verdict">[]): Verdict {
   const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);
   return has("violated") ? "violated" : has("unknown") ? "unknown" : "holds";
 }
 
-const shown = (analyses: readonly [Analysis, ...Analysis[]]): readonly Evaluated[] =>
+const shown = (
+  analyses: readonly [ProgressAnalysis, ...ProgressAnalysis[]],
+): readonly ResultWithTrace[] =>
   [...analyses[0].progress.worst, ...analyses[0].progress.liveness].flatMap(({ name }) => {
-    const property = progressPropertyNamed(name);
-    const analysis = decidingFor(name, analyses);
+    const property = findProgressProperty(name);
+    const analysis = pickDecidingAnalysis(name, analyses);
     return property === null ? [] : [evaluateProgress(property, analysis.progress, analysis)];
   });
 
 /** File names by the property that each trace shows. */
 const written = (
-  evaluated: readonly Evaluated[],
-  write: WriteTrace,
+  evaluated: readonly ResultWithTrace[],
+  write: TraceWriter,
 ): Readonly<Record<string, string>> =>
   Object.fromEntries(
     evaluated.flatMap(({ result, trace }) => {

@@ -3,31 +3,36 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 
-import type { Regime } from "../../model/cluster/config.ts";
-import { cluster } from "../../model/reductions/compose.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
-import type { MemberMove } from "../../model/cluster/effect.ts";
+import type { MemberTransition } from "../../model/cluster/effect.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { settingsOf } from "../../model/cluster/scenarios.ts";
-import type { Identity } from "../../model/cluster/scenarios.ts";
+import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { same } from "../../traces/schema/parse-json.ts";
-import type { Machine, MachineState, MachineStep } from "../../traces/trace/record.ts";
-import { canonicalOf, plainSuccessors, relabelled, stateKey } from "../explore/successors.ts";
+import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import {
+  canonicalize,
+  computeSuccessors,
+  applyRelabelling,
+  stateKey,
+} from "../explore/successors.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 
 const digitsOfHash = 12;
 
 /** Without reductions: a replay may take any step that the model allows. */
-export function machineOf(cluster: Cluster): Machine {
+export function createStateMachine(cluster: Cluster): StateMachine {
   return {
     members: cluster.members,
     initial: cluster.initial[0],
-    successors: (state) => stepsFrom(cluster, state).map(({ step }) => step),
-    refusals: (state) => plainSuccessors(cluster, state).refused,
+    successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
+    refusals: (state) => computeSuccessors(cluster, state).refused,
     hashOf: (state) =>
       bytesToHex(sha256(utf8ToBytes(stateKey(cluster, state)))).slice(0, digitsOfHash),
-    canonicalKey: (state) => stateKey(cluster, canonicalOf(cluster, withoutDead(cluster, state))),
+    canonicalKey: (state) => stateKey(cluster, canonicalize(cluster, withoutDead(cluster, state))),
   };
 }
 
@@ -50,15 +55,15 @@ interface MarkedStep {
   readonly marks: number;
 }
 
-export const stepsFrom = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
-  plainSuccessors(cluster, state).steps.map(({ move, marks, after }) => {
+export const listEnabledSteps = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
+  computeSuccessors(cluster, state).steps.map(({ move, marks, after }) => {
     // A cluster's moves are its members' moves, which carry what the rules did besides.
-    const { action, events, sent } = move as MemberMove;
+    const { action, events, sent } = move as MemberTransition;
     return { step: { action, events, sent, after }, marks };
   });
 
 /** Why a step, or the state after it, violates a property; null: it does not. */
-export function violationOf(
+export function checkStepViolation(
   cluster: Cluster,
   { checkState, checkTransition }: ClusterProperty,
   before: MachineState,
@@ -77,7 +82,7 @@ export function violationOf(
 }
 
 /** Replaces numbers by names in a property's reason: "member 2 has" becomes "mn-1 has". */
-export const inNames = (text: string, members: readonly Identity[]): string =>
+export const substituteMemberNames = (text: string, members: readonly MemberIdentity[]): string =>
   text.replaceAll(
     /\bmember (\d+)\b/g,
     (whole, number: string) => members.find(({ node }) => node === Number(number))?.name ?? whole,
@@ -91,7 +96,7 @@ type IsWanted = (before: MachineState, after: MachineState) => boolean;
  * null: there is none, as the search met far gaps (canonical.ts), and different states counted as one.
  * `isLast`: a condition on the last step.
  */
-export function walk(
+export function concretizePath(
   cluster: Cluster,
   states: readonly MachineState[],
   isLast: IsWanted = () => true,
@@ -100,9 +105,9 @@ export function walk(
   let state: MachineState = cluster.initial[0];
   for (const [at, to] of states.entries()) {
     const from = state;
-    const isArrival = standsFor(cluster, to);
+    const isArrival = isRepresentativeOf(cluster, to);
     const isWanted: IsWanted = at === states.length - 1 ? isLast : () => true;
-    const found = stepsFrom(cluster, from).find(
+    const found = listEnabledSteps(cluster, from).find(
       ({ step: { after } }) => isArrival(after) && isWanted(from, after),
     );
     if (found === undefined) return null;
@@ -124,24 +129,24 @@ export interface PathEdge {
  * position of a step finds the real one. Ample deliveries follow that an edge makes at once (idle-members.ts).
  * null: as in `walk`.
  */
-export function walkGraph(
+export function concretizeGraphPath(
   cluster: Cluster,
   edges: readonly PathEdge[],
 ): readonly (readonly MachineStep[])[] | null {
   const real = cluster.unreduced ?? cluster;
   let state: MachineState = cluster.initial[0];
-  let kept = canonicalOf(cluster, state);
+  let kept = canonicalize(cluster, state);
   const walked: MachineStep[][] = [];
   for (const { to, marks } of edges) {
     const target = stateKey(cluster, to);
     const isArrival = ({ after }: MachineStep): boolean =>
-      stateKey(cluster, canonicalOf(cluster, after)) === target;
+      stateKey(cluster, canonicalize(cluster, after)) === target;
     const taken: MachineStep[] = [];
-    let at = stepsFrom(cluster, kept).findIndex(
+    let at = listEnabledSteps(cluster, kept).findIndex(
       (one) => one.marks === marks && isArrival(one.step),
     );
     while (at !== -1) {
-      const [found, alike] = [stepsFrom(real, state)[at], stepsFrom(real, kept)[at]];
+      const [found, alike] = [listEnabledSteps(real, state)[at], listEnabledSteps(real, kept)[at]];
       if (found === undefined || alike === undefined) break;
       taken.push(found.step);
       [state, kept] = [found.step.after, alike.step.after];
@@ -163,24 +168,29 @@ function freeDelivery(cluster: Cluster, state: MachineState): number {
       ? [move.action]
       : [];
   });
-  return stepsFrom(cluster, state).findIndex(({ step }) => same(step.action, free[0]));
+  return listEnabledSteps(cluster, state).findIndex(({ step }) =>
+    isJsonEqual(step.action, free[0]),
+  );
 }
 
 /**
  * Does this canonical state stand for a given state? Members with equal sort keys may stand in another
  * order (symmetry.ts), so every renaming is tried, unless the signatures rule them all out.
  */
-function standsFor(cluster: Cluster, canonical: MachineState): (state: MachineState) => boolean {
+function isRepresentativeOf(
+  cluster: Cluster,
+  canonical: MachineState,
+): (state: MachineState) => boolean {
   const target = stateKey(cluster, canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
   return (state) => {
-    const form = canonicalOf(cluster, state);
+    const form = canonicalize(cluster, state);
     if (stateKey(cluster, form) === target) return true;
     if (symmetries.length === 0 || sortedSignatures(cluster, form) !== targetSignatures)
       return false;
     return symmetries.some((renaming) => {
-      const renamed = canonicalOf(cluster, relabelled(state, renaming));
+      const renamed = canonicalize(cluster, applyRelabelling(state, renaming));
       return stateKey(cluster, renamed) === target;
     });
   };
@@ -192,9 +202,9 @@ function sortedSignatures({ canonical }: Cluster, { parts }: MachineState): stri
 }
 
 /** What a trace says about its machine. */
-export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
+export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
-export const clusterIn = ({
+export const createClusterForTrace = ({
   variant,
   rules,
   scenarioSettings,
@@ -202,8 +212,13 @@ export const clusterIn = ({
   bounds,
   reductions,
 }: TraceSetup): Cluster =>
-  cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, {
-    network,
-    bounds,
-    reductions,
-  });
+  createReducedCluster(
+    variant,
+    { ...rules, ...clusterSettingsOf(scenarioSettings) },
+    scenarioSettings,
+    {
+      network,
+      bounds,
+      reductions,
+    },
+  );

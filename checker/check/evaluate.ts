@@ -6,60 +6,76 @@ import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Regime } from "../../model/cluster/config.ts";
-import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Exploration, Report, Result, Trace, Verdict } from "../../traces/schema/documents.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
+import type {
+  SearchStatistics,
+  CheckReport,
+  PropertyResult,
+  Trace,
+  Verdict,
+} from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { progressOf, searchBounds } from "../analysis/progress.ts";
-import type { ClusterExplored, ProgressFindings, SearchBound } from "../analysis/progress.ts";
+import { analyzeProgress, searchBoundNames } from "../analysis/progress.ts";
+import type {
+  ClusterSearchResult,
+  ProgressFindings,
+  SearchBoundName,
+} from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
 import type { Violation } from "../explore/explore.ts";
-import { freshReads } from "../properties/invariants.ts";
+import { linearizableReads } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
-import { worstNames } from "../properties/properties.ts";
+import { worstCaseMetrics } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
-import { isUserProperty, observedWhole } from "../properties/user-property.ts";
-import { inNames, machineOf, violationOf, walk } from "./concretize.ts";
-import { confirmed, evaluateProgress } from "./progress.ts";
-import type { Evaluated, Searched } from "./progress.ts";
-import { begun, limitsLeft, nextOf } from "./search-context.ts";
-import type { SearchRun, WriteTrace } from "./search-context.ts";
-import { searchesFor, withRealNumbers } from "./plan.ts";
-import type { AskedProperties } from "./plan.ts";
+import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
+import {
+  substituteMemberNames,
+  createStateMachine,
+  checkStepViolation,
+  concretizePath,
+} from "./concretize.ts";
+import { confirmProgressFindings, evaluateProgress } from "./progress.ts";
+import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
+import { startSearchClock, remainingLimits, allocateTimeShare } from "./search-context.ts";
+import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { planSearches, withConcreteTerms } from "./plan.ts";
+import type { RequestedProperties } from "./plan.ts";
 import { UsageError } from "../usage-error.ts";
-import { clusterOf } from "./setup.ts";
-import type { Setup } from "./setup.ts";
+import { createCluster } from "./setup.ts";
+import type { ModelSetup } from "./setup.ts";
 
 /** One search, and its result for each property, in order. */
-export interface Evaluation extends Searched {
-  readonly exploration: Exploration;
-  readonly evaluated: readonly Evaluated[];
+export interface SearchEvaluation extends FinishedSearch {
+  readonly exploration: SearchStatistics;
+  readonly evaluated: readonly ResultWithTrace[];
 }
 
 /** Evaluates all properties asked of a setup. Traces of one search are written before the next one starts. */
-export async function evaluateAll(
-  setup: Setup,
-  asked: AskedProperties,
-  given: SearchRun,
-  write: WriteTrace | null = null,
-): Promise<Pick<Report, "results" | "explorations">> {
-  if (asked.properties.includes(freshReads) && (setup.scenario.budgets.reads ?? 0) === 0) {
+export async function evaluateProperties(
+  setup: ModelSetup,
+  asked: RequestedProperties,
+  given: SearchContext,
+  write: TraceWriter | null = null,
+): Promise<Pick<CheckReport, "results" | "explorations">> {
+  if (asked.properties.includes(linearizableReads) && (setup.scenario.budgets.reads ?? 0) === 0) {
     const { scenario } = setup;
     throw new UsageError(
-      `LinearizableReads: nobody reads in ${titleOf(scenario)}. Add --reads 2, or use --scenario reads.`,
+      `LinearizableReads: nobody reads in ${scenarioTitle(scenario)}. Add --reads 2, or use --scenario reads.`,
     );
   }
-  const all = begun(given);
-  const results: Result[] = [];
-  const explorations: Exploration[] = [];
-  const searches = searchesFor(asked, setup.regime);
+  const all = startSearchClock(given);
+  const results: PropertyResult[] = [];
+  const explorations: SearchStatistics[] = [];
+  const searches = planSearches(asked, setup.regime);
   for (const [at, { properties, progress, regime }] of searches.entries()) {
     const own = { ...setup, regime };
-    const run = nextOf(searches.length - at, all);
-    const found = progress.length === 0 ? await evaluate(own, properties, false, run) : null;
+    const run = allocateTimeShare(searches.length - at, all);
+    const found =
+      progress.length === 0 ? await evaluateInvariants(own, properties, false, run) : null;
     const analyses =
       found === null
-        ? await analysesOf(
+        ? await runProgressAnalyses(
             own,
             run,
             progress.map(({ finding }) => finding),
@@ -70,7 +86,7 @@ export async function evaluateAll(
     const evaluated = [
       ...(found?.evaluated ?? []),
       ...progress.map((one) => {
-        const analysis = decidingFor(one.finding, analyses);
+        const analysis = pickDecidingAnalysis(one.finding, analyses);
         return evaluateProgress(one, analysis.progress, analysis, regime);
       }),
     ];
@@ -83,7 +99,7 @@ export async function evaluateAll(
 }
 
 /** A whole graph, and what progress its analysis found. */
-export interface Analysis extends Evaluation {
+export interface ProgressAnalysis extends SearchEvaluation {
   readonly progress: ProgressFindings;
 }
 
@@ -92,19 +108,27 @@ export interface Analysis extends Evaluation {
  * follows, of the same cluster on the strictest network: there no message waits, overtakes or is lost. All
  * its executions are possible here too, so what never ends there never ends here.
  */
-export async function analysesOf(
-  setup: Setup,
-  run: SearchRun,
+export async function runProgressAnalyses(
+  setup: ModelSetup,
+  run: SearchContext,
   findings: readonly ProgressProperty["finding"][] = [],
-): Promise<readonly [Analysis, ...Analysis[]]> {
-  const all = begun(run);
+): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
+  const all = startSearchClock(run);
   // An analysis takes about as long as its search.
-  const analysed = async (regime: Regime, parts: number): Promise<Analysis> => {
-    const found = await evaluate({ ...setup, regime }, [], true, nextOf(parts, all));
+  const analysed = async (regime: SearchConfig, parts: number): Promise<ProgressAnalysis> => {
+    const found = await evaluateInvariants(
+      { ...setup, regime },
+      [],
+      true,
+      allocateTimeShare(parts, all),
+    );
     run.progress.note(
       `${setup.variant.name}: analysing ${found.explored.states.toLocaleString("en")} states`,
     );
-    return { ...found, progress: confirmed(progressOf(found.explored, findings), found) };
+    return {
+      ...found,
+      progress: confirmProgressFindings(analyzeProgress(found.explored, findings), found),
+    };
   };
   const { regime } = setup;
   const hasMore =
@@ -114,7 +138,7 @@ export async function analysesOf(
     regime.network.dup > 0;
   const isLoose = hasMore && regime.network.delay !== "lockstep";
   const own = await analysed(regime, isLoose ? 3 : 2);
-  const isOpen = [...worstNames, "EventuallyStableLeader" as const].some((name) =>
+  const isOpen = [...worstCaseMetrics, "EventuallyStableLeader" as const].some((name) =>
     isUndecided(name, own.progress),
   );
   if (!isOpen || !isLoose || run.isInterrupted()) return [own];
@@ -126,10 +150,10 @@ export async function analysesOf(
 }
 
 /** The analysis that decides a finding: the first, unless only the second one has a lasso for it. */
-export function decidingFor(
+export function pickDecidingAnalysis(
   name: ProgressProperty["finding"],
-  [own, strict]: readonly Analysis[],
-): Analysis {
+  [own, strict]: readonly ProgressAnalysis[],
+): ProgressAnalysis {
   if (own === undefined) throw new Error(`nothing was analysed for ${name}`);
   if (strict === undefined || !isUndecided(name, own.progress)) return own;
   return isEndless(name, strict.progress) ? strict : own;
@@ -153,21 +177,21 @@ const isEndless = (
   );
 
 /** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */
-export async function evaluate(
-  setup: Setup,
+export async function evaluateInvariants(
+  setup: ModelSetup,
   properties: readonly ClusterProperty[],
   keepsGraph: boolean,
-  run: SearchRun,
-): Promise<Evaluation> {
+  run: SearchContext,
+): Promise<SearchEvaluation> {
   const cluster = clusterFor(setup, properties);
-  const label = `${setup.variant.name}, ${titleOf(setup.scenario)}`;
+  const label = `${setup.variant.name}, ${scenarioTitle(setup.scenario)}`;
   // If the search keeps less of a state, a violation is certain only once it is found among whole states.
   let isUnconfirmed = false;
   const explored = await explore(cluster, {
     properties,
     keepsGraph,
     exploresAll: keepsGraph,
-    limits: limitsLeft(run),
+    limits: remainingLimits(run),
     nowMs: run.nowMs,
     isInterrupted: () => isUnconfirmed || run.isInterrupted(),
     onProgress: (progress) => run.progress.show(label, progress),
@@ -184,7 +208,7 @@ export async function evaluate(
   ) {
     // The violation is searched for again among whole states, which its trace needs.
     const regime = overrideConfig(setup.regime, { abstraction: "none" });
-    return await evaluate({ ...setup, regime }, properties, keepsGraph, run);
+    return await evaluateInvariants({ ...setup, regime }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
   const traces = shortest.map((found, at) => {
@@ -192,14 +216,14 @@ export async function evaluate(
     return found === null || property === undefined ? null : counterexample(found, property);
   });
   if (traces.some((trace, at) => trace === null && shortest[at] !== null)) {
-    return await evaluate(
-      { ...setup, regime: withRealNumbers(setup.regime) },
+    return await evaluateInvariants(
+      { ...setup, regime: withConcreteTerms(setup.regime) },
       properties,
       keepsGraph,
       run,
     );
   }
-  const evaluated = properties.map((property, at): Evaluated => {
+  const evaluated = properties.map((property, at): ResultWithTrace => {
     const trace = traces[at] ?? null;
     const notes = [
       ...(shortest[at]?.isShortest === false ? [mayBeLonger] : []),
@@ -213,8 +237,10 @@ export async function evaluate(
   return { ...searched, exploration: explorationOf(setup, explored), evaluated };
 }
 
-const clusterFor = (setup: Setup, properties: readonly ClusterProperty[]): Cluster =>
-  properties.some(isUserProperty) ? observedWhole(clusterOf(setup)) : clusterOf(setup);
+const clusterFor = (setup: ModelSetup, properties: readonly ClusterProperty[]): Cluster =>
+  properties.some(isUserProperty)
+    ? withFullStateObservation(createCluster(setup))
+    : createCluster(setup);
 
 const graphInMemory =
   "progress needs the whole graph in memory; safety alone (--property safety) needs less";
@@ -223,7 +249,7 @@ const mayBeLonger =
   "the counterexample may not be the shortest; --no-por finds that, but takes longer";
 
 /** A violation, and the search that found it. */
-interface Counterexample extends Searched {
+interface Counterexample extends FinishedSearch {
   readonly violation: Violation<Member, Environment>;
   /** false: a shorter counterexample is not ruled out. */
   readonly isShortest: boolean;
@@ -239,9 +265,9 @@ const statesLeast = 50_000;
  * as that is cheap.
  */
 async function shortestViolations(
-  searched: Searched,
+  searched: FinishedSearch,
   properties: readonly ClusterProperty[],
-  run: SearchRun,
+  run: SearchContext,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = searched;
   const isInterleaved = !setup.regime.reductions.por;
@@ -252,7 +278,7 @@ async function shortestViolations(
   );
   const unsure = properties.filter((_, at) => first[at]?.isShortest === false);
   if (unsure.length === 0) return first;
-  const plain: Setup = { ...setup, regime: overrideConfig(setup.regime, { por: false }) };
+  const plain: ModelSetup = { ...setup, regime: overrideConfig(setup.regime, { por: false }) };
   const cluster = clusterFor(plain, properties);
   const again = await explore(cluster, {
     properties: unsure,
@@ -261,7 +287,10 @@ async function shortestViolations(
     onProgress: () => undefined,
     nowMs: run.nowMs,
     isInterrupted: run.isInterrupted,
-    limits: { ...limitsLeft(run), statesMax: Math.max(statesLeast, statesMore * explored.states) },
+    limits: {
+      ...remainingLimits(run),
+      maxStates: Math.max(statesLeast, statesMore * explored.states),
+    },
   });
   return first.map((one, at) => {
     const violation = again.violations[unsure.indexOf(properties[at] as ClusterProperty)] ?? null;
@@ -281,8 +310,8 @@ function counterexample(
 ): Trace | null {
   let reason: string | null = null;
   const [initial] = cluster.initial;
-  const path = walk(cluster, violation.path().slice(1), (before, after) => {
-    reason = violationOf(cluster, property, before, after);
+  const path = concretizePath(cluster, violation.path().slice(1), (before, after) => {
+    reason = checkStepViolation(cluster, property, before, after);
     return reason !== null;
   });
   if (path === null) {
@@ -291,22 +320,22 @@ function counterexample(
       `no steps of ${cluster.name} lead along the path to a violation of ${property.name}`,
     );
   }
-  reason ??= violationOf(cluster, property, initial, initial);
+  reason ??= checkStepViolation(cluster, property, initial, initial);
   if (reason === null)
     throw new Error(`the path to a violation of ${property.name} does not show it`);
-  const machine = machineOf(cluster);
-  const about = { property: property.name, reason: inNames(reason, machine.members) };
+  const machine = createStateMachine(cluster);
+  const about = { property: property.name, reason: substituteMemberNames(reason, machine.members) };
   const trace = recordTrace({ ...setup, kind: "counterexample", ...about }, machine, path);
   return isUserProperty(property) ? { ...trace, propertyFrom: basename(property.from) } : trace;
 }
 
 function resultOf(
-  { setup: { variant, scenario, regime }, explored }: Searched,
+  { setup: { variant, scenario, regime }, explored }: FinishedSearch,
   property: ClusterProperty,
   trace: Trace | null,
   relevant: number,
   furtherNotes: readonly string[],
-): Result {
+): PropertyResult {
   const limitingBounds = trace === null ? hidingBounds(explored, property.name) : [];
   const isComplete = explored.stopReason === null && limitingBounds.length === 0;
   const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "unknown";
@@ -317,7 +346,7 @@ function resultOf(
   ];
   return {
     variant: variant.name,
-    scenario: titleOf(scenario),
+    scenario: scenarioTitle(scenario),
     ...regime,
     property: property.name,
     verdict,
@@ -327,17 +356,20 @@ function resultOf(
 }
 
 /** Bounds of the search, not of the question, that refused steps which might lead to a violation. */
-const hidingBounds = (explored: ClusterExplored, property: string): readonly SearchBound[] =>
-  searchBounds.filter((bound) => {
+const hidingBounds = (
+  explored: ClusterSearchResult,
+  property: string,
+): readonly SearchBoundName[] =>
+  searchBoundNames.filter((bound) => {
     // ElectionRounds:k is violated one campaign before its own bound refuses any.
     const isItsOwn = bound === "campaigns" && property.startsWith("ElectionRounds:");
     return (explored.boundHits[bound] ?? 0) > 0 && !isItsOwn;
   });
 
 function hidingNote(
-  bound: SearchBound,
+  bound: SearchBoundName,
   hits: number,
-  { bounds: { maxCampaigns: campaigns, capacity } }: Regime,
+  { bounds: { maxCampaigns: campaigns, capacity } }: SearchConfig,
 ): string {
   const times = `${hits.toLocaleString("en")} times`;
   switch (bound) {
@@ -359,11 +391,14 @@ function hidingNote(
   }
 }
 
-function explorationOf({ variant, scenario }: Setup, explored: ClusterExplored): Exploration {
+function explorationOf(
+  { variant, scenario }: ModelSetup,
+  explored: ClusterSearchResult,
+): SearchStatistics {
   const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {
     variant: variant.name,
-    scenario: titleOf(scenario),
+    scenario: scenarioTitle(scenario),
     states,
     transitions,
     depth,

@@ -1,13 +1,13 @@
 /** Options of the command line, by the names that programs use. */
 
 /** `soloCampaigns` is `--solo-campaigns`. */
-export const flagOf = (name: string): string =>
+export const toFlagName = (name: string): string =>
   name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
 /** The command line arguments for these options. */
-export const argumentsOf = (options: object): readonly string[] =>
+export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
-    const flag = name === "delay" && typeof value === "string" ? "network" : flagOf(name);
+    const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
     if (value === undefined) return [];
     return typeof value === "boolean"
       ? [value ? `--${flag}` : `--no-${flag}`]

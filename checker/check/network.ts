@@ -1,6 +1,6 @@
 /** Short descriptions of network models and timing, for table captions. */
 
-import type { Regime } from "../../model/cluster/config.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
 /**
@@ -16,7 +16,9 @@ const networkNames = {
 };
 
 /** Names the network model, followed by whatever differs from its defaults. */
-export function networkText({ network: { delay, order, loss, dup, skew } }: Regime): string {
+export function describeNetwork({
+  network: { delay, order, loss, dup, skew },
+}: SearchConfig): string {
   const parts = [typeof delay === "number" ? `bounded delay ${delay}` : networkNames[delay]];
   if (order === "any") parts.push("any order");
   if (loss > 0) parts.push(`up to ${loss} lost`);
@@ -27,7 +29,7 @@ export function networkText({ network: { delay, order, loss, dup, skew } }: Regi
 }
 
 /** Of elections, in etcd's own terms. */
-export const timingText = ({
+export const describeTiming = ({
   tickMs,
   electionTick,
 }: Pick<Scenario, "tickMs" | "electionTick">): string =>

@@ -1,26 +1,26 @@
 /** The exact distribution of the time to a stable leader, with a prompt network. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import { titleOf } from "../../model/cluster/scenarios.ts";
+import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import {
-  atLeast,
-  distributionOf,
-  isWhole,
-  lastElectionOf,
-  meanError,
-  meanOf,
-  mixed,
-  quantileOf,
-  scaled,
-  ticksFrom,
+  probabilityOfAtLeast,
+  toTickDistribution,
+  isCompleteDistribution,
+  computeLastElectionDistribution,
+  relativeMeanError,
+  computeMeanTicks,
+  mixDistributions,
+  computeQuantileTicks,
+  scaleDistribution,
+  secondsToTicks,
 } from "../analysis/markov/distribution.ts";
-import type { LastElection } from "../analysis/markov/distribution.ts";
-import { roundsOf } from "../analysis/markov/chain.ts";
-import type { Rounds } from "../analysis/markov/chain.ts";
-import { clusterOf } from "./setup.ts";
-import type { Setup } from "./setup.ts";
+import type { LastElectionDistribution } from "../analysis/markov/distribution.ts";
+import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
+import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
+import { createCluster } from "./setup.ts";
+import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
   /**
@@ -32,7 +32,7 @@ export interface OddsOptions {
 }
 
 /** How long the incident took. */
-export const incidentSeconds = 13;
+export const incidentDurationSeconds = 13;
 
 /**
  * The odds of a setup. Its regime and faults are ignored: the schedule is prompt.
@@ -41,47 +41,47 @@ export const incidentSeconds = 13;
  * (analysis/progress.ts) counts how often the slowest clock advanced before the election. That is one less,
  * unless the last member to tick in its round is elected by that tick.
  */
-export function oddsOf(setup: Setup, options: OddsOptions = {}): Odds {
+export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds {
   const { variant, scenario } = setup;
   const { electionTick, tickMs, members, term } = scenario;
-  const { atLeast: seconds = [incidentSeconds] } = options;
+  const { atLeast: seconds = [incidentDurationSeconds] } = options;
   const { found, states, assumptions } = solvedOrScaled(setup, options);
-  const distribution = distributionOf(found);
-  const isKnown = isWhole(found);
+  const distribution = toTickDistribution(found);
+  const isKnown = isCompleteDistribution(found);
   return {
     format: "quorate-odds",
     version: 2,
     variant: variant.name,
-    scenario: titleOf(scenario),
+    scenario: scenarioTitle(scenario),
     members,
     term,
     electionTick,
     tickMs,
     distribution: distribution.pairs,
-    meanTicks: meanOf(distribution),
-    medianTicks: quantileOf(distribution, 0.5),
-    p90Ticks: quantileOf(distribution, 0.9),
-    p99Ticks: quantileOf(distribution, 0.99),
+    meanTicks: computeMeanTicks(distribution),
+    medianTicks: computeQuantileTicks(distribution, 0.5),
+    p90Ticks: computeQuantileTicks(distribution, 0.9),
+    p99Ticks: computeQuantileTicks(distribution, 0.99),
     // Infinite or unknown unless every execution was followed to its stable leader.
     expectedCampaigns: isKnown ? found.campaigns : null,
     expectedStepDowns: isKnown ? found.stepDowns : null,
     truncatedProbability: found.truncatedProbability,
     neverStableProbability: found.neverStableProbability,
     atLeast: seconds.map((least) => {
-      const ticks = ticksFrom(least, tickMs);
-      return { seconds: least, ticks, probability: atLeast(distribution, ticks) };
+      const ticks = secondsToTicks(least, tickMs);
+      return { seconds: least, ticks, probability: probabilityOfAtLeast(distribution, ticks) };
     }),
     states,
-    assumptions: scenario.oneEntryPerAppend ? [...assumptions, wholeAppends] : assumptions,
+    assumptions: scenario.oneEntryPerAppend ? [...assumptions, batchedAppendsCaveat] : assumptions,
   };
 }
 
-export const wholeAppends =
+export const batchedAppendsCaveat =
   "Not exact: here an append holds all entries that a member lacks, not one as in this scenario. " +
   "That matters where a leader is deposed while a member catches up.";
 
 interface Solved {
-  readonly found: LastElection;
+  readonly found: LastElectionDistribution;
   readonly states: number;
   readonly assumptions: readonly string[];
 }
@@ -93,12 +93,15 @@ const scaledFrom = 12;
  * The error that is reported is that of scaling from half of `scaledFrom` to all of it; it falls with more
  * ticks.
  */
-function solvedOrScaled(setup: Setup, options: OddsOptions): Solved {
+function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
   const orders = permutations(Array.from({ length: members }, (_, slot) => slot));
-  const roundsWith = (ticks: number): Rounds => {
+  const roundsWith = (ticks: number): MarkovChainBuilder => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
-    return roundsOf(promptCluster(resized), options.maxStates ?? mostStatesOf(members));
+    return createMarkovChainBuilder(
+      promptCluster(resized),
+      options.maxStates ?? mostStatesOf(members),
+    );
   };
   const rounds = roundsWith(electionTick);
   const isShared = Object.values(memberOverrides).every((own) => own.electionTick === undefined);
@@ -108,23 +111,26 @@ function solvedOrScaled(setup: Setup, options: OddsOptions): Solved {
   if (!mayScale || !rounds.chain(orders[0] ?? []).isCut) return solved(rounds, orders);
   const half = solved(roundsWith(scaledFrom / 2), orders);
   const whole = solved(roundsWith(scaledFrom), orders);
-  const error = meanError(scaled(half.found, scaledFrom / 2, scaledFrom), whole.found);
+  const error = relativeMeanError(
+    scaleDistribution(half.found, scaledFrom / 2, scaledFrom),
+    whole.found,
+  );
   const says =
     `Scaled up from an election timeout of ${scaledFrom} ticks: times may be off by about ` +
     `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scaledFrom)} ticks. ` +
     "--max-states 1000000 solves it as it is.";
   return {
     ...whole,
-    found: scaled(whole.found, scaledFrom, electionTick),
+    found: scaleDistribution(whole.found, scaledFrom, electionTick),
     assumptions: [says, ...whole.assumptions],
   };
 }
 
 /** All orders of ticks are equally likely. */
-function solved(rounds: Rounds, orders: readonly (readonly number[])[]): Solved {
+function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])[]): Solved {
   const chains = orders.map(rounds.chain);
   return {
-    found: mixed(chains.map(lastElectionOf)),
+    found: mixDistributions(chains.map(computeLastElectionDistribution)),
     states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
     assumptions: assumptionsOf(orders.length, rounds.hits()),
   };
@@ -152,9 +158,9 @@ const assumptionsOf = (orders: number, hits: readonly string[]): readonly string
  * The prompt schedule keeps clocks together, so their drift needs no bound, and it needs no reduction.
  * Canonical states forget how many entries a member lacks, so one append holds them all.
  */
-const promptCluster = ({ variant, scenario }: Setup): Cluster =>
-  clusterOf({
+const promptCluster = ({ variant, scenario }: ModelSetup): Cluster =>
+  createCluster({
     variant,
     scenario: { ...scenario, budgets: noFaults, oneEntryPerAppend: false },
-    regime: overrideConfig(lanRegime, { skew: "async", por: false }),
+    regime: overrideConfig(defaultSearchConfig, { skew: "async", por: false }),
   });

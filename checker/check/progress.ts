@@ -2,28 +2,28 @@
 
 import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
-import type { Regime } from "../../model/cluster/config.ts";
-import { titleOf } from "../../model/cluster/scenarios.ts";
-import type { Result, Trace, Verdict } from "../../traces/schema/documents.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
+import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { Path } from "../analysis/paths.ts";
-import type { ClusterExplored, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
-import { countedNouns } from "../properties/properties.ts";
+import type { GraphPath } from "../analysis/paths.ts";
+import type { ClusterSearchResult, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
+import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
-import { machineOf, walkGraph } from "./concretize.ts";
+import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { PathEdge } from "./concretize.ts";
-import { clusterOf } from "./setup.ts";
-import type { Setup } from "./setup.ts";
+import { createCluster } from "./setup.ts";
+import type { ModelSetup } from "./setup.ts";
 
-export interface Searched {
-  readonly setup: Setup;
+export interface FinishedSearch {
+  readonly setup: ModelSetup;
   readonly cluster: Cluster;
-  readonly explored: ClusterExplored;
+  readonly explored: ClusterSearchResult;
 }
 
 /** `trace` shows the result: a counterexample, a lasso, or an execution that attains the worst case. */
-export interface Evaluated {
-  readonly result: Result;
+export interface ResultWithTrace {
+  readonly result: PropertyResult;
   readonly trace: Trace | null;
 }
 
@@ -31,9 +31,9 @@ export interface Evaluated {
 export function evaluateProgress(
   property: ProgressProperty,
   progress: ProgressFindings,
-  searched: Searched,
-  regime: Regime = searched.setup.regime,
-): Evaluated {
+  searched: FinishedSearch,
+  regime: SearchConfig = searched.setup.regime,
+): ResultWithTrace {
   const { variant, scenario } = searched.setup;
   const { verdict, worst, reason, shown } = findingFor(property, progress);
   const limitingBounds = Object.keys(progress.limitingBounds);
@@ -47,7 +47,7 @@ export function evaluateProgress(
   return {
     result: {
       variant: variant.name,
-      scenario: titleOf(scenario),
+      scenario: scenarioTitle(scenario),
       ...regime,
       property: property.name,
       verdict,
@@ -76,7 +76,7 @@ function findingFor(
   const found = worsts.find(({ name }) => name === finding);
   if (found === undefined) throw new Error(`no finding ${finding}`);
   const { worst, atLeast, shown } = found;
-  const noun = countedNouns[found.name];
+  const noun = metricUnitNames[found.name];
   const counted = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
   if (worst === "unbounded") {
     return { verdict: "violated", worst, reason: `the number of ${noun}s is unbounded`, shown };
@@ -94,7 +94,10 @@ function findingFor(
  * The findings that real executions show. Where different states counted as one, a path through them may
  * not exist: then nothing is known.
  */
-export function confirmed(progress: ProgressFindings, searched: Searched): ProgressFindings {
+export function confirmProgressFindings(
+  progress: ProgressFindings,
+  searched: FinishedSearch,
+): ProgressFindings {
   if (progress.limitingBounds["farGap"] === undefined) return progress;
   const isReal = ({
     name,
@@ -122,7 +125,7 @@ const lapsMax = 8;
  * as different states counted as one ("farGap").
  */
 function traceOf(
-  { setup, cluster, explored }: Searched,
+  { setup, cluster, explored }: FinishedSearch,
   property: string,
   reason: string,
   shown: WitnessPath,
@@ -131,24 +134,27 @@ function traceOf(
     if ((explored.boundHits["farGap"] ?? 0) > 0) return null;
     throw new Error(`${property} of ${cluster.name}: ${why}`);
   };
-  const edgesOf = ({ edges, states }: Path): readonly PathEdge[] =>
+  const edgesOf = ({ edges, states }: GraphPath): readonly PathEdge[] =>
     edges.map((edge, at) => ({
       to: explored.stateAt(states[at + 1] ?? 0),
       marks: explored.graph?.marks[edge] ?? 0,
     }));
   // Whoever replays the trace sees whole states.
-  const whole: Setup = { ...setup, regime: overrideConfig(setup.regime, { abstraction: "none" }) };
+  const whole: ModelSetup = {
+    ...setup,
+    regime: overrideConfig(setup.regime, { abstraction: "none" }),
+  };
   const header = { ...whole, kind: shown.kind, property, reason };
-  const machine = machineOf(clusterOf(whole));
+  const machine = createStateMachine(createCluster(whole));
   if (shown.kind === "witness") {
-    const steps = walkGraph(cluster, edgesOf(shown.path));
+    const steps = concretizeGraphPath(cluster, edgesOf(shown.path));
     return steps === null ? unshown(noSteps) : recordTrace(header, machine, steps.flat());
   }
   const { stem, cycle } = shown.lasso;
   // Values that the graph does not keep may still change in the first laps: the lasso starts after them.
   for (let before = 0; before < lapsMax; before += 1) {
     const loopIterations = Array.from({ length: before + 2 }, () => edgesOf(cycle)).flat();
-    const steps = walkGraph(cluster, [...edgesOf(stem), ...loopIterations]);
+    const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);
     if (steps === null) return unshown(noSteps);
     const path = steps.flat();
     const start = steps.slice(0, steps.length - 2 * cycle.edges.length).flat().length;

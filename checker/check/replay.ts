@@ -1,35 +1,43 @@
 /** Replays traces in the model, and believes one only if it shows what it claims. */
 
-import { marks, senderOf } from "../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/environment.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { same } from "../../traces/schema/parse-json.ts";
-import { replay } from "../../traces/trace/record.ts";
-import type { MachineState, Replayed } from "../../traces/trace/record.ts";
-import { aboutEveryone } from "../analysis/progress.ts";
-import { canonicalOf, stateKey } from "../explore/successors.ts";
-import { hasUsableLeader, isDisturber } from "../properties/invariants.ts";
+import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { replaySteps } from "../../traces/trace/record.ts";
+import type { MachineState, StepReplayResult } from "../../traces/trace/record.ts";
+import { allMemberLivenessGoals } from "../analysis/progress.ts";
+import { canonicalize, stateKey } from "../explore/successors.ts";
+import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
-import { countedNouns, progressPropertyNamed } from "../properties/properties.ts";
-import type { LivenessName, ProgressProperty, WorstName } from "../properties/properties.ts";
-import { isUserProperty, observedWhole } from "../properties/user-property.ts";
-import { clusterIn, inNames, machineOf, stepsFrom, violationOf } from "./concretize.ts";
+import { metricUnitNames, findProgressProperty } from "../properties/properties.ts";
+import type { LivenessName, ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
+import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
+import {
+  createClusterForTrace,
+  substituteMemberNames,
+  createStateMachine,
+  listEnabledSteps,
+  checkStepViolation,
+} from "./concretize.ts";
 import { variantsAndMutants } from "./setup.ts";
 
 /**
  * Are a trace's rules those of its variant, does every step fit, and does it show what it claims? `property`:
  * what a counterexample violates; null: none of the known ones. A user's own that is not given is not judged.
  */
-export function replayed(trace: Trace, property: ClusterProperty | null): Replayed {
+export function verifyTrace(trace: Trace, property: ClusterProperty | null): StepReplayResult {
   const known = variantsAndMutants.find(({ name }) => name === trace.variant);
-  if (known !== undefined && !same(known.rules, trace.rules)) {
+  if (known !== undefined && !isJsonEqual(known.rules, trace.rules)) {
     const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
     return { ok: false, step: -1, why };
   }
-  const made = clusterIn(trace);
+  const made = createClusterForTrace(trace);
   const system =
-    property !== null && isUserProperty(property) ? observedWhole(made, trace.members) : made;
-  const found = replay(trace, machineOf(system));
+    property !== null && isUserProperty(property)
+      ? withFullStateObservation(made, trace.members)
+      : made;
+  const found = replaySteps(trace, createStateMachine(system));
   if (!found.ok || (property === null && trace.propertyFrom !== undefined)) return found;
   // A walk claims only to be an execution.
   if (trace.kind === "walk") return found;
@@ -47,10 +55,14 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
   }
   const { states } = found;
   const reasons = states.map((after, at) =>
-    violationOf(system, property, states[at - 1] ?? after, after),
+    checkStepViolation(system, property, states[at - 1] ?? after, after),
   );
   const first = reasons.findIndex((reason) => reason !== null);
-  const refused = (why: string): Replayed => ({ ok: false, step: Math.max(-1, first - 1), why });
+  const refused = (why: string): StepReplayResult => ({
+    ok: false,
+    step: Math.max(-1, first - 1),
+    why,
+  });
   if (first === -1) return refused(`every step replays, but none violates ${name}.`);
   const { violatedAt = trace.steps.length - 1 } = trace;
   if (first - 1 !== violatedAt) {
@@ -58,7 +70,7 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
       `every step replays, but ${name} is first violated by step ${first - 1}, not by step ${violatedAt}.`,
     );
   }
-  const reason = inNames(reasons[first] ?? "", trace.members);
+  const reason = substituteMemberNames(reasons[first] ?? "", trace.members);
   return reason === trace.reason
     ? found
     : refused(`its reason is not that of the model: ${reason}.`);
@@ -69,7 +81,7 @@ export function replayed(trace: Trace, property: ClusterProperty | null): Replay
 /** What a lasso or a witness claims and does not show, or null. */
 function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState[]): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
-  const property = progressPropertyNamed(name);
+  const property = findProgressProperty(name);
   if (property === null) return `"${name}" is no known property of progress`;
   const taken = marksAlong(trace, cluster, states);
   if (kind === "witness") {
@@ -99,7 +111,9 @@ const withoutCalm = (
 ): readonly number[] =>
   taken.map((own, at) => {
     const state = states[at] ?? cluster.initial[0];
-    return hasUsableLeader(state.parts) && !mayEnd(cluster, state) ? own & ~marks.time : own;
+    return hasLeaderWithQuorum(state.parts) && !mayEnd(cluster, state)
+      ? own & ~edgeLabelBits.time
+      : own;
   });
 
 /** The marks of each step (environment.ts). */
@@ -108,11 +122,12 @@ function marksAlong(
   cluster: Cluster,
   states: readonly MachineState[],
 ): readonly number[] {
-  const { hashOf } = machineOf(cluster);
+  const { hashOf } = createStateMachine(cluster);
   return steps.map(({ action, hash }, at) => {
-    const ways = stepsFrom(cluster, states[at] ?? cluster.initial[0]);
+    const ways = listEnabledSteps(cluster, states[at] ?? cluster.initial[0]);
     return (
-      ways.find(({ step }) => same(step.action, action) && hashOf(step.after) === hash)?.marks ?? 0
+      ways.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
+        ?.marks ?? 0
     );
   });
 }
@@ -124,14 +139,14 @@ const has =
 
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, at) => {
-    const isDeposition = (own & marks.deposition) !== 0 && senderOf(own) !== 0;
-    return isDeposition && isDisturber(states[at]?.parts ?? [], senderOf(own));
+    const isDeposition = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
+    return isDeposition && isDisruptiveServer(states[at]?.parts ?? [], decodeSenderLabel(own));
   }).length;
 
 /** Somebody is elected or deposed in the cycle, or nobody leads a quorum at some time. */
 const isRestless: Repeats = (cycle, states) =>
-  has(marks.election | marks.deposition)(cycle) ||
-  states.some(({ parts }) => !hasUsableLeader(parts));
+  has(edgeLabelBits.election | edgeLabelBits.deposition)(cycle) ||
+  states.some(({ parts }) => !hasLeaderWithQuorum(parts));
 
 const aboutStability: readonly ProgressProperty["finding"][] = [
   "TimeToStableLeader",
@@ -140,17 +155,17 @@ const aboutStability: readonly ProgressProperty["finding"][] = [
 ];
 
 /** Of a search for the end of a leadership. */
-const statesMax = 20_000;
+const maxStates = 20_000;
 
 /** May somebody be elected or deposed later, though nothing more fails? */
 function mayEnd(cluster: Cluster, from: MachineState): boolean {
   const found = new Set<string>();
-  const open = [canonicalOf(cluster, from)];
-  for (let at = 0; at < open.length && at < statesMax; at += 1) {
-    for (const { step, marks: taken } of stepsFrom(cluster, open[at] ?? from)) {
-      if ((taken & marks.fault) !== 0) continue;
-      if ((taken & (marks.election | marks.deposition)) !== 0) return true;
-      const next = canonicalOf(cluster, step.after);
+  const open = [canonicalize(cluster, from)];
+  for (let at = 0; at < open.length && at < maxStates; at += 1) {
+    for (const { step, marks: taken } of listEnabledSteps(cluster, open[at] ?? from)) {
+      if ((taken & edgeLabelBits.fault) !== 0) continue;
+      if ((taken & (edgeLabelBits.election | edgeLabelBits.deposition)) !== 0) return true;
+      const next = canonicalize(cluster, step.after);
       const key = stateKey(cluster, next);
       if (!found.has(key)) open.push(next);
       found.add(key);
@@ -164,15 +179,15 @@ type Repeats = (cycle: readonly number[], states: readonly MachineState[]) => bo
 const neverShared =
   (name: LivenessName): Repeats =>
   (_cycle, states) => {
-    const property = aboutEveryone.find((one) => one.name === name);
+    const property = allMemberLivenessGoals.find((one) => one.name === name);
     return states.every(({ parts }) => property?.isTrue(parts) === false);
   };
 
 /** Would a cycle, repeated for ever, refute this? */
 const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
-  ElectionRounds: has(marks.campaign),
-  Elections: has(marks.election),
-  StepDowns: has(marks.deposition),
+  ElectionRounds: has(edgeLabelBits.campaign),
+  Elections: has(edgeLabelBits.election),
+  StepDowns: has(edgeLabelBits.deposition),
   Disruptions: (cycle, states) => disruptions(cycle, states) > 0,
   TimeToStableLeader: isRestless,
   EventuallyStableLeader: isRestless,
@@ -184,23 +199,23 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
 
 /** How much of what is counted an execution has; null: this finding is no count. */
 function countIn(
-  finding: WorstName | LivenessName,
+  finding: WorstCaseMetric | LivenessName,
   taken: readonly number[],
   states: readonly MachineState[],
 ): number | null {
   const count = (mark: number, of = taken): number => of.filter((own) => (own & mark) !== 0).length;
   switch (finding) {
     case "ElectionRounds":
-      return count(marks.campaign);
+      return count(edgeLabelBits.campaign);
     case "Elections":
-      return count(marks.election);
+      return count(edgeLabelBits.election);
     case "StepDowns":
-      return count(marks.deposition);
+      return count(edgeLabelBits.deposition);
     case "Disruptions":
       return disruptions(taken, states);
     case "TimeToStableLeader": {
-      const last = taken.findLastIndex((own) => (own & marks.election) !== 0);
-      return count(marks.time, taken.slice(0, 1 + last));
+      const last = taken.findLastIndex((own) => (own & edgeLabelBits.election) !== 0);
+      return count(edgeLabelBits.time, taken.slice(0, 1 + last));
     }
     default:
       return null;
@@ -214,7 +229,7 @@ function unseenIn(
   count: number | null,
 ): string | null {
   if (count === null) return null;
-  const one = countedNouns[finding as WorstName];
+  const one = metricUnitNames[finding as WorstCaseMetric];
   const isSaid = new RegExp(`\\b${count} (${one}s?|${finding.toLowerCase()})(?!\\w)`).test(reason);
   return isSaid
     ? null

@@ -6,14 +6,14 @@ import { getHeapStatistics } from "node:v8";
 
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
 import { traceFileName, writeDocument } from "../../traces/schema/write.ts";
-import type { Limits, SearchProgress } from "../explore/explore.ts";
-import { valid } from "../usage-error.ts";
+import type { SearchLimits, SearchProgress } from "../explore/explore.ts";
+import { unwrap } from "../usage-error.ts";
 
-export interface SearchRun {
-  readonly limits: Limits;
+export interface SearchContext {
+  readonly limits: SearchLimits;
   /** When the time of its searches began (`nowMs`); absent: it begins with the next question. */
   readonly startMs?: number;
-  readonly progress: ProgressLine;
+  readonly progress: ProgressReporter;
   readonly nowMs: () => number;
   readonly isInterrupted: () => boolean;
   /** Called for each violation while the search goes on. */
@@ -34,10 +34,10 @@ function memory(): number {
   return granted > 0 ? Math.min(granted, totalmem()) : totalmem();
 }
 
-export const limitsOf = ({ maxStates, maxSeconds }: LimitOptions): Limits => ({
-  statesMax: maxStates ?? Infinity,
-  secondsMax: maxSeconds ?? Infinity,
-  bytesMax: memory() * memoryShare,
+export const resolveLimits = ({ maxStates, maxSeconds }: LimitOptions): SearchLimits => ({
+  maxStates: maxStates ?? Infinity,
+  maxSeconds: maxSeconds ?? Infinity,
+  maxBytes: memory() * memoryShare,
   isHeapFull,
 });
 
@@ -58,7 +58,7 @@ function isHeapFull(): boolean {
 /**
  * Progress on standard error: one line that changes on a terminal, otherwise a new line every few seconds.
  */
-export interface ProgressLine {
+export interface ProgressReporter {
   readonly show: (label: string, now: SearchProgress) => void;
   /** Shows a phase without numbers, such as an analysis. */
   readonly note: (text: string) => void;
@@ -69,36 +69,47 @@ export interface ProgressLine {
 }
 
 const nothing = (): void => undefined;
-export const silent: ProgressLine = { show: nothing, note: nothing, say: nothing, done: nothing };
+export const silentProgress: ProgressReporter = {
+  show: nothing,
+  note: nothing,
+  say: nothing,
+  done: nothing,
+};
 
 /** The run with its time begun, unless it has. */
-export const begun = (run: SearchRun): SearchRun => ({ startMs: run.nowMs(), ...run });
+export const startSearchClock = (run: SearchContext): SearchContext => ({
+  startMs: run.nowMs(),
+  ...run,
+});
 
 /** The limits of what begins now, if so many searches are to share the time that is left. */
-export function limitsLeft({ limits, startMs, nowMs }: SearchRun, count = 1): Limits {
+export function remainingLimits(
+  { limits, startMs, nowMs }: SearchContext,
+  count = 1,
+): SearchLimits {
   const elapsedMs = startMs === undefined ? 0 : nowMs() - startMs;
-  return { ...limits, secondsMax: Math.max(0, limits.secondsMax - elapsedMs / 1000) / count };
+  return { ...limits, maxSeconds: Math.max(0, limits.maxSeconds - elapsedMs / 1000) / count };
 }
 
 /** The run of the next of `count` searches, with its share of the time. */
-export const nextOf = (count: number, run: SearchRun): SearchRun => ({
+export const allocateTimeShare = (count: number, run: SearchContext): SearchContext => ({
   ...run,
   startMs: run.nowMs(),
-  limits: limitsLeft(run, count),
+  limits: remainingLimits(run, count),
 });
 
 /** Without progress or interrupts. */
-export const silentRun = (limits: Limits): SearchRun => ({
+export const createSilentContext = (limits: SearchLimits): SearchContext => ({
   limits,
-  progress: silent,
+  progress: silentProgress,
   nowMs: () => performance.now(),
   isInterrupted: () => false,
 });
 
 const msBetweenPlainLines = 5000;
 
-export function progressLine(isQuiet: boolean): ProgressLine {
-  if (isQuiet) return silent;
+export function createProgressReporter(isQuiet: boolean): ProgressReporter {
+  if (isQuiet) return silentProgress;
   const stream = process.stderr;
   let lastMs = performance.now();
   let isShown = false;
@@ -116,7 +127,7 @@ export function progressLine(isQuiet: boolean): ProgressLine {
     isShown = false;
   };
   return {
-    show: (label, now) => note(`${label}: ${progressText(now)}`),
+    show: (label, now) => note(`${label}: ${formatProgress(now)}`),
     note,
     say: (text) => {
       done();
@@ -126,7 +137,7 @@ export function progressLine(isQuiet: boolean): ProgressLine {
   };
 }
 
-export function progressText({
+export function formatProgress({
   states,
   statesPerSecond,
   depth,
@@ -147,11 +158,11 @@ const msOfOneInterrupt = 500;
  * Runs searches with progress on standard error. The first Ctrl-C aborts the signal: searches stop, and the
  * command prints what is known. The second one ends the process.
  */
-export async function watched<Result>(
+export async function runWithProgress<Result>(
   options: LimitOptions & { readonly quiet: boolean },
-  search: (run: SearchRun, signal: AbortSignal) => Promise<Result>,
+  search: (run: SearchContext, signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
-  const progress = progressLine(options.quiet);
+  const progress = createProgressReporter(options.quiet);
   const interrupt = new AbortController();
   const { signal } = interrupt;
   let firstMs = Infinity;
@@ -163,7 +174,11 @@ export async function watched<Result>(
   const names = ["SIGINT", "SIGTERM"] as const;
   for (const name of names) process.on(name, onSignal);
   try {
-    const run = { ...silentRun(limitsOf(options)), progress, isInterrupted: () => signal.aborted };
+    const run = {
+      ...createSilentContext(resolveLimits(options)),
+      progress,
+      isInterrupted: () => signal.aborted,
+    };
     return await search(run, signal);
   } finally {
     progress.done();
@@ -172,12 +187,12 @@ export async function watched<Result>(
 }
 
 /** Writes a trace and returns its file name; null: it was not written. */
-export type WriteTrace = (trace: Trace, verdict?: Verdict) => string | null;
+export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 
 /** `below`: a folder within `folder`, which also begins the returned names. */
-export const traceWriter =
-  (folder: string, below = ""): WriteTrace =>
+export const createTraceWriter =
+  (folder: string, below = ""): TraceWriter =>
   (trace) => {
-    valid(writeDocument(join(folder, below), traceFileName(trace), trace));
+    unwrap(writeDocument(join(folder, below), traceFileName(trace), trace));
     return join(below, traceFileName(trace));
   };

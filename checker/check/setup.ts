@@ -1,43 +1,55 @@
 /** What is explored: rules, start and regime, from names, files and options. */
 
-import { cluster } from "../../model/reductions/compose.ts";
+import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import {
-  leaseReads,
+  leaseReadsSuffix,
   mutants,
-  otherPrograms,
-  releaseNamed,
+  nonEtcdVariants,
+  findReleaseVariant,
   variants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
 import {
-  clusterBudgets,
-  lanRegime,
+  faultBudgetDescriptions,
+  defaultSearchConfig,
   overrideConfig,
-  readBudgets,
+  readBudgetDescriptions,
   regimeSays,
 } from "../../model/cluster/config.ts";
-import type { Budgets, ConfigOverrides, OperatorStep, Regime } from "../../model/cluster/config.ts";
+import type {
+  Budgets,
+  ConfigOverrides,
+  ReplacementStep,
+  SearchConfig,
+} from "../../model/cluster/config.ts";
 import {
-  identities,
+  defaultMemberIdentities,
   scenarioNames,
   scenarios,
-  settingsOf,
-  titleOf,
+  clusterSettingsOf,
+  scenarioTitle,
 } from "../../model/cluster/scenarios.ts";
-import type { Breakages, Link, Scenario } from "../../model/cluster/scenarios.ts";
+import type { FaultConfig, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
-import { same, unknownName } from "../../traces/schema/parse-json.ts";
-import { variantFor } from "../../traces/logs/ingest/versions.ts";
+import { isJsonEqual, formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
 import { UsageError } from "../usage-error.ts";
 import { currentVariantName } from "../../traces/schema/upgrade.ts";
-import { isJsonFile, linkIn, scenarioIn, scenarioOf, variantIn, variantOf } from "./user-files.ts";
+import {
+  isJsonFile,
+  parseLink,
+  readScenarioFile,
+  parseScenario,
+  readVariantFile,
+  parseVariant,
+} from "./user-files.ts";
 
-export interface Setup {
+export interface ModelSetup {
   readonly variant: Variant;
   readonly scenario: Scenario;
-  readonly regime: Regime;
+  readonly regime: SearchConfig;
 }
 
 /** Whatever is left out is as in the scenario and the regime. */
@@ -63,15 +75,18 @@ export interface SetupOptions {
   /** A target is stalled for so many ticks instead of cut off. */
   readonly pauseTicks?: number | undefined;
   /** The steps that replace a member, in order, in scenarios about that. */
-  readonly changes?: readonly OperatorStep[] | undefined;
+  readonly changes?: readonly ReplacementStep[] | undefined;
   /** The network and the clocks; `{ delay: "sync" }` is a network without delay. */
   readonly regime?: ConfigOverrides;
 }
 
-export const variantsAndMutants: readonly Variant[] = [...variants, ...otherPrograms, ...mutants];
+export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVariants, ...mutants];
 
 /** `given`: a variant's name, its file, the contents of one, or the variant itself. */
-export function setupOf(given: string | VariantFile | Variant, options: SetupOptions = {}): Setup {
+export function resolveSetup(
+  given: string | VariantFile | Variant,
+  options: SetupOptions = {},
+): ModelSetup {
   const variant = withPreVote(variantGiven(given), options.preVote);
   const scenario = scenarioGiven(options.scenario ?? ownScenario(variant) ?? "rejoin");
   const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
@@ -105,10 +120,10 @@ export function setupOf(given: string | VariantFile | Variant, options: SetupOpt
 function breakagesAsked(
   { broken, flapping, pauseTicks }: SetupOptions,
   members: number,
-): Breakages {
-  const names = identities(members).map(({ name }) => name);
+): FaultConfig {
+  const names = defaultMemberIdentities(members).map(({ name }) => name);
   const linksIn = (links: readonly string[], flag: string): readonly Link[] =>
-    links.map((link) => linkIn(link, names, flag));
+    links.map((link) => parseLink(link, names, flag));
   return {
     ...(broken && { broken: linksIn(broken, "--broken") }),
     ...(flapping && { flappingLinks: linksIn(flapping, "--flapping"), unlimitedFaults: true }),
@@ -116,24 +131,30 @@ function breakagesAsked(
   };
 }
 
-export const clusterOf = ({ variant, scenario, regime }: Setup): Cluster =>
-  cluster(variant.name, { ...variant.rules, ...settingsOf(scenario) }, scenario, regime);
+export const createCluster = ({ variant, scenario, regime }: ModelSetup): Cluster =>
+  createReducedCluster(
+    variant.name,
+    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    scenario,
+    regime,
+  );
 
 function variantGiven(given: string | VariantFile | Variant): Variant {
-  if (typeof given === "string") return variantNamed(given);
-  return "format" in given ? variantOf(given, "variant") : given;
+  if (typeof given === "string") return resolveVariant(given);
+  return "format" in given ? parseVariant(given, "variant") : given;
 }
 
 const scenarioGiven = (given: string | ScenarioFile): Scenario =>
-  typeof given === "string" ? scenarioNamed(given) : scenarioOf(given, "scenario");
+  typeof given === "string" ? scenarioNamed(given) : parseScenario(given, "scenario");
 
 /** A variant or mutant by its name, a version of etcd such as 3.5.9, or the variant in a JSON file. */
-export function variantNamed(name: string): Variant {
-  if (name.endsWith(leaseReads))
-    return withLeaseReads(variantNamed(name.slice(0, -leaseReads.length)));
-  const found = variantsAndMutants.find((variant) => variant.name === name) ?? releaseNamed(name);
+export function resolveVariant(name: string): Variant {
+  if (name.endsWith(leaseReadsSuffix))
+    return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
+  const found =
+    variantsAndMutants.find((variant) => variant.name === name) ?? findReleaseVariant(name);
   if (found !== null) return found;
-  if (isJsonFile(name)) return variantIn(name);
+  if (isJsonFile(name)) return readVariantFile(name);
   const current = currentVariantName(name);
   if (current !== name) {
     throw new UsageError(
@@ -141,10 +162,10 @@ export function variantNamed(name: string): Variant {
     );
   }
   const [, version = null] = /^(?:etcd-|v)?(3\.[1-6](?:\.\d+)?)$/.exec(name) ?? [];
-  const byVersion = variantFor(version, { preVote: null, tickAdvance: null });
+  const byVersion = variantNameForVersion(version, { preVote: null, tickAdvance: null });
   const ofVersion = variants.find((one) => one.name === byVersion);
   if (ofVersion !== undefined) return ofVersion;
-  const unknown = unknownName(
+  const unknown = formatUnknownName(
     "variant",
     name,
     variantsAndMutants.map((variant) => variant.name),
@@ -155,8 +176,8 @@ export function variantNamed(name: string): Variant {
 function scenarioNamed(name: string): Scenario {
   const found = scenarios.find((scenario) => scenario.name === name);
   if (found !== undefined) return found;
-  if (isJsonFile(name)) return scenarioIn(name);
-  const unknown = unknownName("scenario", name, scenarioNames);
+  if (isJsonFile(name)) return readScenarioFile(name);
+  const unknown = formatUnknownName("scenario", name, scenarioNames);
   throw new UsageError(`${unknown} List them: quorate list scenarios. Your own is a .json file.`);
 }
 
@@ -164,7 +185,7 @@ function scenarioNamed(name: string): Scenario {
 function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
-  const known = [...variants, ...otherPrograms].find((one) => same(one.rules, rules));
+  const known = [...variants, ...nonEtcdVariants].find((one) => isJsonEqual(one.rules, rules));
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
 
@@ -181,7 +202,7 @@ function refuseNumbers(
     throw new UsageError(why);
   };
   if (scenario.cluster !== undefined) {
-    const title = titleOf(scenario);
+    const title = scenarioTitle(scenario);
     for (const name of ["members", "term"] as const) {
       if (given[name] !== undefined)
         refuse(`--${name}: ${title} gives every member itself; change its "cluster".`);
@@ -219,9 +240,9 @@ function refuseNumbers(
 /** With absolute labels terms grow without end, so campaigns are bounded by default. */
 const campaignsOfAbsoluteLabels = 4;
 
-function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): Regime {
+function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): SearchConfig {
   const maxCampaigns = given.termNormalization === false ? campaignsOfAbsoluteLabels : null;
-  const regime = overrideConfig(lanRegime, { maxCampaigns, ...given });
+  const regime = overrideConfig(defaultSearchConfig, { maxCampaigns, ...given });
   const isTimeless = regime.network.delay === "async" && regime.network.skew === "async";
   return reads > 0 && isTimeless ? overrideConfig(regime, { timers: "free" }) : regime;
 }
@@ -231,12 +252,12 @@ export function setupForCheck(
   variant: string | VariantFile,
   properties: readonly string[],
   options: SetupOptions,
-): Setup {
+): ModelSetup {
   const { regime = {}, ...start } = withReadsFor(properties, options);
   // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
   const isOwnScenario =
     start.scenario === undefined && mutants.some(({ name }) => name === variant);
-  return setupOf(variant, {
+  return resolveSetup(variant, {
     ...start,
     regime: { ...regime, delay: regime.delay ?? (isOwnScenario ? 0 : "sync") },
   });
@@ -277,19 +298,22 @@ const startOptions = [
   "changes",
 ];
 const regimeOptions = Object.keys(regimeSays);
-const budgetOptions = [...Object.keys(clusterBudgets), ...Object.keys(readBudgets)];
+const budgetOptions = [
+  ...Object.keys(faultBudgetDescriptions),
+  ...Object.keys(readBudgetDescriptions),
+];
 
 /** The options with one of these names and a value. */
-export const picked = (options: object, names: readonly string[]): object =>
+export const pickDefined = (options: object, names: readonly string[]): object =>
   Object.fromEntries(
     Object.entries(options).filter(([name, value]) => names.includes(name) && value !== undefined),
   );
 
 /** The options of a setup, out of all options of a command. */
-export const flatIn = (options: FlatOptions): FlatOptions =>
-  picked(options, [...startOptions, "network", ...regimeOptions, ...budgetOptions]);
+export const pickSetupOptions = (options: FlatOptions): FlatOptions =>
+  pickDefined(options, [...startOptions, "network", ...regimeOptions, ...budgetOptions]);
 
-export function setupOptions(flat: FlatOptions): SetupOptions {
+export function toSetupOptions(flat: FlatOptions): SetupOptions {
   const { network, delay = network, skew, abstraction, ...options } = flat;
   if (network !== undefined && delay !== network) {
     throw new UsageError(
@@ -298,10 +322,10 @@ export function setupOptions(flat: FlatOptions): SetupOptions {
   }
   const isAsync = skew === "async" || (skew === undefined && delay === "async");
   return {
-    ...picked(options, startOptions),
-    budgets: picked(options, budgetOptions),
+    ...pickDefined(options, startOptions),
+    budgets: pickDefined(options, budgetOptions),
     regime: {
-      ...picked(options, regimeOptions),
+      ...pickDefined(options, regimeOptions),
       ...(delay !== undefined && { delay }),
       ...(abstraction === false && { abstraction: "none" }),
       ...(isAsync ? { skew: "async" } : skew === undefined ? {} : { skew }),
@@ -310,7 +334,9 @@ export function setupOptions(flat: FlatOptions): SetupOptions {
 }
 
 /** The regime in a few words: what messages may do, and what differs from the defaults. */
-export function regimeText({ network: { delay, order, loss, dup, skew } }: Regime): string {
+export function summarizeNetwork({
+  network: { delay, order, loss, dup, skew },
+}: SearchConfig): string {
   return [
     typeof delay === "number" ? `delay ${delay}` : delay,
     order,

@@ -4,50 +4,50 @@
  */
 
 import type { Action } from "../../model/cluster/environment.ts";
-import type { Machine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 /** Why a step violates a property, or null. */
-export type Judge = (before: MachineState, after: MachineState) => string | null;
+export type ViolationCheck = (before: MachineState, after: MachineState) => string | null;
 
-export interface Simulated {
+export interface RandomWalkResults {
   /** Walks that were started. */
   readonly walks: number;
   /** Steps of all walks together. */
   readonly steps: number;
   /** Per property: the first walk that violates it, up to that step; null: none does. */
-  readonly found: readonly (FoundViolation | null)[];
+  readonly found: readonly (ViolatingWalk | null)[];
   /** Why it stopped before all walks were done, or null. */
   readonly stopReason: "time" | "interrupted" | null;
 }
 
-export interface FoundViolation {
+export interface ViolatingWalk {
   /** Of this walk alone. */
   readonly seed: number;
   readonly path: readonly MachineStep[];
 }
 
-export interface Walks {
+export interface RandomWalkOptions {
   /** The seed of the first walk; each further walk adds 1. */
   readonly seed: number;
   readonly walks: number;
   /** The most steps of a walk. */
   readonly steps: number;
   /** Called after each step: the reason to stop now, or null. */
-  readonly stop: () => Simulated["stopReason"];
+  readonly stop: () => RandomWalkResults["stopReason"];
   /** Whether the violations found so far, by property, end the simulation. */
-  readonly isDone: (found: Simulated["found"]) => boolean;
+  readonly isDone: (found: RandomWalkResults["found"]) => boolean;
   readonly onWalk: (walks: number, steps: number) => void;
 }
 
 /** Each walk gets its own machine: a machine memoizes its steps, and would fill the memory. */
 export async function simulate(
-  machineOf: () => Machine,
-  violations: readonly Judge[],
-  { seed, walks, steps, stop, isDone, onWalk }: Walks,
-): Promise<Simulated> {
-  const found = new Array<FoundViolation | null>(violations.length).fill(null);
+  machineOf: () => StateMachine,
+  violations: readonly ViolationCheck[],
+  { seed, walks, steps, stop, isDone, onWalk }: RandomWalkOptions,
+): Promise<RandomWalkResults> {
+  const found = new Array<ViolatingWalk | null>(violations.length).fill(null);
   let [begun, taken] = [0, 0];
-  let stopReason: Simulated["stopReason"] = null;
+  let stopReason: RandomWalkResults["stopReason"] = null;
   while (begun < walks && stopReason === null && !isDone(found)) {
     const own = seed + begun;
     const machine = machineOf();
@@ -105,8 +105,8 @@ const factors = [0.05, 0.3, 1, 1, 3] as const;
  * machine and seed give the same walk. Each walk prefers other kinds of actions, so that all walks together
  * see more.
  */
-export function* randomWalk(machine: Machine, seed: number): Generator<MachineStep, void> {
-  const random = randomOf(seed);
+export function* randomWalk(machine: StateMachine, seed: number): Generator<MachineStep, void> {
+  const random = createSeededRandom(seed);
   const leanings = Object.fromEntries(
     Object.entries(weights).map(([kind, weight]) => [kind, weight * pick(factors, random)]),
   );
@@ -127,13 +127,13 @@ export function* randomWalk(machine: Machine, seed: number): Generator<MachineSt
   }
 }
 
-function pick<Item>(items: readonly Item[], random: Random): Item {
+function pick<Item>(items: readonly Item[], random: SeededRandom): Item {
   const item = items[random.below(items.length)];
   if (item === undefined) throw new Error("nothing to pick from");
   return item;
 }
 
-export interface Random {
+export interface SeededRandom {
   /** A whole number from 0, below this. */
   readonly below: (bound: number) => number;
 }
@@ -142,7 +142,7 @@ export interface Random {
  * The same numbers for the same seed, on every machine (mulberry32). Only the lower 32 bits of the seed
  * count.
  */
-export function randomOf(seed: number): Random {
+export function createSeededRandom(seed: number): SeededRandom {
   let state = seed >>> 0;
   const next = (): number => {
     state = (state + 0x6d2b79f5) >>> 0;
@@ -158,10 +158,10 @@ export function randomOf(seed: number): Random {
  * is replayed from the initial state, and ends with the first step that violates the property. No single
  * action can be left out of the result; nor can any two, unless there are too many pairs to try.
  */
-export function shrunk(
-  machine: Machine,
+export function shrink(
+  machine: StateMachine,
   path: readonly MachineStep[],
-  violation: Judge,
+  violation: ViolationCheck,
 ): readonly MachineStep[] {
   let best = path;
   /** Is the path without these actions still a violation, and shorter? */
@@ -198,9 +198,9 @@ const mostForPairs = 40;
  * original in its numbers, as terms shift when others are left out. null: nothing is violated.
  */
 function followed(
-  machine: Machine,
+  machine: StateMachine,
   actions: readonly Action[],
-  violation: Judge,
+  violation: ViolationCheck,
 ): readonly MachineStep[] | null {
   const taken: MachineStep[] = [];
   let state = machine.initial;

@@ -4,48 +4,56 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { mutants, otherPrograms, variants } from "../../model/cluster/variants.ts";
-import { identities, scenarios } from "../../model/cluster/scenarios.ts";
-import type { Link, Scenario, StartingMember } from "../../model/cluster/scenarios.ts";
+import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
+import { defaultMemberIdentities, scenarios } from "../../model/cluster/scenarios.ts";
+import type { Link, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import { nodeId } from "../../model/raft/node.ts";
-import type { OwnRules } from "../../model/raft/rules.ts";
-import type { MemberInFile, ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
-import { invalidCluster, readDocument, shown } from "../../traces/schema/read.ts";
-import { unknownName } from "../../traces/schema/parse-json.ts";
-import { reasonOf } from "../../traces/schema/write.ts";
-import { UsageError, valid } from "../usage-error.ts";
+import { asNodeId } from "../../model/raft/node.ts";
+import type { MemberRuleOverrides } from "../../model/raft/rules.ts";
+import type {
+  ScenarioFileMember,
+  ScenarioFile,
+  VariantFile,
+} from "../../traces/schema/documents.ts";
+import {
+  findInitialClusterError,
+  parseDocument,
+  formatValueForError,
+} from "../../traces/schema/read.ts";
+import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { describeSystemError } from "../../traces/schema/write.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import {
   allProperties,
   livenessGroup,
-  progressPropertyNamed,
-  propertyNamed,
+  findProgressProperty,
+  findInvariant,
   safetyProperties,
 } from "../properties/properties.ts";
-import { adapted } from "../properties/user-property.ts";
-import type { AdaptedProperty, UserProperty } from "../properties/user-property.ts";
+import { adaptUserProperty } from "../properties/user-property.ts";
+import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
 import { currentPropertyName } from "./renamed.ts";
-import type { AskedProperties } from "./plan.ts";
+import type { RequestedProperties } from "./plan.ts";
 
 /** Is this the name of a file? */
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
-export const variantIn = (path: string): Variant => madeVariant(readText(path), path);
-export const scenarioIn = (path: string): Scenario => madeScenario(readText(path), path);
+export const readVariantFile = (path: string): Variant => madeVariant(readTextFile(path), path);
+export const readScenarioFile = (path: string): Scenario => madeScenario(readTextFile(path), path);
 
 /** A program's object is checked like a file; `where` names it in errors. */
-export const variantOf = (file: VariantFile, where: string): Variant =>
+export const parseVariant = (file: VariantFile, where: string): Variant =>
   madeVariant(JSON.stringify(file), where);
-export const scenarioOf = (file: ScenarioFile, where: string): Scenario =>
+export const parseScenario = (file: ScenarioFile, where: string): Scenario =>
   madeScenario(JSON.stringify(file), where);
 
 /** A file as text, or a usage error that names it. */
-export function readText(path: string): string {
+export function readTextFile(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
-    const why = reasonOf(error);
+    const why = describeSystemError(error);
     throw new UsageError(
       `${path}: cannot be read (${why}). Give the path of a file that you may read.`,
     );
@@ -58,8 +66,8 @@ function madeVariant(text: string, where: string): Variant {
     description,
     extends: extended,
     rules,
-  } = valid(readDocument("quorate-variant", text), where);
-  const builtIn = [...variants, ...otherPrograms];
+  } = unwrap(parseDocument("quorate-variant", text), where);
+  const builtIn = [...variants, ...nonEtcdVariants];
   const known = named(extended, builtIn, "variant", where);
   refuseTaken(name, [...builtIn, ...mutants], "variant", where);
   return {
@@ -71,11 +79,11 @@ function madeVariant(text: string, where: string): Variant {
 }
 
 function madeScenario(text: string, where: string): Scenario {
-  const file = valid(readDocument("quorate-scenario", text), where);
+  const file = unwrap(parseDocument("quorate-scenario", text), where);
   const base = named(file.extends, scenarios, "scenario", where);
   refuseTaken(file.name, scenarios, "scenario", where);
   const size = file.members ?? file.cluster?.length ?? base.members;
-  const names = identities(size).map(({ name }) => name);
+  const names = defaultMemberIdentities(size).map(({ name }) => name);
   const cluster = file.cluster === undefined ? null : clusterOf(file.cluster, names, where);
   if (cluster !== null && file.term !== undefined) {
     throw new UsageError(
@@ -105,7 +113,7 @@ function madeScenario(text: string, where: string): Scenario {
     ...(cluster === null ? {} : { cluster }),
     ...(file.changes && { steps: file.changes }),
     ...(file.voters && {
-      voters: file.voters.map((name) => nodeId(numberOf(name, names, `${where}: voters`))),
+      voters: file.voters.map((name) => asNodeId(numberOf(name, names, `${where}: voters`))),
     }),
   };
 }
@@ -116,15 +124,15 @@ function breakagesOf(
   where: string,
 ): Partial<Scenario> {
   const own = Object.entries(memberOverrides ?? {}).map(
-    ([name, rules]): readonly [number, OwnRules] => [
+    ([name, rules]): readonly [number, MemberRuleOverrides] => [
       numberOf(name, names, `${where}: memberOverrides`),
       rules,
     ],
   );
   return {
-    ...(broken && { broken: broken.map((text) => linkIn(text, names, `${where}: broken`)) }),
+    ...(broken && { broken: broken.map((text) => parseLink(text, names, `${where}: broken`)) }),
     ...(flappingLinks && {
-      flappingLinks: flappingLinks.map((text) => linkIn(text, names, `${where}: flappingLinks`)),
+      flappingLinks: flappingLinks.map((text) => parseLink(text, names, `${where}: flappingLinks`)),
     }),
     ...(pauseTicks !== undefined && { pauseTicks }),
     ...(unlimitedFaults && { unlimitedFaults }),
@@ -133,7 +141,7 @@ function breakagesOf(
 }
 
 /** `a--b` is broken both ways, `a->b` only from a to b; members by name or number. */
-export function linkIn(text: string, names: readonly string[], where: string): Link {
+export function parseLink(text: string, names: readonly string[], where: string): Link {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
@@ -148,15 +156,15 @@ export function linkIn(text: string, names: readonly string[], where: string): L
   );
   if (one === other)
     throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
-  return { from: nodeId(one ?? 0), to: nodeId(other ?? 0), oneWay: arrow === "->" };
+  return { from: asNodeId(one ?? 0), to: asNodeId(other ?? 0), oneWay: arrow === "->" };
 }
 
 /** In the order of the members' numbers, with every field filled in. */
 function clusterOf(
-  given: readonly MemberInFile[],
+  given: readonly ScenarioFileMember[],
   names: readonly string[],
   where: string,
-): readonly StartingMember[] {
+): readonly InitialMemberSpec[] {
   given.forEach(({ name }, at) => numberOf(name, names, `${where}: cluster[${at}].name`));
   const leaders = given.filter(({ role }) => role === "leader");
   const cluster = given
@@ -172,7 +180,7 @@ function clusterOf(
         vote,
         lead,
         compacted,
-      }): StartingMember => {
+      }): InitialMemberSpec => {
         const number = (
           member: string | null | undefined,
           otherwise: string | undefined,
@@ -199,7 +207,7 @@ function clusterOf(
         };
       },
     );
-  const invalid = invalidCluster(
+  const invalid = findInitialClusterError(
     cluster,
     names.map((name) => ({ name })),
     "cluster",
@@ -227,7 +235,7 @@ function named<Item extends { readonly name: string }>(
   const found = items.find((item) => item.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
-    `${where}: extends: ${unknownName(
+    `${where}: extends: ${formatUnknownName(
       noun,
       name,
       items.map((item) => item.name),
@@ -251,11 +259,11 @@ function refuseTaken(
 /* Properties. */
 
 /** `given`: names, files, or "safety" for all of safety, which is the default. */
-export async function propertiesAsked(given: readonly string[]): Promise<AskedProperties> {
+export async function loadProperties(given: readonly string[]): Promise<RequestedProperties> {
   const files = given.filter(isModule);
   const found = await Promise.all(
     files.map(async (path) =>
-      (await propertiesIn(path)).map((property) => adapted(property, path)),
+      (await importUserProperties(path)).map((property) => adaptUserProperty(property, path)),
     ),
   );
   const users = found.flat();
@@ -267,28 +275,28 @@ export async function propertiesAsked(given: readonly string[]): Promise<AskedPr
       `${twice.from}: name: "${twice.name}" is given twice; give each property its own.`,
     );
   }
-  return propertiesNamed(
+  return resolveProperties(
     given.length === 0 ? ["safety"] : given.filter((name) => !isModule(name)),
     users,
   );
 }
 
-export function propertiesNamed(
+export function resolveProperties(
   given: readonly string[],
-  users: readonly AdaptedProperty[] = [],
-): AskedProperties {
+  users: readonly AdaptedUserProperty[] = [],
+): RequestedProperties {
   const names = [
     ...new Set(given.flatMap((name) => (name === "liveness" ? livenessGroup : [name]))),
   ];
   const unknown = names.find(
     (name) =>
-      name !== "safety" && propertyNamed(name) === null && progressPropertyNamed(name) === null,
+      name !== "safety" && findInvariant(name) === null && findProgressProperty(name) === null,
   );
   if (unknown !== undefined) {
     const current = currentPropertyName(unknown);
     if (current !== unknown)
       throw new UsageError(`property "${unknown}" was renamed: use "${current}"`);
-    const text = unknownName("property", unknown, [
+    const text = formatUnknownName("property", unknown, [
       "safety",
       "liveness",
       ...allProperties.map((one) => one.name),
@@ -298,11 +306,11 @@ export function propertiesNamed(
     );
   }
   const builtIn = names.flatMap((name): readonly (ClusterProperty | null)[] =>
-    name === "safety" ? safetyProperties : [propertyNamed(name)],
+    name === "safety" ? safetyProperties : [findInvariant(name)],
   );
   return {
     properties: [...builtIn.filter((property) => property !== null), ...users],
-    progress: names.map(progressPropertyNamed).filter((property) => property !== null),
+    progress: names.map(findProgressProperty).filter((property) => property !== null),
   };
 }
 
@@ -313,7 +321,7 @@ const isModule = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
  * What the file exports as `property` (one) or `properties` (a list). TypeScript is read where Node reads
  * it; its types are not checked.
  */
-export async function propertiesIn(path: string): Promise<readonly UserProperty[]> {
+export async function importUserProperties(path: string): Promise<readonly UserProperty[]> {
   const exported = await imported(path);
   // Node gives what a CommonJS file exports as `default`.
   const { property, properties }: typeof exported = {
@@ -321,7 +329,7 @@ export async function propertiesIn(path: string): Promise<readonly UserProperty[
     ...exported,
   };
   const found = [property, properties].flat().filter((value) => value !== undefined);
-  if (found.length > 0) return found.map((value) => checkedProperty(value, path));
+  if (found.length > 0) return found.map((value) => validateUserProperty(value, path));
   throw new UsageError(
     `${path}: exports no property. Export one: export const property = { name, description, checkState }`,
   );
@@ -349,7 +357,7 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
 }
 
 /** The value as a property, or a usage error that begins with `where`. */
-export function checkedProperty(value: unknown, where: string): UserProperty {
+export function validateUserProperty(value: unknown, where: string): UserProperty {
   const wrong =
     typeof value === "object" && value !== null
       ? wrongIn(value)
@@ -364,7 +372,7 @@ function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): s
   if (unknown !== undefined)
     return `${unknown}: is not one of name, description, checkState, checkTransition, relevant`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
-    return `name: is ${shown(name)}, not letters, digits and inner spaces, 100 at most`;
+    return `name: is ${formatValueForError(name)}, not letters, digits and inner spaces, 100 at most`;
   }
   if (typeof description !== "string") return `${name}: description: is no sentence`;
   const functions = [checkState, checkTransition, relevant].filter((one) => one !== undefined);
@@ -376,7 +384,7 @@ function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): s
   const isTaken =
     name === "safety" ||
     name === "liveness" ||
-    (propertyNamed(name) ?? progressPropertyNamed(name)) !== null;
+    (findInvariant(name) ?? findProgressProperty(name)) !== null;
   return isTaken || allProperties.some((one) => one.name === name)
     ? `name: "${name}" is a property of quorate's own`
     : null;

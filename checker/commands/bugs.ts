@@ -3,24 +3,29 @@
 import { join } from "node:path";
 
 import type { Variant } from "../../model/cluster/variants.ts";
-import type { Exploration, Report, Result, Trace } from "../../traces/schema/documents.ts";
-import { unknownName } from "../../traces/schema/parse-json.ts";
-import { traceFileName, writeDocument, writeWhole } from "../../traces/schema/write.ts";
-import type { ExhibitOnPage } from "../../traces/viewer/page.tsx";
-import type { Frame } from "../../traces/viewer/page-data.ts";
+import type {
+  SearchStatistics,
+  CheckReport,
+  PropertyResult,
+  Trace,
+} from "../../traces/schema/documents.ts";
+import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { traceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
+import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
+import type { PageFrame } from "../../traces/viewer/page-data.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
-import { exhibits } from "../known-bugs/catalog.ts";
-import type { Exhibit } from "../known-bugs/catalog.ts";
-import { evaluateAll } from "../check/evaluate.ts";
-import { propertiesNamed } from "../check/user-files.ts";
-import { watched } from "../check/search-context.ts";
-import type { SearchRun } from "../check/search-context.ts";
-import { setupOf, variantNamed } from "../check/setup.ts";
-import type { Setup } from "../check/setup.ts";
-import { terminalTable } from "../report/table.ts";
-import { UsageError, commandHint, valid } from "../usage-error.ts";
+import { knownBugs } from "../known-bugs/catalog.ts";
+import type { KnownBug } from "../known-bugs/catalog.ts";
+import { evaluateProperties } from "../check/evaluate.ts";
+import { resolveProperties } from "../check/user-files.ts";
+import { runWithProgress } from "../check/search-context.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import { resolveSetup, resolveVariant } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import { formatTerminalTable } from "../report/table.ts";
+import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
 
-export interface MuseumOptions {
+export interface BugsOptions {
   /** Rules to hold against every exhibit, by name or as a file. */
   readonly variant?: string;
   readonly out?: string;
@@ -29,35 +34,35 @@ export interface MuseumOptions {
 }
 
 /** One exhibit under one set of rules. */
-export interface ShownExhibit {
-  readonly exhibit: Exhibit;
-  readonly result: Result;
+export interface KnownBugResult {
+  readonly exhibit: KnownBug;
+  readonly result: PropertyResult;
   /** The worst case of ticks until there is a stable leader; null: not asked, or none. */
   readonly ticks: number | null;
   /** The best trace for the result: a cycle if there is one, or a fix's longest way to a stable leader. */
   readonly trace: Trace | null;
-  readonly explorations: readonly Exploration[];
+  readonly explorations: readonly SearchStatistics[];
 }
 
-const secondsMax = 120;
+const maxSeconds = 120;
 
 /**
  * 0: every bug is shown and every fix proved, or the variant has none of the bugs; 1: not so; 3: a search
  * was cut.
  */
-export async function museum(
+export async function runBugsCommand(
   name: string | undefined,
-  { variant, out: folder, format, quiet }: MuseumOptions,
+  { variant, out: folder, format, quiet }: BugsOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const asked = name === undefined ? exhibits : [exhibitNamed(name)];
-  const own = variant === undefined ? null : variantNamed(variant);
-  const found: ShownExhibit[] = [];
-  const missing: Exhibit[] = [];
-  await watched({ quiet, maxSeconds: secondsMax }, async (run) => {
+  const asked = name === undefined ? knownBugs : [exhibitNamed(name)];
+  const own = variant === undefined ? null : resolveVariant(variant);
+  const found: KnownBugResult[] = [];
+  const missing: KnownBug[] = [];
+  await runWithProgress({ quiet, maxSeconds }, async (run) => {
     for (const exhibit of asked) {
-      for (const rules of own === null ? variantsOf(exhibit) : [own]) {
-        if (!run.isInterrupted()) found.push(await show(exhibit, rules, run));
+      for (const rules of own === null ? buildBuggyAndFixedVariants(exhibit) : [own]) {
+        if (!run.isInterrupted()) found.push(await checkKnownBug(exhibit, rules, run));
         else if (!missing.includes(exhibit)) missing.push(exhibit);
       }
     }
@@ -68,23 +73,23 @@ export async function museum(
   return missing.length > 0 ? 3 : exitCodeOf(written, own !== null);
 }
 
-function exhibitNamed(name: string): Exhibit {
-  const found = exhibits.find((exhibit) => exhibit.name === name);
+function exhibitNamed(name: string): KnownBug {
+  const found = knownBugs.find((exhibit) => exhibit.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
-    unknownName(
+    formatUnknownName(
       "known bug",
       name,
-      exhibits.map((exhibit) => exhibit.name),
+      knownBugs.map((exhibit) => exhibit.name),
     ),
   );
 }
 
-const curedName = ({ name }: Exhibit): string => `${name}+fix`;
+const curedName = ({ name }: KnownBug): string => `${name}+fix`;
 
 /** The rules with the bug, then those with the fix, if there is one. */
-export function variantsOf(exhibit: Exhibit): readonly Variant[] {
-  const rules = { ...variantNamed(exhibit.extends).rules, ...exhibit.rules };
+export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly Variant[] {
+  const rules = { ...resolveVariant(exhibit.extends).rules, ...exhibit.rules };
   const withBug = {
     name: exhibit.name,
     description: exhibit.description,
@@ -101,7 +106,7 @@ export function variantsOf(exhibit: Exhibit): readonly Variant[] {
   }));
 }
 
-function setupFor({ name, description, start, regime }: Exhibit, variant: Variant): Setup {
+function setupFor({ name, description, start, regime }: KnownBug, variant: Variant): ModelSetup {
   const header = {
     format: "quorate-scenario",
     version: 2,
@@ -109,7 +114,7 @@ function setupFor({ name, description, start, regime }: Exhibit, variant: Varian
     description,
     extends: "rejoin",
   } as const;
-  return setupOf(variant, {
+  return resolveSetup(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
     regime: { delay: "sync", ...regime },
@@ -117,13 +122,13 @@ function setupFor({ name, description, start, regime }: Exhibit, variant: Varian
 }
 
 /** Also asks for a cycle, which shows best that nothing can help, and for the time that a fix takes. */
-export async function show(
-  exhibit: Exhibit,
+export async function checkKnownBug(
+  exhibit: KnownBug,
   variant: Variant,
-  run: SearchRun,
-): Promise<ShownExhibit> {
+  run: SearchContext,
+): Promise<KnownBugResult> {
   const { property } = exhibit;
-  const { progress } = propertiesNamed([property]);
+  const { progress } = resolveProperties([property]);
   const also =
     progress.length === 0
       ? []
@@ -133,8 +138,13 @@ export async function show(
     traces.set(trace.property, trace);
     return null;
   };
-  const asked = propertiesNamed([property, ...also]);
-  const { results, explorations } = await evaluateAll(setupFor(exhibit, variant), asked, run, keep);
+  const asked = resolveProperties([property, ...also]);
+  const { results, explorations } = await evaluateProperties(
+    setupFor(exhibit, variant),
+    asked,
+    run,
+    keep,
+  );
   const by = (name: string) => results.find((result) => result.property === name);
   const result = by(property);
   if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);
@@ -152,31 +162,31 @@ export async function show(
 }
 
 /** null: there is nothing to step through. */
-const pageOf = (one: ShownExhibit): string | null =>
+const pageOf = (one: KnownBugResult): string | null =>
   one.trace === null || one.result.verdict === "unknown"
     ? null
     : `${isCure(one) ? curedName(one.exhibit) : one.exhibit.name}.html`;
 
 /** Writes each trace, as a file and as a page, and a first page with links to all. */
 async function writeAll(
-  shown: readonly ShownExhibit[],
-  missing: readonly Exhibit[],
+  shown: readonly KnownBugResult[],
+  missing: readonly KnownBug[],
   folder: string,
   own: Variant | null,
-): Promise<readonly ShownExhibit[]> {
-  const { museumPage, tracePage } = await import("../../traces/viewer/page.tsx");
+): Promise<readonly KnownBugResult[]> {
+  const { renderKnownBugsPage, renderTracePage } = await import("../../traces/viewer/page.tsx");
   const pairs = pairsOf(shown);
   for (const pair of pairs) {
     for (const one of [pair.bug, pair.fix]) {
       const page = one === null ? null : pageOf(one);
       if (one === null || one.trace === null || page === null) continue;
-      valid(writeDocument(folder, traceFileName(one.trace), one.trace));
-      valid(writeWhole(folder, page, await tracePage(one.trace, frameOf(one, pair))));
+      unwrap(writeDocument(folder, traceFileName(one.trace), one.trace));
+      unwrap(writeFileAtomic(folder, page, await renderTracePage(one.trace, frameOf(one, pair))));
     }
   }
   const titles = missing.map(({ title }) => title);
   const museum = { exhibits: pairs.map((pair) => onPage(pair, own)), missing: titles };
-  valid(writeWhole(folder, "index.html", await museumPage(museum)));
+  unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(museum)));
   return shown.map((one) =>
     one.trace !== null && one.result.verdict === "violated"
       ? { ...one, result: { ...one.result, trace: traceFileName(one.trace) } }
@@ -185,7 +195,7 @@ async function writeAll(
 }
 
 /** The story above a trace, the way back, and the way to the other trace of the exhibit. */
-function frameOf(one: ShownExhibit, { bug, fix }: Pair): Frame {
+function frameOf(one: KnownBugResult, { bug, fix }: Pair): PageFrame {
   const { name, title, description, fixDescription } = one.exhibit;
   const back = { text: "← All known bugs", href: `index.html#${name}` };
   if (one === fix) {
@@ -197,7 +207,7 @@ function frameOf(one: ShownExhibit, { bug, fix }: Pair): Frame {
   return { title, says: description, links: [back, { text: "The fix", href: toCure }] };
 }
 
-function onPage({ bug, fix }: Pair, own: Variant | null): ExhibitOnPage {
+function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
   const { name, title, description, source, fixDescription } = bug.exhibit;
   return {
     name,
@@ -214,20 +224,20 @@ function onPage({ bug, fix }: Pair, own: Variant | null): ExhibitOnPage {
   };
 }
 
-const reportOf = (shown: readonly ShownExhibit[]): Report => ({
+const reportOf = (shown: readonly KnownBugResult[]): CheckReport => ({
   format: "quorate-report",
   version: 2,
   results: shown.map(({ result }) => result),
   explorations: shown.flatMap(({ explorations }) => explorations),
 });
 
-const isCure = ({ exhibit, result }: ShownExhibit): boolean =>
+const isCure = ({ exhibit, result }: KnownBugResult): boolean =>
   result.variant === curedName(exhibit);
 
 /** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
-function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
+function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
   if (shown.some(({ result }) => result.verdict === "unknown")) return 3;
-  const isAsWanted = (one: ShownExhibit): boolean =>
+  const isAsWanted = (one: KnownBugResult): boolean =>
     isOwn
       ? one.result.verdict === "holds" || one.exhibit.fix === null
       : one.result.verdict === (isCure(one) ? "holds" : "violated");
@@ -235,13 +245,13 @@ function exitCodeOf(shown: readonly ShownExhibit[], isOwn: boolean): number {
 }
 
 interface TextOptions {
-  readonly missing: readonly Exhibit[];
+  readonly missing: readonly KnownBug[];
   readonly isWhole: boolean;
   readonly folder: string | undefined;
 }
 
 function textOf(
-  shown: readonly ShownExhibit[],
+  shown: readonly KnownBugResult[],
   own: Variant | null,
   { missing, isWhole, folder }: TextOptions,
 ): string {
@@ -251,14 +261,14 @@ function textOf(
     folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
   const more = isWhole
     ? []
-    : ["", `One of them, with its trace and source: ${commandHint("bugs NAME")}`];
+    : ["", `One of them, with its trace and source: ${formatCommandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
   const stopped =
     missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
-function labelOf(exhibit: Exhibit): readonly string[] {
+function labelOf(exhibit: KnownBug): readonly string[] {
   const { title, description, source, fixDescription } = exhibit;
   const rules = { ...exhibit.rules, ...exhibit.bug };
   const changed =
@@ -273,11 +283,11 @@ function labelOf(exhibit: Exhibit): readonly string[] {
 }
 
 interface Pair {
-  readonly bug: ShownExhibit;
-  readonly fix: ShownExhibit | null;
+  readonly bug: KnownBugResult;
+  readonly fix: KnownBugResult | null;
 }
 
-const pairsOf = (shown: readonly ShownExhibit[]): readonly Pair[] =>
+const pairsOf = (shown: readonly KnownBugResult[]): readonly Pair[] =>
   shown
     .filter((one) => !isCure(one))
     .map((bug) => ({
@@ -285,21 +295,21 @@ const pairsOf = (shown: readonly ShownExhibit[]): readonly Pair[] =>
       fix: shown.find((one) => one.exhibit === bug.exhibit && isCure(one)) ?? null,
     }));
 
-function sideBySide(shown: readonly ShownExhibit[]): readonly string[] {
+function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
   const rows = pairsOf(shown).map(({ bug, fix }) => [
     bug.exhibit.name,
     inWords(bug),
     fix !== null ? inWords(fix) : bug.exhibit.fix === null ? "Raft has no fix" : "not looked at",
   ]);
-  return [terminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
+  return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
 
 /** The exhibits in which a user's own rules fail, for whatever reason, with the cures; the others by name. */
-function comparedWith(shown: readonly ShownExhibit[], { name }: Variant): readonly string[] {
-  const by = (verdict: Result["verdict"]): readonly ShownExhibit[] =>
+function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): readonly string[] {
+  const by = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
     shown.filter(({ result }) => result.verdict === verdict);
   const shared = by("violated");
-  const named = (says: string, ones: readonly ShownExhibit[]): readonly string[] =>
+  const named = (says: string, ones: readonly KnownBugResult[]): readonly string[] =>
     ones.length === 0
       ? []
       : ["", ...wrapped(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", "")];
@@ -316,7 +326,7 @@ function comparedWith(shown: readonly ShownExhibit[], { name }: Variant): readon
 }
 
 /** In a few words. */
-function inWords({ result, ticks }: ShownExhibit): string {
+function inWords({ result, ticks }: KnownBugResult): string {
   const { verdict, property, worst, depth } = result;
   if (verdict === "unknown") return "stopped early: not all states were searched";
   if (verdict === "violated") {

@@ -1,14 +1,14 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
-import type { Report, Result, Trace } from "../../traces/schema/documents.ts";
-import { evaluateAll } from "../check/evaluate.ts";
-import { propertiesAsked } from "../check/user-files.ts";
-import { begun, nextOf, watched } from "../check/search-context.ts";
-import type { LimitOptions, SearchRun, WriteTrace } from "../check/search-context.ts";
-import { refuseReductions } from "../check/plan.ts";
-import type { AskedProperties } from "../check/plan.ts";
-import { setupForCheck, setupOptions } from "../check/setup.ts";
-import type { FlatOptions, Setup } from "../check/setup.ts";
+import type { CheckReport, PropertyResult, Trace } from "../../traces/schema/documents.ts";
+import { evaluateProperties } from "../check/evaluate.ts";
+import { loadProperties } from "../check/user-files.ts";
+import { startSearchClock, allocateTimeShare, runWithProgress } from "../check/search-context.ts";
+import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
+import { rejectUnsoundReductions } from "../check/plan.ts";
+import type { RequestedProperties } from "../check/plan.ts";
+import { setupForCheck, toSetupOptions } from "../check/setup.ts";
+import type { FlatOptions, ModelSetup } from "../check/setup.ts";
 import { defaultProperties } from "../properties/properties.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import { formatCheckReport } from "../report/check.ts";
@@ -18,7 +18,7 @@ import { formatGithub } from "../report/github.ts";
 import { formatJunit } from "../report/junit.ts";
 import { TraceFiles } from "../report/trace-files.ts";
 
-export interface CheckOptions extends FlatOptions, LimitOptions {
+export interface CheckCommandOptions extends FlatOptions, LimitOptions {
   readonly property: readonly string[];
   readonly expect: readonly string[];
   /** The directory for traces; false saves none. */
@@ -29,9 +29,9 @@ export interface CheckOptions extends FlatOptions, LimitOptions {
   readonly quiet: boolean;
 }
 
-export async function check(
+export async function runCheckCommand(
   names: readonly string[],
-  options: CheckOptions,
+  options: CheckCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const questions = await Promise.all(names.map((name) => questionOf(name, options)));
@@ -43,13 +43,13 @@ export async function check(
   const files = new TraceFiles(options.out);
   const startMs = performance.now();
   const sections: CheckSection[] = [];
-  await watched(options, async (given) => {
-    const all = begun(given);
+  await runWithProgress(options, async (given) => {
+    const all = startSearchClock(given);
     for (const [i, question] of questions.entries()) {
       const section = await checkVariant(
         question,
         options,
-        nextOf(questions.length - i, all),
+        allocateTimeShare(questions.length - i, all),
         files,
       );
       sections.push({ ...section, results: applyExpectations(section.results, expectations) });
@@ -70,19 +70,19 @@ export async function check(
 
 /** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
 async function checkVariant(
-  { name, setup, asked }: Question,
-  options: CheckOptions,
-  run: SearchRun,
+  { name, setup, asked }: CheckRequest,
+  options: CheckCommandOptions,
+  run: SearchContext,
   files: TraceFiles,
 ): Promise<CheckSection> {
   const counterexamples: Trace[] = [];
-  const save: WriteTrace = (trace, verdict) => {
+  const save: TraceWriter = (trace, verdict) => {
     if (verdict === "violated") counterexamples.push(trace);
     return verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
   };
   const onViolation = violationReporter(name, asked, run);
-  const found = await evaluateAll(setup, asked, { ...run, onViolation }, save);
-  const results: Result[] = [];
+  const found = await evaluateProperties(setup, asked, { ...run, onViolation }, save);
+  const results: PropertyResult[] = [];
   for (const result of found.results) {
     const trace = counterexamples.find(({ property }) => property === result.property);
     const html = trace === undefined ? null : await files.saveHtml(trace);
@@ -101,7 +101,7 @@ function buildReport(
   sections: readonly CheckSection[],
   directory: string | null,
   elapsedMs: number,
-): Report {
+): CheckReport {
   const explorations = sections.flatMap((section) => section.explorations);
   const states = explorations.reduce((sum, exploration) => sum + exploration.states, 0);
   return {
@@ -115,26 +115,26 @@ function buildReport(
   };
 }
 
-interface Question {
+interface CheckRequest {
   readonly name: string;
-  readonly setup: Setup;
-  readonly asked: AskedProperties;
+  readonly setup: ModelSetup;
+  readonly asked: RequestedProperties;
 }
 
-async function questionOf(name: string, options: CheckOptions): Promise<Question> {
-  const given = setupOptions(options);
+async function questionOf(name: string, options: CheckCommandOptions): Promise<CheckRequest> {
+  const given = toSetupOptions(options);
   const setup = setupForCheck(name, options.property, given);
-  const asked = await propertiesAsked(propertiesFor(setup, options.property));
-  refuseReductions(asked, setup.regime, given.regime ?? {});
+  const asked = await loadProperties(propertiesFor(setup, options.property));
+  rejectUnsoundReductions(asked, setup.regime, given.regime ?? {});
   return { name, setup, asked };
 }
 
 /** Announces a violation while the search for the other properties continues. */
 function violationReporter(
   name: string,
-  { properties }: AskedProperties,
-  { progress }: SearchRun,
-): NonNullable<SearchRun["onViolation"]> {
+  { properties }: RequestedProperties,
+  { progress }: SearchContext,
+): NonNullable<SearchContext["onViolation"]> {
   return (property) => {
     if (properties.length > 1)
       progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
@@ -143,7 +143,7 @@ function violationReporter(
 
 /** A mutant is checked for the property that catches it, unless others are given. */
 function propertiesFor(
-  { variant, regime }: Setup,
+  { variant, regime }: ModelSetup,
   properties: readonly string[],
 ): readonly string[] {
   if (properties.length > 0) return properties;

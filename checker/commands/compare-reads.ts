@@ -1,17 +1,21 @@
 /** `quorate compare --property LinearizableReads`: which way to read is safe in which network? */
 
-import { leaseReads, withLeaseReads } from "../../model/cluster/variants.ts";
+import { leaseReadsSuffix, withLeaseReads } from "../../model/cluster/variants.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import type { Exploration, Report, Result } from "../../traces/schema/documents.ts";
-import { evaluateAll } from "../check/evaluate.ts";
-import { begun, traceWriter, watched } from "../check/search-context.ts";
+import type {
+  SearchStatistics,
+  CheckReport,
+  PropertyResult,
+} from "../../traces/schema/documents.ts";
+import { evaluateProperties } from "../check/evaluate.ts";
+import { startSearchClock, createTraceWriter, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
-import { flatIn, setupOf, setupOptions, variantNamed } from "../check/setup.ts";
+import { pickSetupOptions, resolveSetup, toSetupOptions, resolveVariant } from "../check/setup.ts";
 import type { FlatOptions } from "../check/setup.ts";
-import { propertiesNamed } from "../check/user-files.ts";
+import { resolveProperties } from "../check/user-files.ts";
 import { UsageError } from "../usage-error.ts";
-import { fitted, markdownTable, terminalTable } from "../report/table.ts";
-import { widthOfOutput } from "../report/terminal.ts";
+import { fitTableToWidth, formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
+import { getTerminalWidth } from "../report/terminal.ts";
 
 export interface CompareReadsOptions extends LimitOptions {
   readonly property: string;
@@ -45,20 +49,20 @@ export async function compareReads(
   out: (text: string) => void,
 ): Promise<number> {
   refuseOthers(options);
-  const variants = (names.length === 0 ? ["etcd-3.6"] : names).map(variantNamed).flatMap(waysOf);
-  const write = options.out === undefined ? null : traceWriter(options.out);
-  const asked = propertiesNamed([options.property]);
-  const results: Result[] = [];
-  const explorations: Exploration[] = [];
+  const variants = (names.length === 0 ? ["etcd-3.6"] : names).map(resolveVariant).flatMap(waysOf);
+  const write = options.out === undefined ? null : createTraceWriter(options.out);
+  const asked = resolveProperties([options.property]);
+  const results: PropertyResult[] = [];
+  const explorations: SearchStatistics[] = [];
   const rows: (readonly string[])[] = [];
   const startMs = performance.now();
-  await watched(options, async (given) => {
-    const run = begun(given);
+  await runWithProgress(options, async (given) => {
+    const run = startSearchClock(given);
     for (const variant of variants) {
       const cells: string[] = [];
       for (const network of networks) {
-        const found = await evaluateAll(
-          setupOf(variant, setupOptions(network.options)),
+        const found = await evaluateProperties(
+          resolveSetup(variant, toSetupOptions(network.options)),
           asked,
           run,
           write,
@@ -68,14 +72,14 @@ export async function compareReads(
         cells.push(...found.results.map(cellOf));
       }
       rows.push([
-        variant.name.replace(leaseReads, ""),
+        variant.name.replace(leaseReadsSuffix, ""),
         isByLease(variant) ? "lease" : "quorum",
         ...cells,
       ]);
     }
   });
   const elapsedMs = Math.round(performance.now() - startMs);
-  const report: Report = {
+  const report: CheckReport = {
     format: "quorate-report",
     version: 2,
     results,
@@ -88,8 +92,14 @@ export async function compareReads(
     naming: 2,
   };
   if (options.format === "json") out(JSON.stringify(report, null, 1));
-  else if (options.format === "md") out(markdownTable(table));
-  else out([...fitted(table, widthOfOutput()).map(terminalTable), legend.join("\n")].join("\n\n"));
+  else if (options.format === "md") out(formatMarkdownTable(table));
+  else
+    out(
+      [
+        ...fitTableToWidth(table, getTerminalWidth()).map(formatTerminalTable),
+        legend.join("\n"),
+      ].join("\n\n"),
+    );
   if (results.some(({ verdict }) => verdict === "violated")) return 1;
   return results.some(({ verdict }) => verdict === "unknown") ? 3 : 0;
 }
@@ -108,7 +118,7 @@ function refuseOthers({ property, ...others }: CompareReadsOptions): void {
     );
   }
   const options: object = others;
-  const [name] = Object.keys(flatIn(options));
+  const [name] = Object.keys(pickSetupOptions(options));
   if (name !== undefined) {
     const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new UsageError(
@@ -123,5 +133,5 @@ const waysOf = (variant: Variant): readonly Variant[] =>
 
 const isByLease = ({ rules }: Variant): boolean => rules.readOnly === "leaseBased";
 
-const cellOf = ({ verdict, depth }: Result): string =>
+const cellOf = ({ verdict, depth }: PropertyResult): string =>
   verdict === "holds" ? "fresh" : verdict === "unknown" ? "unknown" : `stale (${depth ?? 0} steps)`;

@@ -3,28 +3,28 @@
 import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import type { Comparison, ComparisonRow } from "../../traces/schema/documents.ts";
-import type { SweepAnswer } from "../../traces/schema/sweep.ts";
-import { withSafety } from "../check/comparison.ts";
-import { watched } from "../check/search-context.ts";
+import type { JobResult } from "../../traces/schema/sweep.ts";
+import { withSafetyVerdict } from "../check/comparison.ts";
+import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
 import type { FlatOptions } from "../check/setup.ts";
-import { combinations, jobFor } from "../sweep/jobs.ts";
+import { cartesianProduct, createJob } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
-import { askHere, askThreads } from "../sweep/threads.ts";
-import type { Ask } from "../sweep/threads.ts";
-import { same } from "../../traces/schema/parse-json.ts";
-import { UsageError, commandHint } from "../usage-error.ts";
+import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
+import type { JobExecutor } from "../sweep/threads.ts";
+import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { UsageError, formatCommandHint } from "../usage-error.ts";
 import { compareReads } from "./compare-reads.ts";
 import {
-  fitted,
-  groupedByRegime,
-  hidingLines,
-  markdownTable,
-  tableOf,
-  terminalTable,
+  fitTableToWidth,
+  groupRowsByNetwork,
+  describeLimitingBounds,
+  formatMarkdownTable,
+  buildComparisonTable,
+  formatTerminalTable,
 } from "../report/table.ts";
-import type { RegimeRows } from "../report/table.ts";
-import { colours, widthOfOutput } from "../report/terminal.ts";
+import type { NetworkRowGroup } from "../report/table.ts";
+import { colours, getTerminalWidth } from "../report/terminal.ts";
 
 /** These options take several values, and each value gets its own rows. */
 interface Swept {
@@ -47,14 +47,14 @@ export interface CompareOptions extends Omit<FlatOptions, keyof Swept>, LimitOpt
 type Out = (text: string) => void;
 
 /** By default on a prompt network: it takes seconds to explore every built-in variant completely. */
-export async function compare(
+export async function runCompareCommand(
   names: readonly string[],
   options: CompareOptions,
   out: Out,
 ): Promise<number> {
   const { property } = options;
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
-  const { rows } = await compared(jobsFor(names, options), options, out);
+  const { rows } = await compared(createComparisonJobs(names, options), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
   return rows.some(({ stopReason, safety }) => stopReason !== null || safety === "unknown") ? 3 : 0;
 }
@@ -76,7 +76,10 @@ const ordersOfChanges = [
 ];
 
 /** One job for each row, by regime and then in the order of the variants. */
-export function jobsFor(names: readonly string[], options: CompareOptions): readonly Job[] {
+export function createComparisonJobs(
+  names: readonly string[],
+  options: CompareOptions,
+): readonly Job[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
@@ -89,9 +92,9 @@ export function jobsFor(names: readonly string[], options: CompareOptions): read
   const values = swept.flatMap(([field, all]) =>
     all === undefined ? [] : [[field, all] as const],
   );
-  return combinations(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
+  return cartesianProduct(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
     const own = { ...options, network: undefined, ...(varied as FlatOptions) };
-    return jobFor("compare", String(variant), own as FlatOptions & LimitOptions);
+    return createJob("compare", String(variant), own as FlatOptions & LimitOptions);
   });
 }
 
@@ -116,11 +119,11 @@ async function compared(
   const unprinted = byRegime(jobs);
   const rowsOf = (some: readonly Job[]): readonly FoundRow[] =>
     some.flatMap((job) => found[jobs.indexOf(job)] ?? []);
-  await watched(options, async (run, signal) => {
+  await runWithProgress(options, async (run, signal) => {
     const isAlone = jobs.length === 1 || atOnce === 1;
     const ask = isAlone
-      ? askHere(run, folder)
-      : askThreads(atOnce, { out: folder, note: run.progress.note });
+      ? createInlineExecutor(run, folder)
+      : createThreadPoolExecutor(atOnce, { out: folder, note: run.progress.note });
     const onRow = (row: FoundRow): void => {
       found[jobs.indexOf(row.job)] = row;
       while (
@@ -142,7 +145,7 @@ async function compared(
   const run = { elapsedMs, ...times };
   const comparison: Comparison = { format: "quorate-comparison", version: 2, rows, run };
   if (format === "json") out(JSON.stringify(comparison, null, 1));
-  else if (format === "md") out(groupedByRegime(rows).map(markdownOf).join("\n\n"));
+  else if (format === "md") out(groupRowsByNetwork(rows).map(markdownOf).join("\n\n"));
   else {
     for (const line of tablesOf(rowsOf(unprinted.flat()))) out(line);
     for (const line of summaryOf(all, elapsedMs, folder ?? null)) out(line);
@@ -153,7 +156,7 @@ async function compared(
 /** Each row needs two searches, for progress and for safety: threads can run both at once. */
 async function askForRows(
   jobs: readonly Job[],
-  ask: Ask,
+  ask: JobExecutor,
   onRow: (found: FoundRow) => void,
   signal: AbortSignal,
 ): Promise<void> {
@@ -164,7 +167,7 @@ async function askForRows(
   );
   const known = new Map<Job, readonly Answered[]>();
   const cut: Cut[] = [];
-  const onOutcome: Parameters<Ask>[1] = (search, { answer, failed }, elapsedMs) => {
+  const onOutcome: Parameters<JobExecutor>[1] = (search, { answer, failed }, elapsedMs) => {
     const job = searches.get(search);
     if (job === undefined || answer === null)
       throw new UsageError(`${search.command}: ${failed ?? "gave no row"}`);
@@ -188,7 +191,7 @@ async function askForRows(
 }
 
 interface Answered {
-  readonly answer: SweepAnswer;
+  readonly answer: JobResult;
   readonly elapsedMs: number;
 }
 
@@ -196,10 +199,10 @@ interface Answered {
 
 interface Cut {
   readonly search: Job;
-  readonly answer: SweepAnswer;
+  readonly answer: JobResult;
 }
 
-const wasCut = (answer: SweepAnswer): boolean =>
+const wasCut = (answer: JobResult): boolean =>
   answer.format === "quorate-report"
     ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
     : answer.format === "quorate-comparison" &&
@@ -216,11 +219,11 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
     delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
   const onLoose = { ...strict, regime: overrideConfig(strict.regime, { delay, order, loss, dup }) };
-  return hasNoMore && (a.order === "fifo" || order === "any") && same(onLoose, loose);
+  return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(onLoose, loose);
 }
 
 /** The answer without a search, from one that was cut on a stricter network. */
-function cutToo(answer: SweepAnswer, { setup: { regime } }: Job): SweepAnswer {
+function cutToo(answer: JobResult, { setup: { regime } }: Job): JobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
@@ -244,7 +247,7 @@ function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
   if (row === undefined)
     throw new UsageError(`${job.command}: was interrupted before it gave a row`);
   const elapsedMs = Math.round(answered.reduce((sum, one) => sum + one.elapsedMs, 0));
-  return { job, row: safety === undefined ? row : withSafety(row, safety), elapsedMs };
+  return { job, row: safety === undefined ? row : withSafetyVerdict(row, safety), elapsedMs };
 }
 
 function byRegime(jobs: readonly Job[]): (readonly Job[])[] {
@@ -256,16 +259,23 @@ function byRegime(jobs: readonly Job[]): (readonly Job[])[] {
   return [...groups.values()];
 }
 
-const markdownOf = (group: RegimeRows, _at: number, { length }: readonly RegimeRows[]): string =>
+const markdownOf = (
+  group: NetworkRowGroup,
+  _at: number,
+  { length }: readonly NetworkRowGroup[],
+): string =>
   length === 1
-    ? markdownTable(tableOf(group.rows))
-    : `${group.title}:\n\n${markdownTable(tableOf(group.rows))}`;
+    ? formatMarkdownTable(buildComparisonTable(group.rows))
+    : `${group.title}:\n\n${formatMarkdownTable(buildComparisonTable(group.rows))}`;
 
 const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
-  groupedByRegime(found.map(({ row }) => row)).flatMap((group) => [
+  groupRowsByNetwork(found.map(({ row }) => row)).flatMap((group) => [
     colours.bold(group.title),
-    ...fitted(tableOf(group.rows), widthOfOutput()).flatMap((table) => ["", terminalTable(table)]),
-    ...group.rows.flatMap(hidingLines).map((line) => `  ${line}`),
+    ...fitTableToWidth(buildComparisonTable(group.rows), getTerminalWidth()).flatMap((table) => [
+      "",
+      formatTerminalTable(table),
+    ]),
+    ...group.rows.flatMap(describeLimitingBounds).map((line) => `  ${line}`),
     "",
   ]);
 
@@ -281,13 +291,15 @@ function summaryOf(
       .slice(0, 1)
       .flatMap(({ job, row }) => [
         `Safety is not decided in ${undecided.length} of ${found.length} rows. To search ${row.variant} without limits:`,
-        `    ${commandHint(safetyOf(job))}`,
+        `    ${formatCommandHint(safetyOf(job))}`,
       ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
     "Mean, p99 and probability assume a synchronous network.",
     ...(folder === null
       ? []
-      : [`${traces} traces in ${folder}: ${commandHint("export TRACE.json --to md")} prints one`]),
+      : [
+          `${traces} traces in ${folder}: ${formatCommandHint("export TRACE.json --to md")} prints one`,
+        ]),
     `${seconds(elapsedMs)} s`,
   ];
 }

@@ -1,9 +1,18 @@
 /** `quorate conform`: compares the model with recordings of real etcd raft. */
 
-import { linesOf, readLine, recordingsOf } from "../conformance/recording.ts";
-import type { ActionLine, Header, Json, JsonObject } from "../conformance/recording.ts";
-import { replayOf } from "../conformance/replay.ts";
-import type { Difference, Replay } from "../conformance/replay.ts";
+import {
+  readNonBlankLines,
+  parseRecordingLine,
+  findRecordingFiles,
+} from "../conformance/recording.ts";
+import type {
+  RecordedAction,
+  RecordingHeader,
+  Json,
+  JsonObject,
+} from "../conformance/recording.ts";
+import { createRecordingReplayer } from "../conformance/replay.ts";
+import type { RecordingMismatch, RecordingReplayer } from "../conformance/replay.ts";
 import { UsageError } from "../usage-error.ts";
 
 interface Counts {
@@ -13,12 +22,12 @@ interface Counts {
 }
 
 /** Prints the first difference of each trace that differs, then the counts. 0: no differences; 1: some. */
-export async function conformCommand(
+export async function runConformCommand(
   paths: readonly string[],
   out: (line: string) => void,
 ): Promise<number> {
   let total: Counts = { traces: 0, actions: 0, differences: 0 };
-  for (const file of recordingsOf(paths)) total = sum(total, await conformFile(file, out));
+  for (const file of findRecordingFiles(paths)) total = sum(total, await conformFile(file, out));
   const { traces, actions, differences } = total;
   out(`${traces} traces, ${actions} actions, ${differences} differences`);
   return differences === 0 ? 0 : 1;
@@ -32,19 +41,19 @@ const sum = (a: Counts, b: Counts): Counts => ({
 
 /** One file, line by line. After the first difference in a trace, its other actions are only counted. */
 async function conformFile(file: string, out: (line: string) => void): Promise<Counts> {
-  let trace: { readonly header: Header; readonly replay: Replay } | null = null;
+  let trace: { readonly header: RecordingHeader; readonly replay: RecordingReplayer } | null = null;
   let [traces, actions, differences] = [0, 0, 0];
   let differs = false;
-  const tell = (header: Header, place: string, found: Difference | null): void => {
+  const tell = (header: RecordingHeader, place: string, found: RecordingMismatch | null): void => {
     if (found === null) return;
     differs = true;
     differences += 1;
     out(`${header.trace} ${place}: ${describe(found)}`);
   };
-  for await (const { text, where } of linesOf(file)) {
-    const read = readLine(text, where);
+  for await (const { text, where } of readNonBlankLines(file)) {
+    const read = parseRecordingLine(text, where);
     if (read.kind === "header") {
-      trace = { header: read.header, replay: replayOf(read.header) };
+      trace = { header: read.header, replay: createRecordingReplayer(read.header) };
       traces += 1;
       differs = false;
       tell(trace.header, "at the start", trace.replay.initial);
@@ -62,7 +71,7 @@ async function conformFile(file: string, out: (line: string) => void): Promise<C
   return { traces, actions, differences };
 }
 
-function placeOf({ step, action }: ActionLine): string {
+function placeOf({ step, action }: RecordedAction): string {
   const at = "node" in action ? ` at ${action.node}` : "";
   const type =
     action.type === "deliver"
@@ -71,7 +80,7 @@ function placeOf({ step, action }: ActionLine): string {
   return `step ${step} ${type}${at}`;
 }
 
-const describe = ({ field, recorded, computed }: Difference): string =>
+const describe = ({ field, recorded, computed }: RecordingMismatch): string =>
   `${field} recorded ${textOf(recorded)}, computed ${textOf(computed)}`;
 
 function textOf(value: Json | undefined): string {

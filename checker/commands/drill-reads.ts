@@ -3,13 +3,16 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { variantNamed } from "../check/setup.ts";
-import { historyText, readsIn } from "../drill/clients.ts";
-import type { Operation } from "../drill/clients.ts";
-import { lateAcknowledgements, lateMessages } from "../drill/late-acknowledgements.ts";
-import { memberNames } from "../drill/network.ts";
-import { drillCluster } from "../drill/servers.ts";
-import type { DrillCluster, Program, Setting } from "../drill/servers.ts";
+import { resolveVariant } from "../check/setup.ts";
+import { formatClientHistory, countStaleReads } from "../drill/clients.ts";
+import type { ClientOperation } from "../drill/clients.ts";
+import {
+  runLateAcknowledgementFault,
+  createMessageDelayer,
+} from "../drill/late-acknowledgements.ts";
+import { drillMemberNames } from "../drill/network.ts";
+import { createDrillCluster } from "../drill/servers.ts";
+import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
 
 interface Options {
   readonly runs: number;
@@ -20,25 +23,25 @@ interface Options {
   readonly started: Set<DrillCluster>;
 }
 
-export interface LateReads {
+export interface StaleReadDrillResult {
   readonly text: string;
   readonly stale: number;
 }
 
 /** One cluster after another, as each must be alone with its clock. */
-export async function lateReads(
-  program: Program,
-  setting: Setting,
+export async function runStaleReadDrill(
+  program: EtcdBinary,
+  setting: ServerSettings,
   options: Options,
-): Promise<LateReads> {
+): Promise<StaleReadDrillResult> {
   const { runs, out, say, started } = options;
-  const histories: (readonly Operation[])[] = [];
+  const histories: (readonly ClientOperation[])[] = [];
   while (histories.length < runs) {
-    const late = lateMessages();
-    const cluster = await drillCluster(program, setting, false, late.gate);
+    const late = createMessageDelayer();
+    const cluster = await createDrillCluster(program, setting, false, late.gate);
     started.add(cluster);
-    for (const name of memberNames) cluster.start(name);
-    histories.push(await lateAcknowledgements(cluster, late, setting));
+    for (const name of drillMemberNames) cluster.start(name);
+    histories.push(await runLateAcknowledgementFault(cluster, late, setting));
     await cluster.stop();
     say(`${histories.length} of ${runs} runs done`);
     cluster.close();
@@ -48,17 +51,17 @@ export async function lateReads(
     mkdirSync(out, { recursive: true });
     writeFileSync(
       join(out, `late-acknowledgements-${histories.length}.jsonl`),
-      historyText(history, false),
+      formatClientHistory(history, false),
     );
   }
-  const stale = histories.filter((history) => readsIn([history], false).stale > 0);
+  const stale = histories.filter((history) => countStaleReads([history], false).stale > 0);
   return { stale: stale.length, text: told(program, runs, stale).join("\n") };
 }
 
-type Histories = readonly (readonly Operation[])[];
+type Histories = readonly (readonly ClientOperation[])[];
 
-function told({ version }: Program, runs: number, stale: Histories): readonly string[] {
-  const isKnown = variantNamed(version).rules.repeatedRead === "sameId";
+function told({ version }: EtcdBinary, runs: number, stale: Histories): readonly string[] {
+  const isKnown = resolveVariant(version).rules.repeatedRead === "sameId";
   const model = isKnown
     ? `The model has this bug too: quorate check etcd-${version} --property LinearizableReads`
     : "By the model this version cannot do so.";
@@ -70,7 +73,7 @@ function told({ version }: Program, runs: number, stale: Histories): readonly st
   ];
 }
 
-function lineOf({ process, type, f, value, time, member }: Operation): string {
+function lineOf({ process, type, f, value, time, member }: ClientOperation): string {
   const seconds = `${(time / 1e9).toFixed(2)} s`.padStart(8);
   const done = f === "read" ? `reads ${value ?? "nothing"}` : `has written ${value}`;
   const asks = `asks ${member} to ${f}${f === "write" ? ` ${value}` : ""}`;

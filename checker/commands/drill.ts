@@ -4,26 +4,31 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 
-import type { Drill, DrillRow } from "../../traces/schema/sweep.ts";
-import { makeFolder, reasonOf, writeWhole } from "../../traces/schema/write.ts";
-import { variantFor } from "../../traces/logs/ingest/versions.ts";
-import { progressLine, silentRun } from "../check/search-context.ts";
-import type { ProgressLine } from "../check/search-context.ts";
-import { assumptions, checksOf, evaluatedLogs, predicted } from "../drill/checks.ts";
-import { historyText, readsIn } from "../drill/clients.ts";
-import { served } from "../drill/clusters.ts";
-import type { ClusterTask, Served } from "../drill/clusters.ts";
-import { faultNames, faults } from "../drill/faults.ts";
-import type { Fault, FaultName } from "../drill/faults.ts";
-import { machineNetwork } from "../drill/netns.ts";
+import type { DrillReport, DrillRow } from "../../traces/schema/sweep.ts";
+import { makeFolder, describeSystemError, writeFileAtomic } from "../../traces/schema/write.ts";
+import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
+import { createProgressReporter, createSilentContext } from "../check/search-context.ts";
+import type { ProgressReporter } from "../check/search-context.ts";
+import {
+  drillAssumptions,
+  compareDrillWithModel,
+  analyzeDrillLogs,
+  predictDrillOutcome,
+} from "../drill/checks.ts";
+import { formatClientHistory, countStaleReads } from "../drill/clients.ts";
+import { runDrillTasks } from "../drill/clusters.ts";
+import type { DrillTask, DrillTaskResult } from "../drill/clusters.ts";
+import { faultNames, drillFaults } from "../drill/faults.ts";
+import type { DrillFault, FaultName } from "../drill/faults.ts";
+import { createNamespaceNetwork } from "../drill/netns.ts";
 import { DrillFailure } from "../drill/nemesis.ts";
-import { isBefore34 } from "../drill/servers.ts";
-import type { DrillCluster, Program, Setting } from "../drill/servers.ts";
+import { isOlderThanEtcd34 } from "../drill/servers.ts";
+import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
 import { noLimits } from "../explore/explore.ts";
-import { UsageError, valid } from "../usage-error.ts";
-import { lateReads } from "./drill-reads.ts";
-import { drillTable, drillText, failedChecks } from "../report/drill.ts";
-import { markdownTable } from "../report/table.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
+import { runStaleReadDrill } from "./drill-reads.ts";
+import { buildDrillTable, formatDrillReport, listFailedDrillChecks } from "../report/drill.ts";
+import { formatMarkdownTable } from "../report/table.ts";
 
 type Switch = "on" | "off" | "both";
 
@@ -44,27 +49,30 @@ export interface DrillOptions {
 }
 
 /** 0: all is as in the model; 1: something is not; 2: no drill was possible (thrown); 3: stopped. */
-export async function drill(options: DrillOptions, out: (text: string) => void): Promise<number> {
+export async function runDrillCommand(
+  options: DrillOptions,
+  out: (text: string) => void,
+): Promise<number> {
   const { heartbeatMs, electionMs, out: folder } = options;
-  checkTimes(heartbeatMs, electionMs);
-  const program = programAt(options.etcd);
+  validateDrillTiming(heartbeatMs, electionMs);
+  const program = inspectEtcdBinary(options.etcd);
   const { fault } = options;
   if (fault === "late-acknowledgements") return readsDrilled(program, options, out);
   const asked = (fault === "all" ? faultNames : [fault]).flatMap((name) =>
-    settingsOf(options, program, faults[name]).map((setting) => ({
+    resolveServerSettings(options, program, drillFaults[name]).map((setting) => ({
       name,
-      fault: faults[name],
+      fault: drillFaults[name],
       setting,
     })),
   );
   // Before anything starts, as a drill takes a while.
   if (folder !== undefined) writing(() => makeFolder(folder));
-  const progress = progressLine(options.quiet);
+  const progress = createProgressReporter(options.quiet);
   const [at, startMs] = [new Date().toISOString(), performance.now()];
   const relaysBecause = await whyNoMachines();
   const rows = await rowsFor(asked, program, relaysBecause === null, options, progress);
   progress.done();
-  const document: Drill = {
+  const document: DrillReport = {
     format: "quorate-drill",
     version: 2,
     etcd: program.version,
@@ -72,40 +80,40 @@ export async function drill(options: DrillOptions, out: (text: string) => void):
     electionMs,
     relaysBecause,
     rows,
-    assumptions,
+    assumptions: drillAssumptions,
     run: { at, seconds: (performance.now() - startMs) / 1000 },
   };
   const text = JSON.stringify(document, null, 1);
   if (folder !== undefined) {
-    valid(writeWhole(folder, "drill.json", `${text}\n`), `--out ${folder}`);
+    unwrap(writeFileAtomic(folder, "drill.json", `${text}\n`), `--out ${folder}`);
   }
   const texts = {
     json: () => text,
-    md: () => markdownTable(drillTable(rows)),
-    text: () => drillText(document),
+    md: () => formatMarkdownTable(buildDrillTable(rows)),
+    text: () => formatDrillReport(document),
   };
   out(texts[options.format]());
-  return failedChecks(document).length === 0 ? 0 : 1;
+  return listFailedDrillChecks(document).length === 0 ? 0 : 1;
 }
 
 /** 1: a linearizable read returned old data. */
 async function readsDrilled(
-  program: Program,
+  program: EtcdBinary,
   options: DrillOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const { runs, out: folder, format } = options;
   if (format !== "text")
     throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
-  const [setting] = settingsOf(
+  const [setting] = resolveServerSettings(
     { ...options, clients: true, preVote: "off" },
     program,
-    faults.pause,
+    drillFaults.pause,
   );
   if (setting === undefined) throw new Error("a drill needs a setting");
-  const progress = progressLine(options.quiet);
+  const progress = createProgressReporter(options.quiet);
   const found = await whileStarted((started) =>
-    lateReads(program, setting, { runs, out: folder, say: progress.note, started }),
+    runStaleReadDrill(program, setting, { runs, out: folder, say: progress.note, started }),
   );
   progress.done();
   out(found.text);
@@ -115,23 +123,23 @@ async function readsDrilled(
 /** null: members can have machines of their own here. */
 async function whyNoMachines(): Promise<string | null> {
   try {
-    (await machineNetwork()).close();
+    (await createNamespaceNetwork()).close();
     return null;
   } catch (error) {
-    return reasonOf(error);
+    return describeSystemError(error);
   }
 }
 
-export function settingsOf(
+export function resolveServerSettings(
   options: Pick<
     DrillOptions,
     "clients" | "heartbeatMs" | "electionMs" | "preVote" | "tickAdvance" | "logger"
   >,
-  program: Program,
-  { ends }: Fault,
-): readonly Setting[] {
+  program: EtcdBinary,
+  { ends }: DrillFault,
+): readonly ServerSettings[] {
   const { heartbeatMs, electionMs } = options;
-  const isOld = isBefore34(program);
+  const isOld = isOlderThanEtcd34(program);
   const refuse = (flag: string): never => {
     throw new UsageError(
       `${flag}: etcd ${program.version} cannot do that; 3.4 is the first that can. Leave it out.`,
@@ -152,7 +160,8 @@ export function settingsOf(
     values(isOneAdvance ? "on" : options.tickAdvance)
       .toReversed()
       .map((tickAdvance) => {
-        const variant = variantFor(program.version, { preVote, tickAdvance }) ?? "etcd-3.1.4";
+        const variant =
+          variantNameForVersion(program.version, { preVote, tickAdvance }) ?? "etcd-3.1.4";
         return { variant, heartbeatMs, electionMs, logger, preVote, tickAdvance };
       }),
   );
@@ -160,15 +169,15 @@ export function settingsOf(
 
 /** First all servers, and then the model: a search would keep them from the processor. */
 async function rowsFor(
-  asked: readonly (ClusterTask & { readonly name: FaultName })[],
-  program: Program,
+  asked: readonly (DrillTask & { readonly name: FaultName })[],
+  program: EtcdBinary,
   hasMachines: boolean,
   { runs: count, out, clients: hasClients }: DrillOptions,
-  progress: ProgressLine,
+  progress: ProgressReporter,
 ): Promise<readonly DrillRow[]> {
   const rows: DrillRow[] = [];
   return whileStarted(async (started) => {
-    const all = await served(asked, {
+    const all = await runDrillTasks(asked, {
       program,
       runs: count,
       hasMachines,
@@ -183,11 +192,14 @@ async function rowsFor(
       progress.note(`${name}, ${variant}: reading the logs`);
       const logs = [];
       for (const [at, one] of own.entries()) {
-        logs.push(await evaluatedLogs(one.cluster.logFiles, setting));
+        logs.push(await analyzeDrillLogs(one.cluster.logFiles, setting));
         if (out !== undefined) keep(one, join(out, `${name}-${variant}-${at + 1}`));
       }
       progress.note(`${name}, ${variant}: asking the model`);
-      const model = await predicted(fault, setting, { ...silentRun(noLimits), progress });
+      const model = await predictDrillOutcome(fault, setting, {
+        ...createSilentContext(noLimits),
+        progress,
+      });
       const runs = own.flatMap((cluster) => cluster.runs);
       const clients = hasClients ? clientsOf(own) : {};
       const row = {
@@ -201,7 +213,7 @@ async function rowsFor(
         logs,
         model,
       };
-      rows.push({ ...row, checks: checksOf(row, setting.heartbeatMs) });
+      rows.push({ ...row, checks: compareDrillWithModel(row, setting.heartbeatMs) });
     }
     return rows;
   });
@@ -230,20 +242,23 @@ async function whileStarted<Found>(
   }
 }
 
-function clientsOf(own: readonly Served[]): Pick<DrillRow, "clients"> {
+function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillRow, "clients"> {
   const histories = own.map(({ history }) => history);
   return {
-    clients: { linearizable: readsIn(histories, false), serializable: readsIn(histories, true) },
+    clients: {
+      linearizable: countStaleReads(histories, false),
+      serializable: countStaleReads(histories, true),
+    },
   };
 }
 
-const keep = ({ cluster: { logFiles }, history }: Served, folder: string): void =>
+const keep = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: string): void =>
   writing(() => {
     makeFolder(folder);
     for (const file of logFiles) copyFileSync(file, join(folder, basename(file)));
     if (history.length === 0) return;
-    writeFileSync(join(folder, "clients-linearizable.jsonl"), historyText(history, false));
-    writeFileSync(join(folder, "clients-serializable.jsonl"), historyText(history, true));
+    writeFileSync(join(folder, "clients-linearizable.jsonl"), formatClientHistory(history, false));
+    writeFileSync(join(folder, "clients-serializable.jsonl"), formatClientHistory(history, true));
   });
 
 function writing(write: () => void): void {
@@ -251,12 +266,12 @@ function writing(write: () => void): void {
     write();
   } catch (error) {
     throw new UsageError(
-      `--out: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`,
+      `--out: cannot be written (${describeSystemError(error)}). Give a folder that you may write to.`,
     );
   }
 }
 
-export function checkTimes(heartbeatMs: number, electionMs: number): void {
+export function validateDrillTiming(heartbeatMs: number, electionMs: number): void {
   const refuse = (why: string): never => {
     throw new UsageError(`--election-ms ${electionMs}: ${why}`);
   };
@@ -272,7 +287,7 @@ export function checkTimes(heartbeatMs: number, electionMs: number): void {
 }
 
 /** The program, if it is an etcd that a drill can start. */
-export function programAt(path: string): Program {
+export function inspectEtcdBinary(path: string): EtcdBinary {
   const { error, status, stdout } = spawnSync(path, ["--version"], {
     encoding: "utf8",
     timeout: 10_000,

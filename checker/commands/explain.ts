@@ -7,17 +7,17 @@ import type { Explanation, ModelOdds } from "../../traces/schema/explanation.ts"
 import type { AskModel, ModelQuestion } from "../../traces/logs/diagnosis/what-if.ts";
 import { answerLines, explanationLines, markdownOf } from "../../traces/logs/diagnosis/render.ts";
 import type { History } from "../../traces/logs/history/history.ts";
-import { readMemberName } from "../../traces/logs/ingest/members.ts";
-import { localLogs } from "../../traces/logs/ingest/discover.ts";
+import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
+import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import type { ReadFilesOptions } from "../../traces/logs/ingest/read-files.ts";
-import { oddsOf } from "../check/odds.ts";
-import { progressLine, watched } from "../check/search-context.ts";
-import type { ProgressLine } from "../check/search-context.ts";
-import { setupOf } from "../check/setup.ts";
-import { UsageError, valid } from "../usage-error.ts";
-import { colours, widthOfOutput } from "../report/terminal.ts";
-import { followed } from "./follow.ts";
+import { computeOdds } from "../check/odds.ts";
+import { createProgressReporter, runWithProgress } from "../check/search-context.ts";
+import type { ProgressReporter } from "../check/search-context.ts";
+import { resolveSetup } from "../check/setup.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
+import { colours, getTerminalWidth } from "../report/terminal.ts";
+import { followStdin } from "./follow.ts";
 
 export interface ExplainCommandOptions {
   readonly format: "text" | "md" | "json" | "html";
@@ -32,12 +32,12 @@ export interface ExplainCommandOptions {
 }
 
 /** 0: explained; 1: the history violates a safety rule; 2: unreadable (thrown); 3: incomplete. */
-export async function explainLogs(
+export async function runExplainCommand(
   paths: readonly string[],
   options: ExplainCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const progress = progressLine(options.quiet);
+  const progress = createProgressReporter(options.quiet);
   const history = await historyFrom(
     paths.length === 0 && isPiped() ? ["-"] : paths,
     options,
@@ -45,7 +45,7 @@ export async function explainLogs(
   );
   const { model, full = false } = options;
   const isGainAsked = model !== false;
-  const explanation = explanationOf(
+  const explanation = explainWithModel(
     history,
     { gain: isGainAsked, episodes: model ?? full },
     progress,
@@ -86,9 +86,9 @@ function isPiped(): boolean {
 async function historyFrom(
   paths: readonly string[],
   options: ExplainCommandOptions,
-  progress: ProgressLine,
+  progress: ProgressReporter,
 ): Promise<History> {
-  const members = options.member.map((text) => valid(readMemberName(text)));
+  const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
   const version = options.etcdVersion;
   const reading = {
     members,
@@ -96,11 +96,11 @@ async function historyFrom(
     onRead: readingShown(progress),
   };
   if (paths.length === 0) return await ownHistory(reading, progress);
-  if (!paths.includes("-")) return valid(await readHistory(paths, reading));
-  return await watched(options, async (run, signal) => {
-    const { source, onLine } = followed(members, run, signal);
+  if (!paths.includes("-")) return unwrap(await readHistory(paths, reading));
+  return await runWithProgress(options, async (run, signal) => {
+    const { source, onLine } = followStdin(members, run, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
-    return valid(await readHistory(sources, { ...reading, onLine }));
+    return unwrap(await readHistory(sources, { ...reading, onLine }));
   });
 }
 
@@ -108,7 +108,7 @@ const msWithoutProgress = 1000;
 const msBetweenShows = 100;
 
 /** On a terminal, if reading takes long. */
-function readingShown(progress: ProgressLine): (bytes: number, all: number) => void {
+function readingShown(progress: ProgressReporter): (bytes: number, all: number) => void {
   let nextMs = performance.now() + msWithoutProgress;
   return (bytes, all) => {
     if (!process.stderr.isTTY || performance.now() < nextMs) return;
@@ -119,9 +119,9 @@ function readingShown(progress: ProgressLine): (bytes: number, all: number) => v
   };
 }
 
-async function ownHistory(reading: ReadFilesOptions, progress: ProgressLine): Promise<History> {
+async function ownHistory(reading: ReadFilesOptions, progress: ProgressReporter): Promise<History> {
   const refusals: string[] = [];
-  for (const { place, sources } of localLogs()) {
+  for (const { place, sources } of discoverLocalLogs()) {
     const read = await readHistory(sources, reading);
     if (read.ok) {
       progress.say(`Read ${place}.`);
@@ -144,7 +144,7 @@ async function ownHistory(reading: ReadFilesOptions, progress: ProgressLine): Pr
 const widest = 100;
 
 const shortLines = (explanation: Explanation): readonly string[] =>
-  answerLines(explanation, Math.min(widthOfOutput(), widest), colours.bold);
+  answerLines(explanation, Math.min(getTerminalWidth(), widest), colours.bold);
 
 /** What the model is asked: how much the advice gains, and the odds of each episode, which takes longer. */
 interface ModelUse {
@@ -153,10 +153,10 @@ interface ModelUse {
 }
 
 /** The explanation of a history; `progress` shows which variant the model is asked about. */
-export const explanationOf = (
+export const explainWithModel = (
   history: History,
   { gain, episodes }: ModelUse,
-  progress: ProgressLine,
+  progress: ProgressReporter,
 ): Explanation =>
   explain(history, {
     // Five members take ten times as long.
@@ -166,8 +166,8 @@ export const explanationOf = (
 
 /** The code that draws pages is loaded only if one is asked for. */
 async function htmlOf(history: History, explanation: Explanation): Promise<string> {
-  const { explanationPage } = await import("../../traces/viewer/page.tsx");
-  return (await explanationPage(history, explanation)).trimEnd();
+  const { renderExplanationPage } = await import("../../traces/viewer/page.tsx");
+  return (await renderExplanationPage(history, explanation)).trimEnd();
 }
 
 function exitCodeOf({ checks, complete }: Explanation): number {
@@ -176,7 +176,7 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 }
 
 /** Memoized, as episodes ask the same questions. */
-function modelAsked(progress: ProgressLine): AskModel {
+function modelAsked(progress: ProgressReporter): AskModel {
   const known = new Map<string, ModelOdds | null>();
   return (asked) => {
     const key = JSON.stringify(asked);
@@ -201,9 +201,9 @@ function oddsFor(
 ): ModelOdds | null {
   const { variant, scenario, members, electionTick, tickMs, tookMs } = asked;
   if (electionTick < 2 || electionTick > electionTickMax) return null;
-  const setup = setupOf(variant, { scenario, members, electionTick, tickMs });
+  const setup = resolveSetup(variant, { scenario, members, electionTick, tickMs });
   const atLeast = tookMs === null ? [] : [tookMs / 1000];
-  const odds = oddsOf(setup, { atLeast, maxStates });
+  const odds = computeOdds(setup, { atLeast, maxStates });
   const isBounded = odds.truncatedProbability === 0 && odds.neverStableProbability === 0;
   const ms = (ticks: number | null): number | null => (ticks === null ? null : ticks * tickMs);
   return {

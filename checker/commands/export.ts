@@ -1,15 +1,15 @@
 /** `quorate export`: a trace in other formats; `quorate replay`: runs a trace again. */
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { unknownName } from "../../traces/schema/parse-json.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { replayed } from "../check/replay.ts";
-import { propertiesIn, readText } from "../check/user-files.ts";
+import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { verifyTrace } from "../check/replay.ts";
+import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
-import { propertyNamed } from "../properties/properties.ts";
-import { adapted } from "../properties/user-property.ts";
-import { UsageError, valid } from "../usage-error.ts";
-import { exporters } from "./exporters.ts";
+import { findInvariant } from "../properties/properties.ts";
+import { adaptUserProperty } from "../properties/user-property.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
+import { traceExporters } from "./exporters.ts";
 
 /** The trace as a text in another format (`exportFormats`). One that does not fit the model is refused. */
 export async function exportTrace(
@@ -17,16 +17,16 @@ export async function exportTrace(
   format: string,
   where = "the trace",
 ): Promise<string> {
-  const exporter = exporters.find(({ name }) => name === format);
+  const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
     throw new UsageError(
-      unknownName(
+      formatUnknownName(
         "format",
         format,
-        exporters.map(({ name }) => name),
+        traceExporters.map(({ name }) => name),
       ),
     );
-  const found = replayed(trace, propertyNamed(trace.property));
+  const found = verifyTrace(trace, findInvariant(trace.property));
   if (!found.ok) throw new UsageError(`${where}: ${found.why}`);
   return await exporter.write(trace);
 }
@@ -37,15 +37,15 @@ export interface ReplayOptions {
 }
 
 /** Replays a trace in the model and evaluates its property again. 0: it fits; 1: it does not. */
-export async function replayTrace(
+export async function runReplayCommand(
   path: string,
   out: (text: string) => void,
   { property: file }: ReplayOptions = {},
 ): Promise<number> {
-  const trace = traceIn(path);
+  const trace = readTraceFile(path);
   const property =
-    file === undefined ? propertyNamed(trace.property) : await userProperty(trace, file);
-  const found = replayed(trace, property);
+    file === undefined ? findInvariant(trace.property) : await userProperty(trace, file);
+  const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.why}`);
     return 1;
@@ -60,14 +60,14 @@ export async function replayTrace(
 }
 
 async function userProperty({ property: name }: Trace, file: string): Promise<ClusterProperty> {
-  const properties = await propertiesIn(file);
+  const properties = await importUserProperties(file);
   const found = properties.find((property) => property.name === name);
-  if (found !== undefined) return adapted(found, file);
+  if (found !== undefined) return adaptUserProperty(found, file);
   const names = properties.map((property) => property.name).join(", ");
   throw new UsageError(
     `--property ${file}: holds ${names}, but the trace is about ${name}; give its file.`,
   );
 }
 
-export const traceIn = (path: string): Trace =>
-  valid(readDocument("quorate-trace", readText(path)), path);
+export const readTraceFile = (path: string): Trace =>
+  unwrap(parseDocument("quorate-trace", readTextFile(path)), path);

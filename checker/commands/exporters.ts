@@ -5,17 +5,18 @@
 
 import type { Trace } from "../../traces/schema/documents.ts";
 
-export interface Exporter {
+export interface TraceExporter {
   readonly name: string;
   readonly description: string;
   readonly write: (trace: Trace) => Promise<string>;
 }
 
-export const exporters: readonly Exporter[] = [
+export const traceExporters: readonly TraceExporter[] = [
   {
     name: "md",
     description: "the trace, in Markdown",
-    write: async (trace) => (await import("../../traces/timeline/markdown.ts")).exportMarkdown(trace),
+    write: async (trace) =>
+      (await import("../../traces/timeline/markdown.ts")).exportMarkdown(trace),
   },
   {
     name: "log",
@@ -25,11 +26,12 @@ export const exporters: readonly Exporter[] = [
   {
     name: "html",
     description: "a page to look at and step through, in one file",
-    write: async (trace) => await (await import("../../traces/viewer/page.tsx")).tracePage(trace),
+    write: async (trace) =>
+      await (await import("../../traces/viewer/page.tsx")).renderTracePage(trace),
   },
   {
     name: "json",
     description: "the trace itself, as other programs read it",
-    write: async (trace) => (await import("../../traces/schema/write.ts")).documentText(trace),
+    write: async (trace) => (await import("../../traces/schema/write.ts")).serializeDocument(trace),
   },
 ];

@@ -3,11 +3,11 @@
 import { addAbortSignal } from "node:stream";
 
 import { leaderNews } from "../../traces/logs/diagnosis/follow.ts";
-import type { MemberName, Stamp } from "../../traces/logs/history/history.ts";
+import type { MemberAlias, Timestamp } from "../../traces/logs/history/history.ts";
 import type { ReadOptions, SourceFile } from "../../traces/logs/ingest/read-logs.ts";
-import type { SearchRun } from "../check/search-context.ts";
+import type { SearchContext } from "../check/search-context.ts";
 
-export interface Followed {
+export interface LiveLogSource {
   readonly source: SourceFile;
   readonly onLine: NonNullable<ReadOptions["onLine"]>;
 }
@@ -16,13 +16,13 @@ export interface Followed {
 const quietMs = 3000;
 
 /** The log ends with its writer, or when the user interrupts. */
-export function followed(
-  members: readonly MemberName[],
-  { progress, nowMs }: SearchRun,
+export function followStdin(
+  members: readonly MemberAlias[],
+  { progress, nowMs }: SearchContext,
   signal: AbortSignal,
-): Followed {
+): LiveLogSource {
   const news = leaderNews(members);
-  const { arrive, isNew } = arrivals();
+  const { arrive, isNew } = createArrivalTracker();
   let isGreeted = false;
   const greet = (): void => {
     if (isGreeted) return;
@@ -68,7 +68,7 @@ interface Arrivals {
   /** The next piece has come, after so long a wait. */
   readonly arrive: (nowMs: number, waitedMs: number) => void;
   /** Has a line of this piece just been written? */
-  readonly isNew: (stamp: Stamp | null) => boolean;
+  readonly isNew: (stamp: Timestamp | null) => boolean;
 }
 
 /** Stamps and arrivals of new lines keep their distance, but for a buffer and the stamps' resolution. */
@@ -78,7 +78,7 @@ const jitterMs = 2500;
  * Old lines arrive faster than they were written, or much later. The writer's clock and zone may differ from
  * ours, so only the distance from stamp to arrival is compared, with the least so far.
  */
-export function arrivals(): Arrivals {
+export function createArrivalTracker(): Arrivals {
   let arrivedMs = 0;
   let least = { ms: Infinity, sinceMs: 0 };
   let isLive = false;

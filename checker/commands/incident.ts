@@ -7,13 +7,13 @@ import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
-import { watched } from "../check/search-context.ts";
-import { isSource } from "../sweep/worker-entry.ts";
+import { runWithProgress } from "../check/search-context.ts";
+import { isRunningFromSource } from "../sweep/worker-entry.ts";
 import { analyzeIncident } from "../incident/analyze.ts";
 import type { IncidentAnalysis } from "../incident/analyze.ts";
 import { isPrevented, summarizeIncident } from "../incident/summarize.ts";
 import type { IncidentSummary } from "../incident/summarize.ts";
-import { valid } from "../usage-error.ts";
+import { unwrap } from "../usage-error.ts";
 import { colours } from "../report/terminal.ts";
 
 export interface IncidentOptions {
@@ -24,7 +24,10 @@ export interface IncidentOptions {
 
 /** The incident's log is in the repository, or beside the program in its package. */
 const incidentLogPath = fileURLToPath(
-  new URL(isSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt", import.meta.url),
+  new URL(
+    isRunningFromSource ? "../../test/traces/logs/samples/incident.txt" : "incident.txt",
+    import.meta.url,
+  ),
 );
 
 /**
@@ -33,18 +36,20 @@ const incidentLogPath = fileURLToPath(
  * @returns The exit code: 0 if the log was reproduced and the fix verified, 1 if the fix fails, and 3
  * if a search was incomplete.
  */
-export async function incident(
+export async function runIncidentCommand(
   options: IncidentOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const history = valid(await readHistory([incidentLogPath]));
-  const analysis = await watched(options, (run, signal) => analyzeIncident(history, run, signal));
+  const history = unwrap(await readHistory([incidentLogPath]));
+  const analysis = await runWithProgress(options, (run, signal) =>
+    analyzeIncident(history, run, signal),
+  );
   const summary = summarizeIncident(analysis);
   out(formatSummary(summary));
 
   const { writeIncidentReport } = await import("../../traces/viewer/page.tsx");
   const report = { ...summary, history, explanation: explain(history, { ask: null }) };
-  out(`\nReport  ${valid(await writeIncidentReport(options.out, report))}`);
+  out(`\nReport  ${unwrap(await writeIncidentReport(options.out, report))}`);
   if (summary.matching !== null)
     out(`Trace   ${join(options.out, `${summary.matching.name}.trace.json`)}`);
   return exitCode(analysis);

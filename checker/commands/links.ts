@@ -3,20 +3,23 @@
  * of broken links that differs by more than members' names.
  */
 
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import { identities } from "../../model/cluster/scenarios.ts";
+import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import { ruleUnknownTo } from "../../model/reductions/applicability.ts";
+import { findUnsupportedRule } from "../../model/reductions/applicability.ts";
 import type { LinksRow, LinksTable } from "../../traces/schema/documents.ts";
-import { couldLead, settlingTimes } from "../analysis/markov/link-failures.ts";
-import { instant, networkText, timingText } from "../check/network.ts";
+import {
+  findQuorumConnectedMembers,
+  computeStabilizationTimes,
+} from "../analysis/markov/link-failures.ts";
+import { instant, describeNetwork, describeTiming } from "../check/network.ts";
 import { permutations } from "../check/odds.ts";
-import { progressLine } from "../check/search-context.ts";
-import { clusterOf, setupOf, variantNamed } from "../check/setup.ts";
-import type { Setup } from "../check/setup.ts";
-import { linkIn } from "../check/user-files.ts";
-import { UsageError, commandHint } from "../usage-error.ts";
-import { markdownTable, terminalTable } from "../report/table.ts";
+import { createProgressReporter } from "../check/search-context.ts";
+import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import { parseLink } from "../check/user-files.ts";
+import { UsageError, formatCommandHint } from "../usage-error.ts";
+import { formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
 
 export interface LinksOptions {
   readonly members: number;
@@ -39,7 +42,7 @@ const electionTickMax: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 const leader = 3;
 
 /** 0: every answer is proved; 3: one is not. */
-export function links(
+export function runLinksCommand(
   names: readonly string[],
   options: LinksOptions,
   out: (text: string) => void,
@@ -50,13 +53,13 @@ export function links(
   const shown = options.broken?.join() ?? "mn-0--sn-2";
   const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
   const variants = asked.map((name) => variantAsked(name, shown, electionTick));
-  const nameOf = identities(members).map(({ name }) => name);
-  const links = options.broken?.map((link) => linkIn(link, nameOf, "--broken"));
+  const nameOf = defaultMemberIdentities(members).map(({ name }) => name);
+  const links = options.broken?.map((link) => parseLink(link, nameOf, "--broken"));
   const patterns =
     links === undefined
       ? patternsOf(members, oneWay)
       : [links.map(({ from, to, oneWay: isOneWay }) => `${from}${isOneWay ? "->" : "--"}${to}`)];
-  const progress = progressLine(options.quiet);
+  const progress = createProgressReporter(options.quiet);
   const rows = variants.flatMap((variant) =>
     patterns.map((broken, at) => {
       progress.note(`${variant.name}: pattern ${at + 1} of ${patterns.length}`);
@@ -80,18 +83,18 @@ export function links(
 
 /** The argument about timers (timer-abstraction.ts, link-failures.ts) is for etcd's rules, with check-quorum. */
 function variantAsked(name: string, broken: string, electionTick: number): Variant {
-  const variant = variantNamed(name);
+  const variant = resolveVariant(name);
   if (!variant.rules.checkQuorum) {
     throw new UsageError(
       `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,
     );
   }
-  const unknown = ruleUnknownTo("timers", variant.rules);
+  const unknown = findUnsupportedRule("timers", variant.rules);
   if (unknown === null) return variant;
   const asks = `check ${name} --scenario leader-crash --crashes 0 --restarts 0 --proposals 0 --network sync`;
   throw new UsageError(
     `${variant.name}: links knows "${unknown}" only as etcd has it. Ask about one pattern of links: ` +
-      commandHint(
+      formatCommandHint(
         `${asks} --election-tick ${electionTick} --property "StableLeaderReachable,TimeToStableLeader" --broken ${broken}`,
       ),
   );
@@ -153,9 +156,9 @@ function rowOf(
   broken: Pattern,
   { members, electionTick, maxStates }: LinksOptions & { readonly electionTick: number },
 ): LinksRow {
-  const sized = (ticks: number, symmetry: "none" | "members"): Setup => ({
-    ...setupOf(variant, { ...healthy, members, electionTick: ticks, broken }),
-    regime: overrideConfig(lanRegime, {
+  const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
+    ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
+    regime: overrideConfig(defaultSearchConfig, {
       skew: "async",
       capacity: 1000,
       por: false,
@@ -163,14 +166,18 @@ function rowOf(
     }),
   });
   const setup = sized(electionTick, "none");
-  const { parts } = clusterOf(setup).initial[0];
-  const nameOf = (slot: number): string => identities(members)[slot]?.name ?? "";
-  const able = couldLead(parts);
+  const { parts } = createCluster(setup).initial[0];
+  const nameOf = (slot: number): string => defaultMemberIdentities(members)[slot]?.name ?? "";
+  const able = findQuorumConnectedMembers(parts);
   // A member that wins an election, and a leader that stays, needs answers from a majority.
   const found =
     able.length === 0
       ? { worst: null, mean: null, p99: null, never: 1, states: 0, isWhole: true }
-      : settlingTimes((...sizes) => clusterOf(sized(...sizes)), electionTick, maxStates);
+      : computeStabilizationTimes(
+          (...sizes) => createCluster(sized(...sizes)),
+          electionTick,
+          maxStates,
+        );
   const isLasting = found.never === 0;
   const isArgued = isLasting && !found.isWhole;
   const isOpen = isLasting && (found.worst === null || (!found.isWhole && !isArgued));
@@ -214,14 +221,14 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     rows: shown.map((own) => [brokenIn(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
   };
   return [
-    `${members} members, ${leading} leads, ${networkText(overrideConfig(lanRegime, instant))}, ${timingText({ electionTick, tickMs })}:`,
+    `${members} members, ${leading} leads, ${describeNetwork(overrideConfig(defaultSearchConfig, instant))}, ${describeTiming({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
       : [
           `In ${patterns.length - shown.length} of ${patterns.length} patterns the leader is not disrupted. The others:`,
         ]),
     "",
-    isMarkdown ? markdownTable(cells) : terminalTable(cells),
+    isMarkdown ? formatMarkdownTable(cells) : formatTerminalTable(cells),
     "",
     `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
     "∞: elections may fail again and again, which is ever less likely; ?: --max-states ended the search.",
@@ -239,7 +246,7 @@ const patternsShown = 40;
 
 /** Of five members the shorter of two lists: the links that are broken, or those that are not. */
 function brokenIn(broken: readonly string[], members: number): string {
-  const names = identities(members).map(({ name }) => name);
+  const names = defaultMemberIdentities(members).map(({ name }) => name);
   const all = names.flatMap((one, at) => names.slice(at + 1).map((other) => `${one}--${other}`));
   const whole = all.filter((link) => !broken.includes(link));
   if (broken.length === 0) return "none";

@@ -1,33 +1,34 @@
 /** `quorate list`: the names that other commands accept. */
 
-import { mutants, otherPrograms, variants } from "../../model/cluster/variants.ts";
+import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
 import { regimeSays } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
-import { optionalRules, versionRules } from "../../model/raft/rules.ts";
-import type { Rule } from "../../model/raft/rules.ts";
-import { flagOf } from "../check/flags.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
+import type { RuleDefinition } from "../../model/raft/rules.ts";
+import { toFlagName } from "../check/flags.ts";
 import { allProperties, livenessGroup } from "../properties/properties.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import { UsageError } from "../usage-error.ts";
-import { exporters } from "./exporters.ts";
+import { traceExporters } from "./exporters.ts";
 
 /** Variants that only switch options of a release. */
 const combinations = variants.filter(({ name }) => name.includes("+"));
 const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
-  variants: [...variants.filter((variant) => !combinations.includes(variant)), ...otherPrograms],
+  variants: [...variants.filter((variant) => !combinations.includes(variant)), ...nonEtcdVariants],
   combinations,
   mutants: mutants.map(({ name, description, caughtBy }) => ({
     name,
     description: `${description} Caught by ${caughtBy}.`,
   })),
-  rules: Object.entries<Rule>({ ...versionRules, ...optionalRules }).map(
-    ([name, { description, values }]) => ({
-      name,
-      description: `${description} Values: ${values.join(", ")}.`,
-    }),
-  ),
+  rules: Object.entries<RuleDefinition>({
+    ...requiredRuleDefinitions,
+    ...optionalRuleDefinitions,
+  }).map(([name, { description, values }]) => ({
+    name,
+    description: `${description} Values: ${values.join(", ")}.`,
+  })),
   scenarios,
   options: [
     {
@@ -37,8 +38,11 @@ const topics = {
     },
     ...Object.entries(regimeSays).map(([name, description]) =>
       switches.includes(name)
-        ? { name: `--no-${flagOf(name)}`, description: `switch off a reduction (${description})` }
-        : { name: `--${flagOf(name)}`, description },
+        ? {
+            name: `--no-${toFlagName(name)}`,
+            description: `switch off a reduction (${description})`,
+          }
+        : { name: `--${toFlagName(name)}`, description },
     ),
   ],
   properties: [
@@ -46,14 +50,14 @@ const topics = {
     { name: "liveness", description: `${livenessGroup.join(", ")}.` },
     ...allProperties,
   ],
-  exports: exporters,
+  exports: traceExporters,
 } as const;
 
 const combinationsHint =
   "Variants take suffixes, as in etcd-3.1.4+prevote: quorate list combinations";
 
 /** Describes the entries of one topic, or prints an overview of the main names. */
-export function list(topic: string | undefined, out: (line: string) => void): void {
+export function runListCommand(topic: string | undefined, out: (line: string) => void): void {
   const printRow = (label: string, width: number, text: string): void => {
     for (const line of wrapped(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
   };

@@ -1,11 +1,11 @@
 /** `quorate odds`: how long until there is a stable leader, the answer first. */
 
-import { lanRegime, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
-import { exactness } from "../analysis/markov/distribution.ts";
-import { instant, networkText, timingText } from "../check/network.ts";
-import { oddsOf, wholeAppends } from "../check/odds.ts";
-import { setupOf, setupOptions } from "../check/setup.ts";
+import { probabilityTolerance } from "../analysis/markov/distribution.ts";
+import { instant, describeNetwork, describeTiming } from "../check/network.ts";
+import { computeOdds, batchedAppendsCaveat } from "../check/odds.ts";
+import { resolveSetup, toSetupOptions } from "../check/setup.ts";
 import type { FlatOptions } from "../check/setup.ts";
 
 export interface OddsCommandOptions extends FlatOptions {
@@ -17,16 +17,16 @@ export interface OddsCommandOptions extends FlatOptions {
 }
 
 /** Exit code 3 if more than rounding was cut off. */
-export function oddsCommand(
+export function runOddsCommand(
   variant: string,
   options: OddsCommandOptions,
   out: (text: string) => void,
 ): number {
   const { maxStates, atLeast: seconds, format } = options;
-  const setup = setupOf(variant, setupOptions(options));
-  const odds = oddsOf(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
+  const setup = resolveSetup(variant, toSetupOptions(options));
+  const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
   out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds).join("\n"));
-  return odds.truncatedProbability <= exactness ? 0 : 3;
+  return odds.truncatedProbability <= probabilityTolerance ? 0 : 3;
 }
 
 function oddsLines(odds: Odds): readonly string[] {
@@ -38,13 +38,13 @@ function oddsLines(odds: Odds): readonly string[] {
     states = 0,
     assumptions = [],
   } = odds;
-  const isBound = truncatedProbability > exactness;
+  const isBound = truncatedProbability > probabilityTolerance;
   const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
   const start = [
     variant,
     scenario,
-    networkText(overrideConfig(lanRegime, instant)),
-    timingText(odds),
+    describeNetwork(overrideConfig(defaultSearchConfig, instant)),
+    describeTiming(odds),
   ];
   const cut = isBound
     ? percent(truncatedProbability)
@@ -53,7 +53,7 @@ function oddsLines(odds: Odds): readonly string[] {
       : "0";
   return [
     start.join(", "),
-    ...(assumptions.includes(wholeAppends)
+    ...(assumptions.includes(batchedAppendsCaveat)
       ? ["  Not exact for this scenario: see the last assumption below."]
       : []),
     ...(odds.atLeast ?? []).map(({ seconds, probability }) => {

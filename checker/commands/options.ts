@@ -4,16 +4,16 @@ import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 
 import {
-  clusterBudgets,
-  operatorSteps,
-  readBudgets,
+  faultBudgetDescriptions,
+  replacementSteps,
+  readBudgetDescriptions,
   regimeSays,
 } from "../../model/cluster/config.ts";
-import type { OperatorStep } from "../../model/cluster/config.ts";
-import { flagOf } from "../check/flags.ts";
+import type { ReplacementStep } from "../../model/cluster/config.ts";
+import { toFlagName } from "../check/flags.ts";
 
 /** A whole number from `least`, as an option's reader. */
-export const wholeNumber =
+export const integerParser =
   (least: number) =>
   (text: string): number => {
     const value = Number(text);
@@ -23,10 +23,12 @@ export const wholeNumber =
     return value;
   };
 
-function changes(text: string): readonly OperatorStep[] {
-  const steps = text.split(",").flatMap((word) => operatorSteps.filter((step) => step === word));
+function changes(text: string): readonly ReplacementStep[] {
+  const steps = text.split(",").flatMap((word) => replacementSteps.filter((step) => step === word));
   if (steps.length === text.split(",").length) return steps;
-  throw new InvalidArgumentError(`Give some of ${operatorSteps.join(", ")}, with commas between.`);
+  throw new InvalidArgumentError(
+    `Give some of ${replacementSteps.join(", ")}, with commas between.`,
+  );
 }
 
 const msOfUnit: Readonly<Record<string, number>> = {
@@ -38,24 +40,24 @@ const msOfUnit: Readonly<Record<string, number>> = {
 };
 
 /** In milliseconds; a number alone is in `unit`. null: no time, or none above 0. */
-function readTime(text: string, unit: "ms" | "s"): number | null {
+function parseDurationMs(text: string, unit: "ms" | "s"): number | null {
   const [, amount, given = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|min|h)?$/.exec(text) ?? [];
   const ms = Number(amount) * (msOfUnit[given] ?? 0);
   return ms > 0 ? ms : null;
 }
 
 /** Such as 13s or 2m, in seconds; a number alone is in seconds. */
-export function seconds(text: string): number {
-  const ms = readTime(text, "s");
+export function parseSeconds(text: string): number {
+  const ms = parseDurationMs(text, "s");
   if (ms !== null) return ms / 1000;
   throw new InvalidArgumentError("Give a time above 0, such as 13s, 2m or 500ms.");
 }
 
 /** Such as 300ms or 1.5s, in milliseconds; a number alone is in milliseconds, as in etcd's flags. */
-export const milliseconds =
+export const millisecondsParser =
   (least: number) =>
   (text: string): number => {
-    const ms = readTime(text, "ms");
+    const ms = parseDurationMs(text, "ms");
     if (ms !== null && Number.isInteger(ms) && ms >= least) return ms;
     throw new InvalidArgumentError(`Give a time of ${least}ms or more, such as 300ms or 1.5s.`);
   };
@@ -77,7 +79,7 @@ const delayHelp = "bounded delay: the receiver may tick this many times before a
 const ticksOrAsync =
   (least: number) =>
   (text: string): number | "async" =>
-    text === "async" ? "async" : wholeNumber(least)(text);
+    text === "async" ? "async" : integerParser(least)(text);
 
 /** A number of ticks, or a range such as 3..10. */
 function tickRange(text: string): readonly number[] {
@@ -94,7 +96,7 @@ function channelOrder(text: string): "fifo" | "any" {
 }
 
 /** Several values with commas between; a repeated option adds to them. */
-export const listOf =
+export const listParser =
   <Value>(read: (text: string) => Value) =>
   (text: string, before: readonly Value[] = []): readonly Value[] => [
     ...before,
@@ -102,24 +104,24 @@ export const listOf =
   ];
 
 /** For an option that may be repeated, and holds several values with commas between. */
-export const collect = (value: string, before: readonly string[]): readonly string[] => [
-  ...before,
-  ...value.split(",").filter((name) => name !== ""),
-];
+export const collectRepeatedOption = (
+  value: string,
+  before: readonly string[],
+): readonly string[] => [...before, ...value.split(",").filter((name) => name !== "")];
 
-const count = wholeNumber(0);
+const count = integerParser(0);
 
 /** Creates `--format`; the first name is the default. */
-export const formats = (of: string, ...names: readonly [string, ...string[]]): Option =>
+export const createFormatOption = (of: string, ...names: readonly [string, ...string[]]): Option =>
   new Option("--format <format>", `output format of the ${of}`).choices(names).default(names[0]);
 
-export const withQuiet = (command: Command): Command =>
+export const addQuietOption = (command: Command): Command =>
   command.option("--quiet", "no progress on standard error", false);
 
 /** Adds the options of a setup: start, network, faults, reductions. */
-export const withSetupOptions = (command: Command): Command =>
+export const addSetupOptions = (command: Command): Command =>
   withFaultOptions(
-    withStartOptions(command)
+    addInitialStateOptions(command)
       .option("--election-tick <ticks>", "election timeout in ticks", count)
       .optionsGroup(network)
       .option("--network <kind>", `${networkHelp}; default: sync`, networkKind)
@@ -129,25 +131,25 @@ export const withSetupOptions = (command: Command): Command =>
   );
 
 /** The same, but what a comparison can vary takes several values: each gets a row. */
-export const withSweptOptions = (command: Command): Command =>
+export const addMultiValueSetupOptions = (command: Command): Command =>
   withFaultOptions(
-    withStartOptions(command)
+    addInitialStateOptions(command)
       .option(
         "--election-tick <range>",
         "election timeout in ticks; or a range such as 3..10",
         tickRange,
       )
       .optionsGroup(network)
-      .option("--network <list>", `${networkHelp}; default: sync`, listOf(networkKind))
-      .option("--delay <list>", delayHelp, listOf(delayTicks))
-      .option("--order <list>", `${regimeSays.order}: fifo or any`, listOf(channelOrder))
-      .option("--loss <list>", regimeSays.loss, listOf(count)),
+      .option("--network <list>", `${networkHelp}; default: sync`, listParser(networkKind))
+      .option("--delay <list>", delayHelp, listParser(delayTicks))
+      .option("--order <list>", `${regimeSays.order}: fifo or any`, listParser(channelOrder))
+      .option("--loss <list>", regimeSays.loss, listParser(count)),
   );
 
 const network = "Network and clocks:";
 
 /** The start. Settings also have the names of etcd's own flags. */
-export const withStartOptions = (command: Command): Command =>
+export const addInitialStateOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
     .option("--scenario <name>", "quorate list scenarios; default: rejoin, or the mutant's own")
@@ -162,35 +164,38 @@ export const withStartOptions = (command: Command): Command =>
     .option(
       "--heartbeat-interval, --tick-ms <time>",
       "length of a tick, such as 100ms",
-      milliseconds(1),
+      millisecondsParser(1),
     )
-    .option("--election-timeout <time>", "election timeout, such as 1s", milliseconds(1));
+    .option("--election-timeout <time>", "election timeout, such as 1s", millisecondsParser(1));
 
 const withFaultOptions = (command: Command): Command => {
   command
     .option("--dup <n>", regimeSays.dup, count)
     .option("--skew <ticks>", regimeSays.skew, ticksOrAsync(1))
-    .option("--capacity <n>", regimeSays.capacity, wholeNumber(1))
+    .option("--capacity <n>", regimeSays.capacity, integerParser(1))
     .optionsGroup("Faults and client requests (maximum per execution):")
     .option("--max-campaigns <n>", "campaigns", count);
-  for (const [name, says] of Object.entries({ ...clusterBudgets, ...readBudgets })) {
-    command.option(`--${flagOf(name)} <n>`, says, count);
+  for (const [name, says] of Object.entries({
+    ...faultBudgetDescriptions,
+    ...readBudgetDescriptions,
+  })) {
+    command.option(`--${toFlagName(name)} <n>`, says, count);
   }
   command
     .option(
       "--pause-ticks <n>",
       "pause a member for this many ticks instead of isolating it",
-      wholeNumber(1),
+      integerParser(1),
     )
     .option(
       "--broken <links>",
       "links that are broken: 1--2 both ways, '1->2' one way",
-      listOf(String),
+      listParser(String),
     )
-    .option("--flapping <links>", "links that break and heal repeatedly", listOf(String))
+    .option("--flapping <links>", "links that break and heal repeatedly", listParser(String))
     .option(
       "--changes <list>",
-      `steps that replace a member: ${operatorSteps.join(", ")}`,
+      `steps that replace a member: ${replacementSteps.join(", ")}`,
       changes,
     );
   return withReductionOptions(command);
@@ -211,12 +216,12 @@ function withReductionOptions(command: Command): Command {
 }
 
 /** Where each search is cut. */
-export const withLimits = (command: Command): Command =>
+export const addLimitOptions = (command: Command): Command =>
   command
     .optionsGroup("Search limits (undecided properties are reported as unknown):")
-    .option("--max-states <n>", "stop each search after this many states", wholeNumber(1))
+    .option("--max-states <n>", "stop each search after this many states", integerParser(1))
     .option(
       "--max-seconds <time>",
       "stop after this time, such as 90s or 10m (compare: for each row)",
-      seconds,
+      parseSeconds,
     );

@@ -1,20 +1,24 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
-import { eachBudget, overrideConfig } from "../../model/cluster/config.ts";
+import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
-import { titleOf } from "../../model/cluster/scenarios.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { inNames, machineOf, violationOf } from "../check/concretize.ts";
-import { watched } from "../check/search-context.ts";
-import { clusterOf, setupOf, setupOptions } from "../check/setup.ts";
-import type { FlatOptions, Setup } from "../check/setup.ts";
+import {
+  substituteMemberNames,
+  createStateMachine,
+  checkStepViolation,
+} from "../check/concretize.ts";
+import { runWithProgress } from "../check/search-context.ts";
+import { createCluster, resolveSetup, toSetupOptions } from "../check/setup.ts";
+import type { FlatOptions, ModelSetup } from "../check/setup.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
-import { propertyNamed, safetyProperties } from "../properties/properties.ts";
-import { shrunk, simulate } from "../check/simulate.ts";
-import type { FoundViolation, Judge } from "../check/simulate.ts";
+import { findInvariant, safetyProperties } from "../properties/properties.ts";
+import { shrink, simulate } from "../check/simulate.ts";
+import type { ViolatingWalk, ViolationCheck } from "../check/simulate.ts";
 import { UsageError } from "../usage-error.ts";
-import { times } from "../../traces/timeline/narrate.ts";
+import { pluralize } from "../../traces/timeline/narrate.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
 import {
   describeStopReason,
@@ -43,7 +47,7 @@ export interface SimulateOptions extends FlatOptions {
  *
  * @returns 1 for an unexpected violation; 3 if interrupted, or if an expected violation was not found; otherwise 0.
  */
-export async function simulateCommand(
+export async function runSimulateCommand(
   name: string,
   options: SimulateOptions,
   out: (text: string) => void,
@@ -57,66 +61,70 @@ export async function simulateCommand(
   );
   const { seed, walks, steps, maxSeconds = Infinity } = options;
   const startMs = performance.now();
-  const cluster = clusterOf(setup);
+  const cluster = createCluster(setup);
   const violations = properties.map(
-    (property): Judge =>
+    (property): ViolationCheck =>
       (before, after) =>
-        violationOf(cluster, property, before, after),
+        checkStepViolation(cluster, property, before, after),
   );
   const isExpected = properties.map((property) => expectations.get(property.name) === "violated");
   const files = new TraceFiles(options.out);
   const results: SimulationResult[] = [];
   const traces: Trace[] = [];
-  const simulated = await watched({ quiet: options.quiet }, async ({ progress, isInterrupted }) => {
-    const outcome = await simulate(() => machineOf(clusterOf(setup)), violations, {
-      seed,
-      walks,
-      steps,
-      stop: () => {
-        if (isInterrupted()) return "interrupted";
-        return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
-      },
-      isDone: (found) =>
-        !found.includes(null) || found.some((violation, i) => violation !== null && !isExpected[i]),
-      onWalk: (begun, taken) =>
-        progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
-    });
-    for (const [i, property] of properties.entries()) {
-      const found = outcome.found[i] ?? null;
-      const common = {
-        variant: variant.name,
-        scenario: titleOf(scenario),
-        ...regime,
-        property: property.name,
-      };
-      if (found === null) {
-        results.push({ ...common, verdict: "unknown", seed: null, walkSteps: null });
-        continue;
-      }
-      progress.say(
-        `${property.name} is violated after ${found.path.length} steps; shrinking the trace.`,
-      );
-      const trace = shrinkToTrace(setup, property, found);
-      const [json, html] = [files.saveJson(trace), await files.saveHtml(trace)];
-      traces.push(trace);
-      results.push({
-        ...common,
-        verdict: "violated",
-        reason: trace.reason,
-        depth: trace.steps.length,
-        seed: found.seed,
-        walkSteps: found.path.length,
-        ...(json !== null && { trace: json }),
-        ...(html !== null && { html }),
+  const simulated = await runWithProgress(
+    { quiet: options.quiet },
+    async ({ progress, isInterrupted }) => {
+      const outcome = await simulate(() => createStateMachine(createCluster(setup)), violations, {
+        seed,
+        walks,
+        steps,
+        stop: () => {
+          if (isInterrupted()) return "interrupted";
+          return performance.now() - startMs > 1000 * maxSeconds ? "time" : null;
+        },
+        isDone: (found) =>
+          !found.includes(null) ||
+          found.some((violation, i) => violation !== null && !isExpected[i]),
+        onWalk: (begun, taken) =>
+          progress.note(`${variant.name}: ${begun} of ${walks} walks, ${taken} steps`),
       });
-    }
-    return outcome;
-  });
+      for (const [i, property] of properties.entries()) {
+        const found = outcome.found[i] ?? null;
+        const common = {
+          variant: variant.name,
+          scenario: scenarioTitle(scenario),
+          ...regime,
+          property: property.name,
+        };
+        if (found === null) {
+          results.push({ ...common, verdict: "unknown", seed: null, walkSteps: null });
+          continue;
+        }
+        progress.say(
+          `${property.name} is violated after ${found.path.length} steps; shrinking the trace.`,
+        );
+        const trace = shrinkToTrace(setup, property, found);
+        const [json, html] = [files.saveJson(trace), await files.saveHtml(trace)];
+        traces.push(trace);
+        results.push({
+          ...common,
+          verdict: "violated",
+          reason: trace.reason,
+          depth: trace.steps.length,
+          seed: found.seed,
+          walkSteps: found.path.length,
+          ...(json !== null && { trace: json }),
+          ...(html !== null && { html }),
+        });
+      }
+      return outcome;
+    },
+  );
   const simulation: Simulation = {
     format: "quorate-simulation",
     version: 2,
     variant: variant.name,
-    scenario: titleOf(scenario),
+    scenario: scenarioTitle(scenario),
     ...overrideConfig(regime),
     assumptions: describeAssumptions(setup, false),
     seed,
@@ -139,7 +147,7 @@ export async function simulateCommand(
 const isReported = ({ verdict, expected }: SimulationResult): boolean =>
   verdict === "violated" || expected !== undefined;
 
-const allMayFail = eachBudget(unlimitedBudget);
+const allMayFail = uniformBudgets(unlimitedBudget);
 
 /** Safety must hold whatever network and clocks do. */
 const anythingGoes: ConfigOverrides = {
@@ -152,9 +160,9 @@ const anythingGoes: ConfigOverrides = {
 };
 
 /** What the user does not set may fail without limit; any member may crash and be cut off. */
-function setupBeyondBounds(name: string, options: SimulateOptions): Setup {
-  const { budgets, regime, ...start } = setupOptions(options);
-  const setup = setupOf(name, {
+function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
+  const { budgets, regime, ...start } = toSetupOptions(options);
+  const setup = resolveSetup(name, {
     ...start,
     budgets: { ...allMayFail, ...budgets },
     regime: { ...anythingGoes, ...regime },
@@ -172,24 +180,25 @@ function propertiesAsked(names: readonly string[]): readonly ClusterProperty[] {
     if (found.length > 0) return found;
     const known = ["safety", ...safetyProperties.map((one) => one.name)].join(", ");
     const why =
-      propertyNamed(name) === null
+      findInvariant(name) === null
         ? `no safety property "${name}"`
         : `"${name}" is a bound, which no walk keeps, as anything may fail`;
     throw new UsageError(`${why}. Known: ${known}.`);
   });
 }
 
-function shrinkToTrace(setup: Setup, property: ClusterProperty, found: FoundViolation): Trace {
-  const cluster = clusterOf(setup);
-  const machine = machineOf(cluster);
-  const violation: Judge = (before, after) => violationOf(cluster, property, before, after);
-  const short = shrunk(machine, found.path, violation);
+function shrinkToTrace(setup: ModelSetup, property: ClusterProperty, found: ViolatingWalk): Trace {
+  const cluster = createCluster(setup);
+  const machine = createStateMachine(cluster);
+  const violation: ViolationCheck = (before, after) =>
+    checkStepViolation(cluster, property, before, after);
+  const short = shrink(machine, found.path, violation);
   const why = violation(
     short.at(-2)?.after ?? machine.initial,
     short.at(-1)?.after ?? machine.initial,
   );
   if (why === null) throw new Error(`what was left of a walk does not violate ${property.name}`);
-  const reason = inNames(why, machine.members);
+  const reason = substituteMemberNames(why, machine.members);
   const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
   return recordTrace(header, machine, short);
 }
@@ -209,16 +218,16 @@ function formatSimulation(
   }
   for (const trace of traces) lines.push(...formatCounterexample(trace), "");
   if (stopReason !== null) lines.push(`Stopped early: ${describeStopReason(stopReason)}.`);
-  const extent = `in ${times(walks, "walk")} (seed ${seed}, ${formatCount(steps)} steps)`;
+  const extent = `in ${pluralize(walks, "walk")} (seed ${seed}, ${formatCount(steps)} steps)`;
   if (traces.length > 0)
     return [
       ...lines,
-      `Found ${times(traces.length, "violation")} ${extent}.`,
+      `Found ${pluralize(traces.length, "violation")} ${extent}.`,
       ...formatSavedFiles(results, directory),
     ];
   return [
     ...lines,
     `No violation ${extent}.`,
-    `This samples ${times(results.length, "invariant")}; use check for an exhaustive search.`,
+    `This samples ${pluralize(results.length, "invariant")}; use check for an exhaustive search.`,
   ];
 }

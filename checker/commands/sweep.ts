@@ -1,21 +1,21 @@
 /** `quorate sweep`: takes known answers, asks the other questions of a plan, and prints all. */
 
-import type { Result, Verdict } from "../../traces/schema/documents.ts";
-import type { Sweep, SweepAnswer, SweepCell } from "../../traces/schema/sweep.ts";
-import { progressLine } from "../check/search-context.ts";
+import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
+import type { SweepReport, JobResult, SweepCell } from "../../traces/schema/sweep.ts";
+import { createProgressReporter } from "../check/search-context.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import { readPlan } from "../sweep/jobs.ts";
-import { askQueue, work } from "../sweep/queue.ts";
-import { cutOf, rulesVersion, storeIn } from "../sweep/store.ts";
-import { askThreads } from "../sweep/threads.ts";
+import { readSweepPlan } from "../sweep/jobs.ts";
+import { createQueueExecutor, runQueueWorker } from "../sweep/queue.ts";
+import { stopReasonOf, getSourceVersion, openResultCache } from "../sweep/store.ts";
+import { createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobOutcome } from "../sweep/threads.ts";
 import {
-  columns,
-  csvTable,
-  markdownTable,
+  comparisonColumns,
+  formatCsvTable,
+  formatMarkdownTable,
   oddsColumns,
-  probability,
-  terminalTable,
+  formatProbability,
+  formatTerminalTable,
 } from "../report/table.ts";
 import type { Table } from "../report/table.ts";
 
@@ -31,13 +31,14 @@ export interface SweepOptions {
 const say = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
 
 /** `quorate worker`: answers questions of sweeps until it is stopped. */
-export const worker = async ({
+export const runWorkerCommand = async ({
   queue: url,
   jobs,
 }: {
   readonly queue: string;
   readonly jobs: number;
-}): Promise<void> => await work({ url, rules: rulesVersion(), say }, jobs, signalled());
+}): Promise<void> =>
+  await runQueueWorker({ url, rules: getSourceVersion(), say }, jobs, signalled());
 
 /** Aborted by the first Ctrl-C or SIGTERM; a second one ends the process as usual. */
 function signalled(): AbortSignal {
@@ -47,32 +48,32 @@ function signalled(): AbortSignal {
 }
 
 /** As for `compare` and `check`: 1 if something is violated, 3 if something is unknown, otherwise 0. */
-export async function sweep(
+export async function runSweepCommand(
   path: string,
   options: SweepOptions,
   out: (text: string) => void,
 ): Promise<number> {
   const found = await answered(path, options);
-  const table = sweepTable(found);
+  const table = buildSweepTable(found);
   const texts = {
     json: () => JSON.stringify(found, null, 1),
-    csv: () => csvTable(table),
-    md: () => markdownTable(table),
-    text: () => [terminalTable(table), ...remarksOn(found)].join("\n"),
+    csv: () => formatCsvTable(table),
+    md: () => formatMarkdownTable(table),
+    text: () => [formatTerminalTable(table), ...remarksOn(found)].join("\n"),
   };
   out(texts[options.format]());
   const answers = found.cells.map(({ answer }) => answer);
   if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
-  return answers.some((answer) => answer === null || cutOf(answer) !== null) ? 3 : 0;
+  return answers.some((answer) => answer === null || stopReasonOf(answer) !== null) ? 3 : 0;
 }
 
 async function answered(
   path: string,
   { jobs, queue, store: folder, quiet }: SweepOptions,
-): Promise<Sweep> {
-  const { plan, cells } = readPlan(path);
-  const rules = rulesVersion();
-  const store = storeIn(folder, rules);
+): Promise<SweepReport> {
+  const { plan, cells } = readSweepPlan(path);
+  const rules = getSourceVersion();
+  const store = openResultCache(folder, rules);
   const startMs = performance.now();
   const outcomes = new Map<string, JobOutcome>();
   for (const { id } of cells) {
@@ -80,11 +81,11 @@ async function answered(
     if (answer !== null) outcomes.set(id, { answer });
   }
   const missing = cells.filter(({ id }) => !outcomes.has(id));
-  const progress = progressLine(quiet);
+  const progress = createProgressReporter(quiet);
   const ask =
     queue === undefined
-      ? askThreads(jobs)
-      : askQueue({ url: queue, rules, say: quiet ? () => undefined : say });
+      ? createThreadPoolExecutor(jobs)
+      : createQueueExecutor({ url: queue, rules, say: quiet ? () => undefined : say });
   const onOutcome: Parameters<typeof ask>[1] = ({ id }, outcome) => {
     outcomes.set(id, outcome);
     if (outcome.answer !== null) store.put(id, outcome.answer);
@@ -109,7 +110,7 @@ async function answered(
   };
 }
 
-function remarksOn({ cells, run = {} }: Sweep): readonly string[] {
+function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {
   const failures = new Set(cells.flatMap(({ failed = [] }) => failed));
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
@@ -118,7 +119,7 @@ function remarksOn({ cells, run = {} }: Sweep): readonly string[] {
   ];
 }
 
-const isViolated = (answer: SweepAnswer): boolean =>
+const isViolated = (answer: JobResult): boolean =>
   answer.format === "quorate-comparison"
     ? answer.rows.some(({ safety }) => safety === "violated")
     : answer.format === "quorate-report" &&
@@ -127,7 +128,7 @@ const isViolated = (answer: SweepAnswer): boolean =>
 type Found = Readonly<Record<string, string>>;
 
 /** A row for each job: what the plan varies, and the answer. */
-export function sweepTable({ cells }: Sweep): Table {
+export function buildSweepTable({ cells }: SweepReport): Table {
   const found = cells.map(({ answer, failed }): Found =>
     answer === null
       ? { states: failed === undefined ? "not asked" : "failed" }
@@ -147,17 +148,19 @@ export function sweepTable({ cells }: Sweep): Table {
   };
 }
 
-function measuresOf(answer: SweepAnswer): Found {
+function measuresOf(answer: JobResult): Found {
   switch (answer.format) {
     case "quorate-comparison": {
       const [row] = answer.rows;
-      const shown = [...columns, ...oddsColumns].filter(({ title }) => title !== "variant");
+      const shown = [...comparisonColumns, ...oddsColumns].filter(
+        ({ title }) => title !== "variant",
+      );
       return row === undefined
         ? {}
         : Object.fromEntries(shown.map(({ title, cell }) => [title, cell(row)]));
     }
     case "quorate-report": {
-      const isSafety = ({ property }: Result): boolean =>
+      const isSafety = ({ property }: PropertyResult): boolean =>
         safetyProperties.some(({ name }) => name === property);
       const safety = answer.results.filter(isSafety).map(({ verdict }) => verdict);
       const others = answer.results.filter((result) => !isSafety(result));
@@ -167,7 +170,7 @@ function measuresOf(answer: SweepAnswer): Found {
       return {
         ...(safety.length === 0 ? {} : { safety: worst }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),
-        states: `${states.toLocaleString("en")}${cutOf(answer) === null ? "" : " (incomplete)"}`,
+        states: `${states.toLocaleString("en")}${stopReasonOf(answer) === null ? "" : " (incomplete)"}`,
       };
     }
     case "quorate-odds": {
@@ -176,11 +179,11 @@ function measuresOf(answer: SweepAnswer): Found {
       return {
         "mean s": seconds(answer.meanTicks),
         "p99 s": seconds(answer.p99Ticks),
-        "P(≥ 13 s)": probability(answer.atLeast?.[0]?.probability ?? null),
+        "P(≥ 13 s)": formatProbability(answer.atLeast?.[0]?.probability ?? null),
       };
     }
   }
 }
 
-const worstCase = ({ verdict, worst }: Result): Verdict | string =>
+const worstCase = ({ verdict, worst }: PropertyResult): Verdict | string =>
   verdict === "unknown" || worst === undefined ? verdict : String(worst);

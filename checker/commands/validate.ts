@@ -3,21 +3,21 @@
 import { step } from "../../model/raft/step.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import { membersMax } from "../../traces/schema/model-schema.ts";
+import { maxMembers } from "../../traces/schema/model-schema.ts";
 import type { EpisodeMatch, Validation } from "../../traces/schema/documents.ts";
-import { documentText, writeDocument, writeWhole } from "../../traces/schema/write.ts";
+import { serializeDocument, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { History } from "../../traces/logs/history/history.ts";
-import { readMemberName } from "../../traces/logs/ingest/members.ts";
+import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
-import { electionTickOf, validate, variantNamesOf } from "../validate/validate.ts";
-import { variantNamed } from "../check/setup.ts";
-import { UsageError, valid } from "../usage-error.ts";
+import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
+import { resolveVariant } from "../check/setup.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
 import { formatReproduction, formatValidation } from "../validate/report.ts";
 import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
 
-export interface ValidateOptions {
+export interface ValidateCommandOptions {
   readonly variant: string;
   readonly member: readonly string[];
   readonly electionTick?: number;
@@ -39,9 +39,9 @@ const exitCodes = { explained: 0, unexplained: 1, unknown: 3 } as const;
  * @returns The exit code: 0 if the logs conform, 1 if they do not, and 3 if that is unknown or a
  * requested trace was not found.
  */
-export async function validateLogs(
+export async function runValidateCommand(
   paths: readonly string[],
-  options: ValidateOptions,
+  options: ValidateCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
   if (options.out === undefined && (options.heartbeatInterval ?? options.maxStates) !== undefined) {
@@ -49,8 +49,8 @@ export async function validateLogs(
       "--heartbeat-interval and --max-states apply to the search for a trace: add --out DIR",
     );
   }
-  const members = options.member.map((text) => valid(readMemberName(text)));
-  const history = valid(await readHistory(paths, { members }));
+  const members = options.member.map((text) => unwrap(parseMemberAlias(text)));
+  const history = unwrap(await readHistory(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
   if (history.product !== undefined)
@@ -58,7 +58,7 @@ export async function validateLogs(
       `these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`,
     );
   const print = options.format === "text" ? out : () => undefined;
-  let validation = validationOf(history, options, isTimeUp);
+  let validation = validateAgainstVariants(history, options, isTimeUp);
   print(formatValidation(validation));
   let exitCode: number = exitCodes[validation.verdict];
   if (options.out !== undefined) {
@@ -76,7 +76,12 @@ export async function validateLogs(
     if (exitCode === 0 && !isReproduced) exitCode = exitCodes.unknown;
   }
   if (options.format === "json") {
-    out(documentText({ ...validation, run: { seconds: (Date.now() - beganMs) / 1000 } }).trimEnd());
+    out(
+      serializeDocument({
+        ...validation,
+        run: { seconds: (Date.now() - beganMs) / 1000 },
+      }).trimEnd(),
+    );
   }
   return exitCode;
 }
@@ -84,7 +89,7 @@ export async function validateLogs(
 /** Reproduces each episode, and saves and reports its trace before it starts on the next. */
 async function writeMatchingTraces(
   history: History,
-  options: ValidateOptions,
+  options: ValidateCommandOptions,
   directory: string,
   isTimeUp: () => boolean,
   print: (text: string) => void,
@@ -95,12 +100,12 @@ async function writeMatchingTraces(
     print("\nNo trace: the logs contain no election or rejoin after the cluster's bootstrap.");
     return [];
   }
-  if (size < 3 || size > membersMax) {
-    print(`\nNo trace: the search needs 3 to ${membersMax} members, and the logs name ${size}.`);
+  if (size < 3 || size > maxMembers) {
+    print(`\nNo trace: the search needs 3 to ${maxMembers} members, and the logs name ${size}.`);
     return [];
   }
-  const { tracePage } = await import("../../traces/viewer/page.tsx");
-  const variant = variantNamed(options.variant);
+  const { renderTracePage } = await import("../../traces/viewer/page.tsx");
+  const variant = resolveVariant(options.variant);
   const timers = resolveTimers(history, options);
   const limits = { maxStates: options.maxStates ?? defaultMatchStates, isTimeUp };
   const matches: EpisodeMatch[] = [];
@@ -108,9 +113,9 @@ async function writeMatchingTraces(
     const reproduction = reproduceEpisode(episode, variant, timers, limits);
     const { match, trace } = reproduction;
     const stem = `episode-${i + 1}${match.stopReason === null ? "" : ".prefix"}`;
-    const jsonPath = valid(writeDocument(directory, `${stem}.trace.json`, trace));
-    const htmlPath = valid(
-      writeWhole(directory, `${stem}.html`, await tracePage(trace, { jsonPath })),
+    const jsonPath = unwrap(writeDocument(directory, `${stem}.trace.json`, trace));
+    const htmlPath = unwrap(
+      writeFileAtomic(directory, `${stem}.html`, await renderTracePage(trace, { jsonPath })),
     );
     const title = `Episode ${i + 1} of ${episodes.length}`;
     print(`\n${formatReproduction(title, reproduction, timers.source, [jsonPath, htmlPath])}`);
@@ -125,7 +130,7 @@ async function writeMatchingTraces(
 /** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
 function resolveTimers(
   history: History,
-  options: ValidateOptions,
+  options: ValidateCommandOptions,
 ): TimerSettings & { source: string } {
   const { heartbeatMs, electionTick, estimated } = explain(history, { ask: null }).settings;
   const tickMs = options.heartbeatInterval ?? heartbeatMs;
@@ -142,21 +147,26 @@ function resolveTimers(
     estimated?.heartbeatMs == null ? "etcd's defaults assumed" : "estimated from the logs";
   return {
     tickMs: tickMs ?? estimated?.heartbeatMs ?? 100,
-    electionTick: ticks ?? estimated?.electionTick ?? electionTickOf(history),
+    electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(history),
     source: `${guess}; set with --heartbeat-interval and --election-tick`,
   };
 }
 
 /** The verdict on the given variant, or the likeliest one, and which other variants explain all lines. */
-export function validationOf(
+export function validateAgainstVariants(
   history: History,
-  { variant, electionTick }: Pick<ValidateOptions, "variant" | "electionTick">,
+  { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
   isTimeUp: () => boolean,
 ): Validation {
-  const ticks = electionTick ?? electionTickOf(history);
+  const ticks = electionTick ?? inferElectionTick(history);
   const ask = (name: string): Answer =>
-    validate(history, { variant: variantNamed(name), electionTick: ticks }, step, isTimeUp);
-  const asked = (variant === "auto" ? variantNamesOf(history) : [variant]).map(ask);
+    validateHistory(
+      history,
+      { variant: resolveVariant(name), electionTick: ticks },
+      step,
+      isTimeUp,
+    );
+  const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);
   const [found] = asked.toSorted((a, b) => worth(b) - worth(a));
   if (found === undefined) throw new Error("no variant was asked");
   const others = variants.filter(({ name }) => name !== found.variant && !isTimeUp());

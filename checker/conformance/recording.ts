@@ -10,16 +10,21 @@ import type { ValidateFunction } from "ajv/dist/2020.js";
 import Type from "typebox";
 import type { TProperties, TSchema } from "typebox";
 
-import { etcd314, etcd34, etcd35, etcd36 } from "../../model/cluster/variants.ts";
+import {
+  etcd314Rules,
+  etcd34Rules,
+  etcd35Rules,
+  etcd36Rules,
+} from "../../model/cluster/variants.ts";
 import { messageTypes } from "../../model/raft/message.ts";
 import type { Index, NodeId, Term } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { parseJson } from "../../traces/schema/parse-json.ts";
-import { reasonOf } from "../../traces/schema/write.ts";
-import { pathsIn } from "../../traces/logs/ingest/read-files.ts";
-import { describeSchemaError, shown } from "../../traces/schema/read.ts";
-import { word } from "../../traces/schema/shared-types.ts";
-import type { Document } from "../../traces/schema/shared-types.ts";
+import { describeSystemError } from "../../traces/schema/write.ts";
+import { listFilesRecursively } from "../../traces/logs/ingest/read-files.ts";
+import { describeSchemaError, formatValueForError } from "../../traces/schema/read.ts";
+import { stringEnum } from "../../traces/schema/shared-types.ts";
+import type { InferReadonly } from "../../traces/schema/shared-types.ts";
 import { UsageError } from "../usage-error.ts";
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
@@ -43,8 +48,8 @@ const changeTypes = [
   "ConfChangeAddLearnerNode",
   "ConfChangeRemoveNode",
 ] as const;
-const change = Type.Object({ type: word(...changeTypes), node });
-export type RecordedChange = Document<typeof change>;
+const change = Type.Object({ type: stringEnum(...changeTypes), node });
+export type RecordedChange = InferReadonly<typeof change>;
 
 /** [term, index], and a third value if the entry changes the membership. */
 export type RecordedEntry = readonly [Term, Index, RecordedChange?];
@@ -68,7 +73,7 @@ const progress = Type.Object({
   sentCommit: Type.Optional(index),
   pendingSnapshot: Type.Optional(index),
 });
-export type RecordedProgress = Document<typeof progress>;
+export type RecordedProgress = InferReadonly<typeof progress>;
 
 /** Only of recordings with reads. */
 const request = { context: text, from: nodeOrNone };
@@ -102,14 +107,14 @@ const stateFields = {
   reads: Type.Optional(reads),
 };
 const state = Type.Object(stateFields);
-export type RecordedState = Document<typeof state>;
+export type RecordedState = InferReadonly<typeof state>;
 
 const initial = Type.Object({ id: node, ...stateFields });
-export type RecordedInitial = Document<typeof initial>;
+export type RecordedInitialState = InferReadonly<typeof initial>;
 
 const message = Type.Object({
   id: positive,
-  type: word(...messageTypes),
+  type: stringEnum(...messageTypes),
   from: nodeOrNone,
   to: nodeOrNone,
   term,
@@ -124,7 +129,7 @@ const message = Type.Object({
   /** Of a MsgSnap. */
   snapshot: Type.Optional(Type.Object({ term, index, conf })),
 });
-export type RecordedMessage = Document<typeof message>;
+export type RecordedMessage = InferReadonly<typeof message>;
 
 const header = Type.Object({
   /** The version of etcd, or of the library if it has its own: "3.1.4", "3.6.0". */
@@ -140,14 +145,14 @@ const header = Type.Object({
     /** null: no limit; 0: at most one entry per MsgApp. */
     maxSizePerMsg: Type.Unsafe<0 | null>({ type: ["integer", "null"] }),
     /** Absent: "safe". */
-    readOnly: Type.Optional(word("safe", "leaseBased")),
+    readOnly: Type.Optional(stringEnum("safe", "leaseBased")),
   }),
   initial: Type.Array(initial),
   /** Messages in flight at the start, numbered from 1; the oracle's recordings have none. */
   inFlight: Type.Optional(Type.Array(message)),
 });
 /** The first line of a trace. */
-export type Header = Document<typeof header>;
+export type RecordingHeader = InferReadonly<typeof header>;
 
 /** What an action did to a node. After a panic there is no state, and nothing was sent. */
 const outcome = {
@@ -202,15 +207,16 @@ const bagLines = {
   heal: onBag("heal", { node: positive }),
 };
 
-export type NodeLine = Document<(typeof nodeLines)[keyof typeof nodeLines]>;
-export type BagLine = Document<(typeof bagLines)[keyof typeof bagLines]>;
-export type ActionLine = NodeLine | BagLine;
+export type RecordedNodeAction = InferReadonly<(typeof nodeLines)[keyof typeof nodeLines]>;
+export type RecordedNetworkAction = InferReadonly<(typeof bagLines)[keyof typeof bagLines]>;
+export type RecordedAction = RecordedNodeAction | RecordedNetworkAction;
 
-export const isNodeLine = (line: ActionLine): line is NodeLine => line.action.type in nodeLines;
+export const isNodeAction = (line: RecordedAction): line is RecordedNodeAction =>
+  line.action.type in nodeLines;
 
-export type Line =
-  | { readonly kind: "header"; readonly header: Header }
-  | { readonly kind: "action"; readonly line: ActionLine };
+export type RecordingLine =
+  | { readonly kind: "header"; readonly header: RecordingHeader }
+  | { readonly kind: "action"; readonly line: RecordedAction };
 
 const ajv = new Ajv2020({ strict: false, verbose: true });
 const schemas: Readonly<Record<string, TSchema>> = { header, ...nodeLines, ...bagLines };
@@ -219,7 +225,7 @@ const fits = new Map<string, ValidateFunction>(
 );
 
 /** Reads one line, or says what is wrong with it and how to fix it; `where` is its file and number. */
-export function readLine(line: string, where: string): Line {
+export function parseRecordingLine(line: string, where: string): RecordingLine {
   const wrong = (why: string): UsageError => new UsageError(`${where}: ${why}`);
   const parsed = parseJson(line);
   if (!parsed.ok) throw wrong(`not JSON that can be read. ${parsed.error}`);
@@ -234,41 +240,42 @@ export function readLine(line: string, where: string): Line {
   const validate = fits.get(String(kind));
   if (validate === undefined) {
     const known = Object.keys({ ...nodeLines, ...bagLines }).join(", ");
-    throw wrong(`action type ${shown(kind)} is not known. Known: ${known}.`);
+    throw wrong(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);
   }
   if (!validate(value)) {
     const [error] = validate.errors ?? [];
     if (error === undefined) throw new Error("ajv refused a line and gave no error");
     throw wrong(`${describeSchemaError(error, value)} Restore the line, or record again.`);
   }
-  if (kind !== "header") return { kind: "action", line: wholeAction(value as ActionLine, wrong) };
-  return { kind, header: modelled(value as unknown as Header, wrong) };
+  if (kind !== "header")
+    return { kind: "action", line: wholeAction(value as RecordedAction, wrong) };
+  return { kind, header: modelled(value as unknown as RecordingHeader, wrong) };
 }
 
-function wholeAction(line: ActionLine, wrong: (why: string) => UsageError): ActionLine {
-  const hasOutcome = !isNodeLine(line) || line.after !== undefined || line.panic !== undefined;
+function wholeAction(line: RecordedAction, wrong: (why: string) => UsageError): RecordedAction {
+  const hasOutcome = !isNodeAction(line) || line.after !== undefined || line.panic !== undefined;
   if (!hasOutcome)
     throw wrong("it lacks after, the member's state. Restore the line, or record again.");
   return line;
 }
 
 /** The variant with the rules of a library's version; null: unknown. */
-export function versionRules(version: string): VersionRules | null {
+export function rulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
-    [/^3\.1\.4$/, etcd314],
-    [/^3\.4\.\d+$/, etcd34],
-    [/^3\.5\.\d+$/, etcd35],
-    [/^3\.6\.\d+$/, etcd36],
+    [/^3\.1\.4$/, etcd314Rules],
+    [/^3\.4\.\d+$/, etcd34Rules],
+    [/^3\.5\.\d+$/, etcd35Rules],
+    [/^3\.6\.\d+$/, etcd36Rules],
   ] as const;
   return known.find(([pattern]) => pattern.test(version))?.[1] ?? null;
 }
 
 /** What a schema cannot check in a header. */
-function modelled(given: Header, wrong: (why: string) => UsageError): Header {
+function modelled(given: RecordingHeader, wrong: (why: string) => UsageError): RecordingHeader {
   const { raft, config, initial: members } = given;
-  if (versionRules(raft) === null) {
+  if (rulesForLibraryVersion(raft) === null) {
     throw wrong(
-      `raft version ${shown(raft)} is not modelled. Known: 3.1.4, and every 3.4, 3.5 and 3.6.`,
+      `raft version ${formatValueForError(raft)} is not modelled. Known: 3.1.4, and every 3.4, 3.5 and 3.6.`,
     );
   }
   const size: number | null = config.maxSizePerMsg;
@@ -300,7 +307,7 @@ function modelled(given: Header, wrong: (why: string) => UsageError): Header {
 const endings = [".jsonl", ".jsonl.gz"] as const;
 
 /** The recordings at these paths: files, and everything in folders, in the order of their names. */
-export function recordingsOf(paths: readonly string[]): readonly string[] {
+export function findRecordingFiles(paths: readonly string[]): readonly string[] {
   const files = paths.flatMap(recordingsAt);
   if (files.length > 0) return files;
   throw new UsageError(
@@ -319,7 +326,7 @@ function recordingsAt(path: string): readonly string[] {
 
 function filesAt(path: string): readonly string[] {
   try {
-    return pathsIn(path);
+    return listFilesRecursively(path);
   } catch (error) {
     throw unreadable(path, error, "Give the path of a file or folder that you may read.");
   }
@@ -332,7 +339,7 @@ export interface NumberedLine {
 }
 
 /** The lines of a file that are not blank. */
-export async function* linesOf(path: string): AsyncGenerator<NumberedLine> {
+export async function* readNonBlankLines(path: string): AsyncGenerator<NumberedLine> {
   let rest = "";
   let number = 0;
   const numbered = (text: string): NumberedLine => {
@@ -362,4 +369,4 @@ function textOf(path: string): Readable {
 }
 
 const unreadable = (where: string, error: unknown, mend: string): UsageError =>
-  new UsageError(`${where}: cannot be read (${reasonOf(error)}). ${mend}`);
+  new UsageError(`${where}: cannot be read (${describeSystemError(error)}). ${mend}`);

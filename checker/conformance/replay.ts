@@ -1,43 +1,43 @@
 /** Replays a recorded trace in the model, action by action, up to the first difference. */
 
-import { index, indexAfter, noIndex, nodeId } from "../../model/raft/node.ts";
-import { stepTo } from "../../model/raft/inputs.ts";
+import { asIndex, indexAfter, noIndex, asNodeId } from "../../model/raft/node.ts";
+import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type {
-  Change,
+  ConfChange,
   Log,
   NodeState,
   Progress,
-  Reads,
+  ReadOnlyState,
   Role,
   EntryRun,
 } from "../../model/raft/node.ts";
-import { compacted, membershipOf } from "../../model/raft/membership.ts";
-import type { Rules, Settings, VersionRules } from "../../model/raft/rules.ts";
-import { snapshotReport, step } from "../../model/raft/step.ts";
-import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
-import { differenceOf } from "../../traces/schema/parse-json.ts";
-import { isNodeLine, versionRules } from "./recording.ts";
+import { compactLog, membershipOf } from "../../model/raft/membership.ts";
+import type { Rules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
+import { createSnapshotStatusMessage, step } from "../../model/raft/step.ts";
+import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
+import { findJsonDifference } from "../../traces/schema/parse-json.ts";
+import { isNodeAction, rulesForLibraryVersion } from "./recording.ts";
 import type {
-  ActionLine,
-  BagLine,
-  Header,
+  RecordedAction,
+  RecordedNetworkAction,
+  RecordingHeader,
   Json,
   JsonObject,
-  NodeLine,
+  RecordedNodeAction,
   RecordedChange,
   RecordedEntry,
-  RecordedInitial,
+  RecordedInitialState,
   RecordedMessage,
   RecordedProgress,
   RecordedState,
 } from "./recording.ts";
-import { freshNode } from "../../model/raft/restart.ts";
-import { joined, termsOf } from "../../model/raft/log.ts";
-import { etcd314, etcd36 } from "../../model/cluster/variants.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import { mergeEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
+import { etcd314Rules, etcd36Rules } from "../../model/cluster/variants.ts";
 
-export interface Difference {
+export interface RecordingMismatch {
   /** The path to it, such as `after.prs["2"].next`. */
   readonly field: string;
   /** undefined: absent. */
@@ -45,11 +45,11 @@ export interface Difference {
   readonly computed: Json | undefined;
 }
 
-export interface Replay {
+export interface RecordingReplayer {
   /** Replays one action; the first field that differs, or null. */
-  readonly replay: (line: ActionLine) => Difference | null;
+  readonly replay: (line: RecordedAction) => RecordingMismatch | null;
   /** Differences between the initial states and fresh followers. */
-  readonly initial: Difference | null;
+  readonly initial: RecordingMismatch | null;
 }
 
 /** The state of the recording's scheduler: the nodes, and the messages in flight by id, from 1 on. */
@@ -67,32 +67,41 @@ function put(world: World, message: Message): number {
 }
 
 /** Tests pass other rules than the recorded version's, to show that they are told apart. */
-export function replayOf(header: Header, rules: Rules = rulesOf(header)): Replay {
-  const nodes = header.initial.map((recorded) => initialNode(recorded, rules));
+export function createRecordingReplayer(
+  header: RecordingHeader,
+  rules: Rules = rulesForRecording(header),
+): RecordingReplayer {
+  const nodes = header.initial.map((recorded) => fromRecordedInitialState(recorded, rules));
   const world: World = {
     nodes: new Map(nodes.map((node) => [node.id, node])),
     inFlight: new Map(),
     lastMessage: 0,
   };
-  for (const message of header.inFlight ?? []) put(world, messageOf(message));
-  const states = nodes.map((node) => ({ id: node.id, ...recordedState(node, header.raft, rules) }));
+  for (const message of header.inFlight ?? []) put(world, fromRecordedMessage(message));
+  const states = nodes.map((node) => ({
+    id: node.id,
+    ...toRecordedState(node, header.raft, rules),
+  }));
   const byId = (all: readonly { readonly id: number }[]): JsonObject =>
     Object.fromEntries(all.map((one) => [one.id, one as unknown as JsonObject]));
   let steps = 0;
   return {
-    initial: firstDifference(byId(header.initial), byId(states), "initial"),
+    initial: findFirstMismatch(byId(header.initial), byId(states), "initial"),
     replay: (line) => {
       steps += 1;
-      const misplaced = firstDifference(line.step, steps, "step");
+      const misplaced = findFirstMismatch(line.step, steps, "step");
       if (misplaced !== null) return misplaced;
-      return isNodeLine(line)
+      return isNodeAction(line)
         ? replayOnNode(line, world, rules, header.raft)
         : replayOnBag(line.action, world);
     },
   };
 }
 
-function replayOnBag(action: BagLine["action"], world: World): Difference | null {
+function replayOnBag(
+  action: RecordedNetworkAction["action"],
+  world: World,
+): RecordingMismatch | null {
   switch (action.type) {
     case "drop": {
       const missing = action.msgIds.find((id) => !world.inFlight.delete(id));
@@ -101,7 +110,7 @@ function replayOnBag(action: BagLine["action"], world: World): Difference | null
     case "duplicate": {
       const message = world.inFlight.get(action.msgId);
       if (message === undefined) return notInFlight("action.msgId", action.msgId);
-      return firstDifference(action.newId, put(world, message), "action.newId");
+      return findFirstMismatch(action.newId, put(world, message), "action.newId");
     }
     case "partition":
     case "heal":
@@ -109,18 +118,18 @@ function replayOnBag(action: BagLine["action"], world: World): Difference | null
   }
 }
 
-const notInFlight = (field: string, id: number): Difference => ({
+const notInFlight = (field: string, id: number): RecordingMismatch => ({
   field,
   recorded: id,
   computed: "not in flight",
 });
 
 function replayOnNode(
-  line: NodeLine,
+  line: RecordedNodeAction,
   world: World,
   rules: Rules,
   version: string,
-): Difference | null {
+): RecordingMismatch | null {
   const { action } = line;
   const node = world.nodes.get(action.node);
   if (node === undefined) {
@@ -128,28 +137,28 @@ function replayOnNode(
     return { field: "action.node", recorded: action.node, computed: members };
   }
   if (action.type === "compact") {
-    const after = { ...node, log: compacted(node.log, index(action.index)) };
+    const after = { ...node, log: compactLog(node.log, asIndex(action.index)) };
     world.nodes.set(action.node, after);
-    return outcomeDifference(line, stepTo(after), [], rules, version);
+    return outcomeDifference(line, stepWithoutOutput(after), [], rules, version);
   }
   const input = inputOf(action, node, world);
   if (input === null) return notInFlight("action.msgId", "msgId" in action ? action.msgId : 0);
   if (input.kind === "deliver" && action.type === "deliver") {
     const { message } = input;
-    const computed = { node: message.to, msg: recordedMessage(message, action.msgId, rules) };
+    const computed = { node: message.to, msg: toRecordedMessage(message, action.msgId, rules) };
     const recorded = { node: action.node, msg: action.msg as Json };
-    const found = firstDifference(recorded, computed, "action");
+    const found = findFirstMismatch(recorded, computed, "action");
     if (found !== null) return found;
   }
   const taken = step(node, input, rules, action.hold);
   world.nodes.set(action.node, taken.node);
-  const sent = taken.sent.map((message) => recordedMessage(message, put(world, message), rules));
+  const sent = taken.sent.map((message) => toRecordedMessage(message, put(world, message), rules));
   return outcomeDifference(line, taken, sent, rules, version);
 }
 
 /** null: the message to deliver is not in flight. */
 function inputOf(
-  action: Exclude<NodeLine["action"], { readonly type: "compact" }>,
+  action: Exclude<RecordedNodeAction["action"], { readonly type: "compact" }>,
   node: NodeState,
   { inFlight }: World,
 ): Input | null {
@@ -160,13 +169,17 @@ function inputOf(
     case "propose":
       return { kind: "propose", draws };
     case "proposeChange":
-      return { kind: "propose", change: changeOf(action.change), draws };
+      return { kind: "propose", change: fromRecordedChange(action.change), draws };
     case "reportSnapshot": {
-      const message = snapshotReport(node, nodeId(action.of), action.reject === true);
+      const message = createSnapshotStatusMessage(
+        node,
+        asNodeId(action.of),
+        action.reject === true,
+      );
       return { kind: "deliver", message, draws };
     }
     case "transferLeader":
-      return { kind: "transferLeader", to: nodeId(action.to), draws };
+      return { kind: "transferLeader", to: asNodeId(action.to), draws };
     case "restart":
       return { kind: "restart", advance: action.advance, draws };
     case "readIndex":
@@ -181,14 +194,16 @@ function inputOf(
 
 /** Everything that a recording says about an action, in the order that is easiest to understand. */
 function outcomeDifference(
-  line: NodeLine,
+  line: RecordedNodeAction,
   { events, node, panic, error, drawn, readStates = [] }: Step,
   sent: readonly JsonObject[],
   rules: Rules,
   version: string,
-): Difference | null {
+): RecordingMismatch | null {
   const { wording } = rules;
-  const printed = events.flatMap((event) => logLine(event, wording, (id) => id.toString(16)) ?? []);
+  const printed = events.flatMap(
+    (event) => formatRaftEvent(event, wording, (id) => id.toString(16)) ?? [],
+  );
   const ofRaft = printed.filter(({ source }) => source === "raft");
   const ofNode = printed.filter(({ source }) => source === "node" && panic === null);
   const compared: readonly (readonly [string, unknown, Json | undefined])[] = [
@@ -196,7 +211,7 @@ function outcomeDifference(
     ["panic", line.panic ?? null, panic],
     ["err", line.err ?? null, error],
     ["log", line.log ?? [], ofRaft.map(({ level, text }) => [level, text])],
-    ["after", line.after, panic === null ? recordedState(node, version, rules) : undefined],
+    ["after", line.after, panic === null ? toRecordedState(node, version, rules) : undefined],
     ["sent", line.sent ?? [], sent],
     ["readStates", line.readStates ?? [], readStates.map((state) => ({ ...state }))],
     ["nodeLog", line.nodeLog ?? [], ofNode.map(({ text }) => text)],
@@ -204,19 +219,19 @@ function outcomeDifference(
     ["draws", panic === null ? (line.action.draws?.length ?? 0) : drawn, drawn],
   ];
   for (const [field, recorded, computed] of compared) {
-    const found = firstDifference(recorded as Json | undefined, computed, field);
+    const found = findFirstMismatch(recorded as Json | undefined, computed, field);
     if (found !== null) return found;
   }
   return null;
 }
 
 /** The first field in which recorded and computed values differ. */
-export function firstDifference(
+export function findFirstMismatch(
   recorded: Json | undefined,
   computed: Json | undefined,
   field: string,
-): Difference | null {
-  const found = differenceOf(recorded, computed);
+): RecordingMismatch | null {
+  const found = findJsonDifference(recorded, computed);
   if (found === null) return null;
   const [left, right] = [found.left, found.right] as (Json | undefined)[];
   return { field: `${field}${found.path}`, recorded: left, computed: right };
@@ -224,8 +239,11 @@ export function firstDifference(
 
 /* The model's states and messages in the form of recordings, and back. */
 
-export function rulesOf({ raft, config: { ids, maxSizePerMsg, ...settings } }: Header): Rules {
-  const version = versionRules(raft);
+export function rulesForRecording({
+  raft,
+  config: { ids, maxSizePerMsg, ...settings },
+}: RecordingHeader): Rules {
+  const version = rulesForLibraryVersion(raft);
   if (version === null) throw new Error(`no rules of ${raft}`);
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
@@ -234,11 +252,11 @@ export function rulesOf({ raft, config: { ids, maxSizePerMsg, ...settings } }: H
  * A recorded member before its first action: a fresh follower in the oracle's recordings, any state in
  * recordings of single steps.
  */
-export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState {
+export function fromRecordedInitialState(recorded: RecordedInitialState, rules: Rules): NodeState {
   const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
     recorded;
   const disk = { term, vote, commit, log: logOf(recorded) };
-  const fresh = freshNode(id, disk, rules, recorded.randomizedElectionTimeout);
+  const fresh = createNode(id, disk, rules, recorded.randomizedElectionTimeout);
   return {
     ...fresh,
     lead,
@@ -247,7 +265,7 @@ export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState 
     leadTransferee,
     role: roles.find((role) => roleNames[role] === recorded.state) ?? fresh.role,
     votes: Object.entries(recorded.votes).map(([from, granted]) => ({
-      from: nodeId(Number(from)),
+      from: asNodeId(Number(from)),
       granted,
     })),
     pendingConfIndex: recorded.pendingConfIndex ?? noIndex,
@@ -256,13 +274,13 @@ export function initialNode(recorded: RecordedInitial, rules: Rules): NodeState 
   };
 }
 
-const readsOf = ({ pending, postponed }: NonNullable<RecordedState["reads"]>): Reads => ({
+const readsOf = ({ pending, postponed }: NonNullable<RecordedState["reads"]>): ReadOnlyState => ({
   pending: pending.map((read) => ({ ...read, number: 0 })),
   postponed,
   count: 0,
 });
 
-const recordedReads = ({ pending, postponed }: Reads): JsonObject => ({
+const recordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => ({
   pending: pending.map(({ context, from, index: at, acks }) => ({
     context,
     from,
@@ -278,22 +296,22 @@ const logOf = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
 });
 
 const runsOf = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
-  joined(
+  mergeEntryRuns(
     entries.map(([term, last, change]) => ({
       term,
       last,
-      ...(change === undefined ? {} : { change: changeOf(change) }),
+      ...(change === undefined ? {} : { change: fromRecordedChange(change) }),
     })),
   );
 
-const changeNames: { readonly [Kind in Change["kind"]]: RecordedChange["type"] } = {
+const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedChange["type"] } = {
   addVoter: "ConfChangeAddNode",
   addLearner: "ConfChangeAddLearnerNode",
   remove: "ConfChangeRemoveNode",
 };
-const changeKinds = Object.keys(changeNames) as readonly Change["kind"][];
+const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
 
-export function changeOf({ type, node }: RecordedChange): Change {
+export function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
   const kind = changeKinds.find((one) => changeNames[one] === type);
   if (kind === undefined) throw new Error(`no change ${type}`);
   return { kind, member: node };
@@ -304,13 +322,18 @@ const initialProgress = (
   { state, pendingSnapshot, ...peer }: RecordedProgress,
 ): Progress => ({
   ...peer,
-  id: nodeId(Number(id)),
+  id: asNodeId(Number(id)),
   state: progressStates.find((name) => state.endsWith(progressNames[name])) ?? "probe",
   ...(pendingSnapshot === undefined || pendingSnapshot === noIndex ? {} : { pendingSnapshot }),
 });
 
 /** A message that is in flight from the start. */
-export const messageOf = ({ id, entries, snapshot, ...fields }: RecordedMessage): Message => ({
+export const fromRecordedMessage = ({
+  id,
+  entries,
+  snapshot,
+  ...fields
+}: RecordedMessage): Message => ({
   ...fields,
   entries: runsOf(entries).filter(({ last, change }) => last > 0 || change !== undefined),
   ...(snapshot && { logTerm: snapshot.term, index: snapshot.index, membership: snapshot.conf }),
@@ -333,7 +356,11 @@ const progressNames = {
 const progressStates = Object.keys(progressNames) as readonly Progress["state"][];
 
 /** A state as recorded. */
-export function recordedState(node: NodeState, version: string, settings: Settings): JsonObject {
+export function toRecordedState(
+  node: NodeState,
+  version: string,
+  settings: ClusterSettings,
+): JsonObject {
   const {
     id,
     role,
@@ -347,14 +374,14 @@ export function recordedState(node: NodeState, version: string, settings: Settin
     ...fields
   } = node;
   const { term, last, membership } = log.base;
-  const rules = versionRules(version);
+  const rules = rulesForLibraryVersion(version);
   return {
     ...fields,
     applied: node.applied ?? node.commit,
     state: roleNames[role],
     randomizedElectionTimeout: timeout,
     votes: Object.fromEntries(votes.map(({ from, granted }) => [from, granted])),
-    ...(rules === etcd314 ? { pendingConf: false } : { pendingConfIndex }),
+    ...(rules === etcd314Rules ? { pendingConf: false } : { pendingConfIndex }),
     ...(membership && { conf: { ...membershipOf(node, settings) }, baseConf: { ...membership } }),
     base: [term, last],
     log: entriesAsPairs(log.runs, last),
@@ -372,30 +399,34 @@ function recordedProgress(peer: Progress, version: VersionRules | null): JsonObj
   return {
     ...fields,
     pendingSnapshot,
-    state: `${version === etcd314 ? "Progress" : ""}${progressNames[state]}`,
-    ...(version === etcd36 ? { sentCommit } : {}),
+    state: `${version === etcd314Rules ? "Progress" : ""}${progressNames[state]}`,
+    ...(version === etcd36Rules ? { sentCommit } : {}),
   };
 }
 
 function entriesAsPairs(entries: readonly EntryRun[], after: EntryRun["last"]): JsonObject[string] {
-  return termsOf(entries, after).map((at, offset) => {
+  return expandEntryTerms(entries, after).map((at, offset) => {
     const place = indexAfter(after, offset + 1);
     const change = entries.find(({ last }) => last === place)?.change;
-    return [at, place, ...(change === undefined ? [] : [recordedChange(change)])];
+    return [at, place, ...(change === undefined ? [] : [toRecordedChange(change)])];
   });
 }
 
-export const recordedChange = ({ kind, member }: Change): RecordedChange => ({
+export const toRecordedChange = ({ kind, member }: ConfChange): RecordedChange => ({
   type: changeNames[kind],
   node: member,
 });
 
 /** A message as recorded; a proposal carries one entry that has no place in a log yet. */
-export function recordedMessage(message: Message, id: number, settings: Settings): JsonObject {
+export function toRecordedMessage(
+  message: Message,
+  id: number,
+  settings: ClusterSettings,
+): JsonObject {
   const { entries, membership, ...fields } = message;
   const { type, logTerm, index } = fields;
   const proposed = entries.flatMap(({ change }) =>
-    change === undefined ? [] : [recordedChange(change)],
+    change === undefined ? [] : [toRecordedChange(change)],
   );
   const conf = { voters: settings.members, learners: [], ...membership };
   return {

@@ -5,32 +5,38 @@ import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import type {
   DrillCheck,
-  DrillModel,
+  DrillPrediction,
   DrillRow,
   DrillRun,
-  JudgedLogs,
+  DrillLogAnalysis,
 } from "../../traces/schema/sweep.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
-import { validate, variantNamesOf } from "../validate/validate.ts";
-import { mayKeepLeader, progressOf } from "../analysis/progress.ts";
-import type { ClusterExplored } from "../analysis/progress.ts";
-import { evaluate } from "../check/evaluate.ts";
-import { oddsOf } from "../check/odds.ts";
-import { limitsOf } from "../check/search-context.ts";
-import type { SearchRun } from "../check/search-context.ts";
-import { forProgress } from "../check/plan.ts";
-import { setupOf, variantNamed } from "../check/setup.ts";
-import type { Setup, SetupOptions } from "../check/setup.ts";
-import type { WorstName } from "../properties/properties.ts";
-import { valid } from "../usage-error.ts";
-import { agreementOf, agrees, comparableIn, runsForOdds, testLevel } from "./ks-test.ts";
-import type { Comparable } from "./ks-test.ts";
-import type { Fault } from "./faults.ts";
+import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
+import { canKeepInitialLeader, analyzeProgress } from "../analysis/progress.ts";
+import type { ClusterSearchResult } from "../analysis/progress.ts";
+import { evaluateInvariants } from "../check/evaluate.ts";
+import { computeOdds } from "../check/odds.ts";
+import { resolveLimits } from "../check/search-context.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import { withProgressReductions } from "../check/plan.ts";
+import { resolveSetup, resolveVariant } from "../check/setup.ts";
+import type { ModelSetup, SetupOptions } from "../check/setup.ts";
+import type { WorstCaseMetric } from "../properties/properties.ts";
+import { unwrap } from "../usage-error.ts";
+import {
+  runKsTest,
+  passesKsTest,
+  selectComparableRuns,
+  minRunsForKsTest,
+  significanceLevel,
+} from "./ks-test.ts";
+import type { ComparableRuns } from "./ks-test.ts";
+import type { DrillFault } from "./faults.ts";
 import { electionTickOf } from "./servers.ts";
-import type { Setting } from "./servers.ts";
+import type { ServerSettings } from "./servers.ts";
 
 /** A search finds early that a start has no bound, but must finish to prove one. */
-const statesMax = { unbounded: 400_000, bounded: 3_000_000 } as const;
+const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
 /** A bound that takes longer to find is reported as unknown. */
 const maxSeconds = 60;
 
@@ -40,35 +46,41 @@ const maxSeconds = 60;
  * if messages arrive before their receiver's next tick, as on loopback; odds, and the bounds beside them, if
  * they arrive before any tick.
  */
-export async function predicted(
-  fault: Fault,
-  setting: Setting,
-  run: SearchRun,
-): Promise<DrillModel> {
+export async function predictDrillOutcome(
+  fault: DrillFault,
+  setting: ServerSettings,
+  run: SearchContext,
+): Promise<DrillPrediction> {
   const { variant, preVote, heartbeatMs } = setting;
   const scenario = fault.start(preVote, electionTickOf(setting));
-  const setupUnder = (regime: SetupOptions["regime"] & object): Setup => {
+  const setupUnder = (regime: SetupOptions["regime"] & object): ModelSetup => {
     const times = { electionTick: electionTickOf(setting), tickMs: heartbeatMs };
-    return setupOf(variant, { scenario, ...times, regime });
+    return resolveSetup(variant, { scenario, ...times, regime });
   };
   const isPartition = scenario === "partition";
-  const limits = limitsOf({
-    maxStates: isPartition ? statesMax.bounded : statesMax.unbounded,
+  const limits = resolveLimits({
+    maxStates: isPartition ? maxStates.bounded : maxStates.unbounded,
     maxSeconds,
   });
-  const explored = async (setup: Setup): Promise<ClusterExplored> =>
-    (await evaluate({ ...setup, regime: forProgress(setup.regime) }, [], true, { ...run, limits }))
-      .explored;
+  const explored = async (setup: ModelSetup): Promise<ClusterSearchResult> =>
+    (
+      await evaluateInvariants(
+        { ...setup, regime: withProgressReductions(setup.regime) },
+        [],
+        true,
+        { ...run, limits },
+      )
+    ).explored;
   const within = worstIn(await explored(setupUnder({ delay: 0 })));
   const prompt = await explored(setupUnder({ delay: "sync" }));
-  const mayStay = mayKeepLeader(
+  const mayStay = canKeepInitialLeader(
     prompt,
     ({ parts, shared }) =>
       shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined),
   );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,
-    odds: preVote || fault.ends !== "restarts" ? null : oddsOf(setupUnder({ delay: "sync" })),
+    odds: preVote || fault.ends !== "restarts" ? null : computeOdds(setupUnder({ delay: "sync" })),
     campaignsMax: within("ElectionRounds"),
     maxStepDowns: within("StepDowns"),
     ticksMax: within("TimeToStableLeader"),
@@ -78,8 +90,10 @@ export async function predicted(
   };
 }
 
-function worstIn(explored: ClusterExplored): (name: WorstName) => DrillModel["ticksMax"] {
-  const { worst } = progressOf(explored);
+function worstIn(
+  explored: ClusterSearchResult,
+): (name: WorstCaseMetric) => DrillPrediction["ticksMax"] {
+  const { worst } = analyzeProgress(explored);
   return (asked) => worst.find(({ name }) => name === asked)?.worst ?? null;
 }
 
@@ -88,32 +102,32 @@ const ticksApart = 1;
 /** Below this probability the model is wrong, not the measurement unlucky. */
 const likelyMin = 1e-5;
 
-export const assumptions = [
+export const drillAssumptions = [
   "Bounds are those of a network where a message arrives before its receiver's next tick; odds, of one where it " +
     "arrives before anyone's.",
   `A time may differ from the model's by ${ticksApart} tick, as real members do not tick at the same moments. ` +
     `Within that, each must have a probability above ${likelyMin}.`,
-  `From ${runsForOdds} runs on, all times together are compared with the odds (Kolmogorov-Smirnov test, level ` +
-    `${testLevel * 100} %).`,
+  `From ${minRunsForKsTest} runs on, all times together are compared with the odds (Kolmogorov-Smirnov test, level ` +
+    `${significanceLevel * 100} %).`,
 ] as const;
 
 /** Each possible comparison, as a sentence that is true or not. */
-export function checksOf(
+export function compareDrillWithModel(
   { fault, preVote, runs, logs, model, clients }: Omit<DrillRow, "checks">,
   tickMs: number,
 ): readonly DrillCheck[] {
-  const comparable = comparableIn({ fault, preVote, runs });
+  const comparable = selectComparableRuns({ fault, preVote, runs });
   const check = (description: string, holds: (run: DrillRun) => boolean): DrillCheck => ({
     description,
     holds: comparable.runs.every(holds),
   });
-  const ofLogs = (description: string, holds: (logs: JudgedLogs) => boolean): DrillCheck => ({
+  const ofLogs = (description: string, holds: (logs: DrillLogAnalysis) => boolean): DrillCheck => ({
     description,
     holds: logs.every(holds),
   });
   const atMost = (
     what: string,
-    most: DrillModel["ticksMax"],
+    most: DrillPrediction["ticksMax"],
     of: (run: DrillRun) => number,
   ): readonly DrillCheck[] =>
     typeof most === "number" ? [check(`${what}: at most ${most}`, (run) => of(run) <= most)] : [];
@@ -153,7 +167,7 @@ export function checksOf(
   ];
 }
 
-function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly DrillCheck[] {
+function withinOdds({ runs, isTypical }: ComparableRuns, odds: Odds): readonly DrillCheck[] {
   const { distribution, tickMs } = odds;
   const likely = (ms: number): number =>
     distribution.reduce(
@@ -169,7 +183,7 @@ function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly Drill
       ? [
           {
             description: "the times are spread as in the model's odds",
-            holds: agrees(agreementOf(runs, odds)),
+            holds: passesKsTest(runKsTest(runs, odds)),
           },
         ]
       : []),
@@ -180,15 +194,15 @@ function withinOdds({ runs, isTypical }: Comparable, odds: Odds): readonly Drill
 const searchMsMax = 60_000;
 
 /** The results of `explain` and `validate` on the members' logs. */
-export async function evaluatedLogs(
+export async function analyzeDrillLogs(
   logFiles: readonly string[],
-  setting: Setting,
-): Promise<JudgedLogs> {
-  const history = valid(await readHistory(logFiles, { members: [] }), "drill");
+  setting: ServerSettings,
+): Promise<DrillLogAnalysis> {
+  const history = unwrap(await readHistory(logFiles, { members: [] }), "drill");
   const { variant } = setting;
-  const asked = { variant: variantNamed(variant), electionTick: electionTickOf(setting) };
+  const asked = { variant: resolveVariant(variant), electionTick: electionTickOf(setting) };
   const endMs = performance.now() + searchMsMax;
-  const { verdict, lines, firstUnexplained } = validate(
+  const { verdict, lines, firstUnexplained } = validateHistory(
     history,
     asked,
     step,
@@ -197,7 +211,7 @@ export async function evaluatedLogs(
   const explanation = explain(history, { ask: null });
   return {
     variant,
-    variantTold: variantNamesOf(history)[0] ?? null,
+    variantTold: rankLikelyVariants(history)[0] ?? null,
     verdict,
     raftLines: lines.raft,
     unexplained: lines.raft - lines.matched,

@@ -5,12 +5,12 @@
 
 import { request } from "node:http";
 
-import type { ReadsSeen } from "../../traces/schema/sweep.ts";
-import { memberNames } from "./network.ts";
-import type { MemberName } from "./network.ts";
+import type { ReadStatistics } from "../../traces/schema/sweep.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName } from "./network.ts";
 
 /** With Jepsen's fields first. An operation has an entry when it is invoked, and one when it ends. */
-export interface Operation {
+export interface ClientOperation {
   readonly process: number;
   /** "info": nobody knows whether the write was done. */
   readonly type: "invoke" | "ok" | "fail" | "info";
@@ -18,26 +18,29 @@ export interface Operation {
   readonly value: number | null;
   /** ns */
   readonly time: number;
-  readonly member: MemberName;
+  readonly member: DrillMemberName;
   /** A serializable read is answered by the member alone. */
   readonly isSerializable: boolean;
   /** Of the key, once it is known; 0: it was never written. */
   readonly revision: number | null;
 }
 
-type Question = Pick<Operation, "process" | "f" | "member" | "isSerializable">;
+type Question = Pick<ClientOperation, "process" | "f" | "member" | "isSerializable">;
 
-export interface Recorder {
-  readonly history: readonly Operation[];
+export interface OperationRecorder {
+  readonly history: readonly ClientOperation[];
   /** Asks a server, and returns how the operation ended. */
-  readonly ask: (question: Question) => Promise<Operation>;
+  readonly ask: (question: Question) => Promise<ClientOperation>;
 }
 
-export function recorderAt(socketOf: (member: MemberName) => string, timeoutMs: number): Recorder {
-  const history: Operation[] = [];
+export function createOperationRecorder(
+  socketOf: (member: DrillMemberName) => string,
+  timeoutMs: number,
+): OperationRecorder {
+  const history: ClientOperation[] = [];
   const beganMs = performance.now();
   let written = 0;
-  const noted = (operation: Omit<Operation, "time">): Operation => {
+  const noted = (operation: Omit<ClientOperation, "time">): ClientOperation => {
     const { process, type, f, value, ...more } = operation;
     const time = Math.round((performance.now() - beganMs) * 1e6);
     const made = { process, type, f, value, time, ...more };
@@ -58,15 +61,15 @@ export function recorderAt(socketOf: (member: MemberName) => string, timeoutMs: 
 }
 
 /** Clients at the servers with these sockets, until they are stopped. */
-export function clientsAt(
-  socketOf: (member: MemberName) => string,
+export function startClients(
+  socketOf: (member: DrillMemberName) => string,
   timeoutMs: number,
-): { readonly stop: () => Promise<readonly Operation[]> } {
-  const { history, ask } = recorderAt(socketOf, timeoutMs);
+): { readonly stop: () => Promise<readonly ClientOperation[]> } {
+  const { history, ask } = createOperationRecorder(socketOf, timeoutMs);
   let [isOver, processes] = [false, 0];
   const client = async (
-    member: MemberName,
-    f: Operation["f"],
+    member: DrillMemberName,
+    f: ClientOperation["f"],
     isSerializable: boolean,
   ): Promise<void> => {
     let process = processes++;
@@ -77,7 +80,7 @@ export function clientsAt(
       await new Promise((over) => setTimeout(over, pauseMs));
     }
   };
-  const all = memberNames.flatMap((member) => [
+  const all = drillMemberNames.flatMap((member) => [
     client(member, "write", false),
     client(member, "read", false),
     client(member, "read", true),
@@ -138,12 +141,13 @@ function foundIn(text: string, written: number | null): Found | null {
 }
 
 /** The reads of one kind in several histories, and how many are proved stale. */
-export function readsIn(
-  histories: readonly (readonly Operation[])[],
+export function countStaleReads(
+  histories: readonly (readonly ClientOperation[])[],
   isSerializable: boolean,
-): ReadsSeen {
+): ReadStatistics {
   const all = histories.map((history) => readsSeen(history, isSerializable));
-  const sum = (of: (one: ReadsSeen) => number): number => all.reduce((so, one) => so + of(one), 0);
+  const sum = (of: (one: ReadStatistics) => number): number =>
+    all.reduce((so, one) => so + of(one), 0);
   return {
     reads: sum(({ reads }) => reads),
     stale: sum(({ stale }) => stale),
@@ -151,7 +155,7 @@ export function readsIn(
   };
 }
 
-function readsSeen(history: readonly Operation[], isSerializable: boolean): ReadsSeen {
+function readsSeen(history: readonly ClientOperation[], isSerializable: boolean): ReadStatistics {
   /** What clients had been told, each time that it was news: ascending in both. */
   const news: { readonly time: number; readonly revision: number }[] = [];
   const askedAt = new Map<number, number>();
@@ -174,7 +178,10 @@ function readsSeen(history: readonly Operation[], isSerializable: boolean): Read
 }
 
 /** As Knossos, Elle or Porcupine can read it: all writes, and the reads of one kind. */
-export const historyText = (history: readonly Operation[], isSerializable: boolean): string =>
+export const formatClientHistory = (
+  history: readonly ClientOperation[],
+  isSerializable: boolean,
+): string =>
   history
     .filter(({ f, isSerializable: isOther }) => f === "write" || isOther === isSerializable)
     .map((one) => `${JSON.stringify(one)}\n`)

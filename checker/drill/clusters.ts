@@ -3,31 +3,31 @@
 import { availableParallelism } from "node:os";
 
 import type { DrillRun } from "../../traces/schema/sweep.ts";
-import { clientsAt } from "./clients.ts";
-import type { Operation } from "./clients.ts";
-import type { Fault } from "./faults.ts";
-import { memberNames } from "./network.ts";
+import { startClients } from "./clients.ts";
+import type { ClientOperation } from "./clients.ts";
+import type { DrillFault } from "./faults.ts";
+import { drillMemberNames } from "./network.ts";
 import { runFault } from "./nemesis.ts";
-import { drillCluster } from "./servers.ts";
-import type { DrillCluster, Program, Setting } from "./servers.ts";
+import { createDrillCluster } from "./servers.ts";
+import type { DrillCluster, EtcdBinary, ServerSettings } from "./servers.ts";
 
 /** What all clusters of a row do. */
-export interface ClusterTask {
-  readonly fault: Fault;
-  readonly setting: Setting;
+export interface DrillTask {
+  readonly fault: DrillFault;
+  readonly setting: ServerSettings;
 }
 
 /** What one cluster did. Its logs are there until it is closed. */
-export interface Served {
-  readonly asked: ClusterTask;
+export interface DrillTaskResult {
+  readonly asked: DrillTask;
   readonly runs: readonly DrillRun[];
   readonly cluster: DrillCluster;
   /** What its clients did; without clients nothing. */
-  readonly history: readonly Operation[];
+  readonly history: readonly ClientOperation[];
 }
 
-export interface ClusterOptions {
-  readonly program: Program;
+export interface DrillClusterOptions {
+  readonly program: EtcdBinary;
   /** For each row. */
   readonly runs: number;
   readonly hasMachines: boolean;
@@ -44,10 +44,10 @@ const clientTimeouts = 4;
 /** Longer logs take long to judge. */
 const runsPerCluster = 20;
 
-export async function served(
-  rows: readonly ClusterTask[],
-  options: ClusterOptions,
-): Promise<readonly Served[]> {
+export async function runDrillTasks(
+  rows: readonly DrillTask[],
+  options: DrillClusterOptions,
+): Promise<readonly DrillTaskResult[]> {
   const { runs: wanted, say } = options;
   const clustersAtOnce = clustersPerCore * availableParallelism();
   const most = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
@@ -57,16 +57,16 @@ export async function served(
       count: Math.min(most, wanted - at * most),
     })),
   );
-  const done: Served[] = [];
+  const done: DrillTaskResult[] = [];
   let runsDone = 0;
   const serve = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const { asked, count } = next;
-      const cluster = await drillCluster(options.program, asked.setting, options.hasMachines);
+      const cluster = await createDrillCluster(options.program, asked.setting, options.hasMachines);
       options.started.add(cluster);
-      for (const name of memberNames) cluster.start(name);
+      for (const name of drillMemberNames) cluster.start(name);
       const timeoutMs = clientTimeouts * asked.setting.electionMs;
-      const clients = options.hasClients ? clientsAt(cluster.socketOf, timeoutMs) : null;
+      const clients = options.hasClients ? startClients(cluster.socketOf, timeoutMs) : null;
       const runs: DrillRun[] = [];
       while (runs.length < count) {
         runs.push(await runFault(asked.fault, cluster, asked.setting));

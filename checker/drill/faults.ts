@@ -3,9 +3,9 @@
  * in the model. The default is the reference incident, in seconds.
  */
 
-import type { MemberInFile, ScenarioFile } from "../../traces/schema/documents.ts";
+import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/documents.ts";
 
-export interface Fault {
+export interface DrillFault {
   readonly description: string;
   /** All links of a follower, only its link with the leader, or the leader's process, which is stopped. */
   readonly breaks: "follower" | "link" | "leader";
@@ -28,7 +28,7 @@ const header = {
 } as const;
 
 /** mn-1 is the follower, sn-2 leads. */
-const startWith = (follower: Partial<MemberInFile>): ScenarioFile => {
+const startWith = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
   const member = { term: 5, log: [{ term: 5, last: 10 }], commit: 10 };
   const [one, leader] = [
     { ...member, name: "mn-0" },
@@ -49,7 +49,7 @@ const shortStall = (electionTick: number): number => Math.floor(electionTick / 2
 /** Longer than any random timeout. */
 const longStall = (electionTick: number): number => 2 * electionTick;
 
-export const faults: Readonly<Record<FaultName, Fault>> = {
+export const drillFaults: Readonly<Record<FaultName, DrillFault>> = {
   rejoin: {
     description:
       "a follower is cut off, campaigns alone, is killed, and comes back behind the others",

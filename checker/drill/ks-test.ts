@@ -2,18 +2,18 @@
 
 import type { Odds } from "../../traces/schema/documents.ts";
 import type { DrillRow, DrillRun } from "../../traces/schema/sweep.ts";
-import { faults } from "./faults.ts";
+import { drillFaults } from "./faults.ts";
 
 /** How often the test finds a difference though there is none. */
-export const testLevel = 0.01;
+export const significanceLevel = 0.01;
 
 /** With fewer, chance alone moves a share of the runs by more than 30 percentage points. */
-export const runsForOdds = 30;
+export const minRunsForKsTest = 30;
 
 /** A busy machine disturbs long runs more often than short ones, so few may be left out. */
 const busyShareMax = 0.1;
 
-export interface Comparable {
+export interface ComparableRuns {
   /** They began as the model does, and nothing else happened. */
   readonly runs: readonly DrillRun[];
   /** How many others began so, but while the machine was busy. */
@@ -26,12 +26,12 @@ export interface Comparable {
  * In the model, a member that was away comes back behind the others' log and, if it campaigned, one term
  * ahead. A real one may have campaigned twice.
  */
-export function comparableIn({
+export function selectComparableRuns({
   fault,
   preVote,
   runs,
-}: Pick<DrillRow, "fault" | "preVote" | "runs">): Comparable {
-  const isAway = faults[fault].lasts === "untilCampaign";
+}: Pick<DrillRow, "fault" | "preVote" | "runs">): ComparableRuns {
+  const isAway = drillFaults[fault].lasts === "untilCampaign";
   const alike = runs.filter(
     ({ soloCampaigns, wroteMeanwhile }) =>
       !isAway || (wroteMeanwhile && soloCampaigns === (preVote ? 0 : 1)),
@@ -41,11 +41,11 @@ export function comparableIn({
   return {
     runs: calm,
     busy,
-    isTypical: calm.length >= runsForOdds && busy <= busyShareMax * alike.length,
+    isTypical: calm.length >= minRunsForKsTest && busy <= busyShareMax * alike.length,
   };
 }
 
-export interface Agreement {
+export interface KsTestResult {
   /** Ticks that had begun when the stable leader was elected, of each run, ascending. */
   readonly ticks: readonly number[];
   /**
@@ -57,10 +57,11 @@ export interface Agreement {
   readonly byChance: number;
 }
 
-export const agrees = ({ difference, byChance }: Agreement): boolean => difference <= byChance;
+export const passesKsTest = ({ difference, byChance }: KsTestResult): boolean =>
+  difference <= byChance;
 
 /** The test of Kolmogorov and Smirnov, with the bound of Dvoretzky, Kiefer, Wolfowitz and Massart. */
-export function agreementOf(runs: readonly DrillRun[], { distribution, tickMs }: Odds): Agreement {
+export function runKsTest(runs: readonly DrillRun[], { distribution, tickMs }: Odds): KsTestResult {
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
   const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
     const share = ticks.filter((one) => one <= most).length / ticks.length;
@@ -73,6 +74,6 @@ export function agreementOf(runs: readonly DrillRun[], { distribution, tickMs }:
   return {
     ticks,
     difference: Math.max(0, ...differences),
-    byChance: Math.sqrt(Math.log(2 / testLevel) / (2 * runs.length)),
+    byChance: Math.sqrt(Math.log(2 / significanceLevel) / (2 * runs.length)),
   };
 }

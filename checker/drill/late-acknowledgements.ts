@@ -3,13 +3,13 @@
  * lost or reordered: what the followers send to the leader is late, and the leader is paused for a while.
  */
 
-import { recorderAt } from "./clients.ts";
-import type { Operation } from "./clients.ts";
-import { memberNames } from "./network.ts";
-import type { MemberName } from "./network.ts";
-import { pause, stableLeader, waited } from "./nemesis.ts";
-import type { Gate } from "./proxy.ts";
-import type { DrillCluster, Setting } from "./servers.ts";
+import { createOperationRecorder } from "./clients.ts";
+import type { ClientOperation } from "./clients.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName } from "./network.ts";
+import { pause, waitForStableLeader, waitUntil } from "./nemesis.ts";
+import type { TrafficInterceptor } from "./proxy.ts";
+import type { DrillCluster, ServerSettings } from "./servers.ts";
 
 /** A server asks its leader again after that time (`readIndexRetryTime`), here once. */
 const untilAskedAgainMs = 750;
@@ -25,18 +25,22 @@ interface Waiting {
 }
 
 /** What some members send to one other may wait, in order. */
-export interface LateMessages {
-  readonly gate: Gate;
+export interface MessageDelayer {
+  readonly gate: TrafficInterceptor;
   /** From the first request to read on that `first` passes on to the leader. */
-  readonly delay: (first: MemberName, leader: MemberName, leaderId: string | null) => void;
+  readonly delay: (
+    first: DrillMemberName,
+    leader: DrillMemberName,
+    leaderId: string | null,
+  ) => void;
   readonly isBegun: () => boolean;
   /** Lets go what one member had sent by then. */
-  readonly release: (from: MemberName, untilMs: number) => void;
+  readonly release: (from: DrillMemberName, untilMs: number) => void;
   /** Lets go all, and delays nothing any more. */
   readonly end: () => void;
 }
 
-export function lateMessages(): LateMessages {
+export function createMessageDelayer(): MessageDelayer {
   let waiting: readonly Waiting[] = [];
   let isBegun = false;
   let late: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
@@ -81,27 +85,27 @@ function hasReadIndex(bytes: Buffer): boolean {
 const longest = 1024n;
 
 /** What clients saw, in order. */
-export async function lateAcknowledgements(
+export async function runLateAcknowledgementFault(
   cluster: DrillCluster,
-  late: LateMessages,
-  setting: Setting,
-): Promise<readonly Operation[]> {
-  const { history, ask } = recorderAt(cluster.socketOf, 6 * setting.electionMs);
+  late: MessageDelayer,
+  setting: ServerSettings,
+): Promise<readonly ClientOperation[]> {
+  const { history, ask } = createOperationRecorder(cluster.socketOf, 6 * setting.electionMs);
   let process = 0;
-  const asked = (f: Operation["f"], member: MemberName): Promise<Operation> =>
+  const asked = (f: ClientOperation["f"], member: DrillMemberName): Promise<ClientOperation> =>
     ask({ process: process++, f, member, isSerializable: false });
-  const old = await stableLeader(cluster, setting);
-  const first = memberNames.find((name) => name !== old) ?? "mn-0";
+  const old = await waitForStableLeader(cluster, setting);
+  const first = drillMemberNames.find((name) => name !== old) ?? "mn-0";
   await asked("write", old);
   late.delay(first, old, cluster.idOf(old));
   const early = asked("read", first);
-  await waited(cluster, setting, `${first} to ask its leader for a read`, late.isBegun);
+  await waitUntil(cluster, setting, `${first} to ask its leader for a read`, late.isBegun);
   await pause(untilAskedAgainMs);
   const stoodMs = performance.now();
   cluster.setPaused(old, true);
-  const leaderNow = (): MemberName | undefined =>
+  const leaderNow = (): DrillMemberName | undefined =>
     cluster.heard.findLast(({ line }) => line.kind === "becameLeader")?.member;
-  await waited(cluster, setting, "another leader", () => leaderNow() !== old);
+  await waitUntil(cluster, setting, "another leader", () => leaderNow() !== old);
   while ((await asked("write", leaderNow() ?? first)).type !== "ok") await pause(untilReadMs);
   cluster.setPaused(old, false);
   const read = asked("read", old);

@@ -3,10 +3,10 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
 import type { DrillRun } from "../../traces/schema/sweep.ts";
-import type { Fault } from "./faults.ts";
-import { memberNames } from "./network.ts";
-import type { MemberName } from "./network.ts";
-import type { DrillCluster, Heard, Setting } from "./servers.ts";
+import type { DrillFault } from "./faults.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName } from "./network.ts";
+import type { DrillCluster, ObservedRaftLine, ServerSettings } from "./servers.ts";
 import { electionTickOf } from "./servers.ts";
 
 const nsPerMs = 1e6;
@@ -27,31 +27,31 @@ const heartbeatsLate = 2;
 
 /** What happens, and to whom. */
 interface Scene {
-  readonly fault: Fault;
+  readonly fault: DrillFault;
   readonly cluster: DrillCluster;
-  readonly setting: Setting;
-  readonly leader: MemberName;
-  readonly follower: MemberName;
+  readonly setting: ServerSettings;
+  readonly leader: DrillMemberName;
+  readonly follower: DrillMemberName;
 }
 
 /** May be called again with the same cluster: each time it waits for a stable leader first. */
 export async function runFault(
-  fault: Fault,
+  fault: DrillFault,
   cluster: DrillCluster,
-  setting: Setting,
+  setting: ServerSettings,
 ): Promise<DrillRun> {
   const { heard, told, network } = cluster;
   await network.heal();
-  const leader = await stableLeader(cluster, setting);
-  const followers = memberNames.filter((name) => name !== leader);
+  const leader = await waitForStableLeader(cluster, setting);
+  const followers = drillMemberNames.filter((name) => name !== leader);
   const follower = followers[Math.floor(Math.random() * followers.length)] ?? "mn-1";
   const scene = { fault, cluster, setting, leader, follower };
   const toldBefore = told.length;
   const delay = monitorEventLoopDelay();
   delay.enable();
   const broken: Since = { at: heard.length, ms: Date.now() };
-  const meanwhile = await broke(scene, broken);
-  const back = fault.ends === "never" ? broken : await mended(scene);
+  const meanwhile = await injectFault(scene, broken);
+  const back = fault.ends === "never" ? broken : await healFault(scene);
   delay.disable();
   // A leader that was paused says that it was late, too.
   const wasLate =
@@ -66,7 +66,7 @@ export async function runFault(
 }
 
 /** Breaks what the fault breaks, and waits for as long as it lasts. */
-async function broke(
+async function injectFault(
   { fault, cluster, setting, leader, follower }: Scene,
   since: Since,
 ): Promise<Pick<DrillRun, "soloCampaigns" | "wroteMeanwhile">> {
@@ -79,7 +79,7 @@ async function broke(
   const wroteMeanwhile = breaks !== "leader" && (await cluster.put(leader));
   if (lasts === "untilCampaign") {
     const awaited = preVote ? "becamePreCandidate" : "becameCandidate";
-    await waited(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
+    await waitUntil(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
     // A line is printed before its term is on disk, so the disk gets some time.
     await pause(heartbeatsUntilStored * heartbeatMs);
   } else await pause(lasts(electionTickOf(setting)) * heartbeatMs);
@@ -87,7 +87,7 @@ async function broke(
 }
 
 /** Ends the fault, and waits for a stable leader. Returns when the member that was away was back. */
-async function mended({ fault, cluster, setting, leader, follower }: Scene): Promise<Since> {
+async function healFault({ fault, cluster, setting, leader, follower }: Scene): Promise<Since> {
   const { heard, told, network } = cluster;
   const { heartbeatMs, electionMs } = setting;
   if (fault.ends === "restarts") {
@@ -97,14 +97,15 @@ async function mended({ fault, cluster, setting, leader, follower }: Scene): Pro
     await pause(absentTimeouts * electionMs + Math.random() * heartbeatMs);
   }
   const healed: Since = { at: heard.length, ms: Date.now() };
-  const begun = (): Heard | undefined => saidBy(follower, "newRaft", heard.slice(healed.at))[0];
+  const begun = (): ObservedRaftLine | undefined =>
+    saidBy(follower, "newRaft", heard.slice(healed.at))[0];
   if (fault.breaks === "leader") cluster.setPaused(leader, false);
   else await network.heal();
   if (fault.ends === "restarts") {
     cluster.start(follower);
-    await waited(cluster, setting, `${follower} to start again`, () => begun() !== undefined);
+    await waitUntil(cluster, setting, `${follower} to start again`, () => begun() !== undefined);
   }
-  await stableLeader(cluster, setting);
+  await waitForStableLeader(cluster, setting);
   const first = begun();
   if (first === undefined) return healed;
   // In the model, peers connect at once. Only then does a server from 3.1.13 on advance its timer.
@@ -112,7 +113,11 @@ async function mended({ fault, cluster, setting, leader, follower }: Scene): Pro
   return { at: heard.indexOf(first), ms: Math.max(first.atMs, ready?.atMs ?? 0) };
 }
 
-const saidBy = (name: MemberName, kind: string, among: readonly Heard[]): readonly Heard[] =>
+const saidBy = (
+  name: DrillMemberName,
+  kind: string,
+  among: readonly ObservedRaftLine[],
+): readonly ObservedRaftLine[] =>
   among.filter(({ member, line }) => member === name && line.kind === kind);
 
 const electionLines: ReadonlySet<string> = new Set([
@@ -124,9 +129,12 @@ const electionLines: ReadonlySet<string> = new Set([
   "newRaft",
 ]);
 
-export async function stableLeader(cluster: DrillCluster, setting: Setting): Promise<MemberName> {
+export async function waitForStableLeader(
+  cluster: DrillCluster,
+  setting: ServerSettings,
+): Promise<DrillMemberName> {
   const quietMs = quietTimeouts * setting.electionMs;
-  await waited(
+  await waitUntil(
     cluster,
     setting,
     "a stable leader",
@@ -136,13 +144,13 @@ export async function stableLeader(cluster: DrillCluster, setting: Setting): Pro
 }
 
 /** The last leader, if it has logged no other role and no election was logged for so long. */
-function leaderIn(heard: readonly Heard[], quietMs: number): MemberName | null {
-  const isElection = ({ line }: Heard): boolean => electionLines.has(line.kind);
+function leaderIn(heard: readonly ObservedRaftLine[], quietMs: number): DrillMemberName | null {
+  const isElection = ({ line }: ObservedRaftLine): boolean => electionLines.has(line.kind);
   if (Date.now() - (heard.findLast(isElection)?.atMs ?? Infinity) <= quietMs) return null;
-  const isLeader = (name: MemberName): boolean =>
+  const isLeader = (name: DrillMemberName): boolean =>
     heard.findLast((said) => said.member === name && isElection(said))?.line.kind ===
     "becameLeader";
-  return memberNames.find(isLeader) ?? null;
+  return drillMemberNames.find(isLeader) ?? null;
 }
 
 /** A moment, and how many lines had arrived by then. */
@@ -152,7 +160,7 @@ interface Since {
 }
 
 function measuredFrom(
-  heard: readonly Heard[],
+  heard: readonly ObservedRaftLine[],
   { at: from, ms }: Since,
 ): Omit<DrillRun, "soloCampaigns" | "wroteMeanwhile" | "wasBusy"> {
   const since = heard.slice(from);
@@ -177,9 +185,9 @@ function measuredFrom(
 export const pause = (ms: number): Promise<void> => new Promise((over) => setTimeout(over, ms));
 const lookEveryMs = 10;
 
-export async function waited(
+export async function waitUntil(
   cluster: DrillCluster,
-  { electionMs }: Setting,
+  { electionMs }: ServerSettings,
   what: string,
   isSo: () => boolean,
 ): Promise<void> {

@@ -10,11 +10,11 @@
 import { execFile, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 
-import { memberNames } from "./network.ts";
-import type { MemberName, Network } from "./network.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName, DrillNetwork } from "./network.ts";
 
 /** Rejects, with the reason, where no namespaces can be made. */
-export async function machineNetwork(): Promise<Network> {
+export async function createNamespaceNetwork(): Promise<DrillNetwork> {
   const held: ChildProcess[] = [];
   const hold = async (command: readonly string[], script: string): Promise<number> => {
     const holder = await holding([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
@@ -37,20 +37,20 @@ export async function machineNetwork(): Promise<Network> {
 }
 
 /** A member, and the one with which it has no link; null: none with any. */
-type Broken = readonly [MemberName, MemberName | null];
+type Broken = readonly [DrillMemberName, DrillMemberName | null];
 
 /** `bridge`: the process that holds the bridge's namespace; `hold` makes one more. */
 async function machinesAt(
   bridge: number,
   hold: (command: readonly string[], script: string) => Promise<number>,
-): Promise<Omit<Network, "close">> {
-  const machines = new Map<MemberName, number>();
+): Promise<Omit<DrillNetwork, "close">> {
+  const machines = new Map<DrillMemberName, number>();
   /** All lines in one shell, as each process that starts holds the drill up. */
   const run = (lines: readonly string[]): Promise<void> =>
     ended([...entering(bridge), "sh", "-ec", lines.join("\n")]);
-  const on = (member: MemberName, line: string): string =>
+  const on = (member: DrillMemberName, line: string): string =>
     `nsenter --target ${machines.get(member)} --net ${line}`;
-  const plug = async (member: MemberName, state: "up" | "down"): Promise<void> => {
+  const plug = async (member: DrillMemberName, state: "up" | "down"): Promise<void> => {
     const machine = await hold([...entering(bridge), "unshare", "--net"], "ip link set lo up");
     machines.set(member, machine);
     await run([
@@ -72,7 +72,7 @@ async function machinesAt(
           ),
     );
   let broken: Broken | null = null;
-  await Promise.all(memberNames.map((member) => plug(member, "up")));
+  await Promise.all(drillMemberNames.map((member) => plug(member, "up")));
   return {
     urlsOf: (member) => ({ listen: urlOf(member), peer: urlOf(member) }),
     commandOn: (member, command) => [...entering(machines.get(member) ?? 0), ...command],
@@ -89,10 +89,10 @@ async function machinesAt(
   };
 }
 
-const numberOf = (member: MemberName): number => memberNames.indexOf(member) + 1;
-const portOf = (member: MemberName): string => `port${numberOf(member)}`;
-const addressOf = (member: MemberName): string => `10.0.0.${numberOf(member)}`;
-const urlOf = (member: MemberName): string => `http://${addressOf(member)}:2380`;
+const numberOf = (member: DrillMemberName): number => drillMemberNames.indexOf(member) + 1;
+const portOf = (member: DrillMemberName): string => `port${numberOf(member)}`;
+const addressOf = (member: DrillMemberName): string => `10.0.0.${numberOf(member)}`;
+const urlOf = (member: DrillMemberName): string => `http://${addressOf(member)}:2380`;
 
 /** Runs the command that follows in the namespaces of a process. */
 const entering = (pid: number): readonly string[] => [

@@ -12,21 +12,26 @@ import { connect, createServer } from "node:net";
 import type { AddressInfo, Server as Listener, Socket } from "node:net";
 import { basename } from "node:path";
 
-import { memberNames } from "./network.ts";
-import type { MemberName, Network } from "./network.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName, DrillNetwork } from "./network.ts";
 
 /** What a member sends on a connection that a peer with this id has opened: raft's messages, among others. */
-export type Gate = (from: string, toId: string | null, bytes: Buffer, send: () => void) => void;
+export type TrafficInterceptor = (
+  from: string,
+  toId: string | null,
+  bytes: Buffer,
+  send: () => void,
+) => void;
 
 /** `idOf`: a member's id as etcd prints it, null before it has; `socketOf`: where it listens. */
-export async function relayNetwork(
-  idOf: (member: MemberName) => string | null,
-  socketOf: (member: MemberName) => string,
-  gate: Gate | null = null,
-): Promise<Network> {
-  const { relay, breakLinks, heal, close } = relays(gate);
-  const ports = new Map<MemberName, number>();
-  for (const name of memberNames) ports.set(name, await relay(name, socketOf(name)));
+export async function createProxyNetwork(
+  idOf: (member: DrillMemberName) => string | null,
+  socketOf: (member: DrillMemberName) => string,
+  gate: TrafficInterceptor | null = null,
+): Promise<DrillNetwork> {
+  const { relay, breakLinks, heal, close } = createTcpProxies(gate);
+  const ports = new Map<DrillMemberName, number>();
+  for (const name of drillMemberNames) ports.set(name, await relay(name, socketOf(name)));
   return {
     urlsOf: (member) => ({
       listen: `unix://${basename(socketOf(member))}`,
@@ -53,15 +58,15 @@ export async function relayNetwork(
  * `from`: the caller's id as etcd prints it; null if it does not say. The prober does not, and its
  * connection may later carry messages of raft. `to`: the name of a member.
  */
-export type IsBroken = (from: string | null, to: string) => boolean;
+export type BrokenLinkPredicate = (from: string | null, to: string) => boolean;
 
-const isNever: IsBroken = () => false;
+const isNever: BrokenLinkPredicate = () => false;
 
-export interface Relays {
+export interface TcpProxies {
   /** The loopback port on which peers reach the member that listens on this Unix socket. */
   readonly relay: (to: string, socketPath: string) => Promise<number>;
   /** Holds until the next call. */
-  readonly breakLinks: (isBroken: IsBroken) => void;
+  readonly breakLinks: (isBroken: BrokenLinkPredicate) => void;
   readonly heal: () => void;
   readonly close: () => void;
 }
@@ -73,7 +78,7 @@ interface Connection {
 }
 
 /** `gate`: decides when each piece goes on; null: at once. */
-export function relays(gate: Gate | null = null): Relays {
+export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpProxies {
   const servers: Listener[] = [];
   const open = new Set<Connection>();
   let isBroken = isNever;
@@ -125,7 +130,7 @@ export function relays(gate: Gate | null = null): Relays {
 }
 
 function answering(
-  gate: Gate | null,
+  gate: TrafficInterceptor | null,
   connection: Connection,
   member: Socket,
   caller: Socket,

@@ -14,28 +14,28 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Writable } from "node:stream";
 
-import { speakerOf } from "../../traces/logs/etcd/raft-lines.ts";
-import type { ParsedLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { authorIdOf } from "../../traces/logs/etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../../traces/logs/etcd/raft-lines.ts";
 import type { ServerEvent } from "../../traces/logs/history/history.ts";
-import { messagesIn } from "../../traces/logs/ingest/extract-message.ts";
-import { originOf } from "../../traces/logs/ingest/origin.ts";
-import { machineNetwork } from "./netns.ts";
-import { memberNames } from "./network.ts";
-import type { MemberName, Network } from "./network.ts";
-import { relayNetwork } from "./proxy.ts";
-import type { Gate } from "./proxy.ts";
+import { extractMessages } from "../../traces/logs/ingest/extract-message.ts";
+import { parseLineOrigin } from "../../traces/logs/ingest/origin.ts";
+import { createNamespaceNetwork } from "./netns.ts";
+import { drillMemberNames } from "./network.ts";
+import type { DrillMemberName, DrillNetwork } from "./network.ts";
+import { createProxyNetwork } from "./proxy.ts";
+import type { TrafficInterceptor } from "./proxy.ts";
 
 /** The program that is started. */
-export interface Program {
+export interface EtcdBinary {
   readonly path: string;
   readonly version: string;
 }
 
 /** Up to 3.3 a server has neither pre-vote nor zap, and its timer at a restart is left as it is. */
-export const isBefore34 = ({ version }: Program): boolean => /^3\.[0-3]\./.test(version);
+export const isOlderThanEtcd34 = ({ version }: EtcdBinary): boolean => /^3\.[0-3]\./.test(version);
 
 /** The servers' settings. */
-export interface Setting {
+export interface ServerSettings {
   /** The model's rules for this version and these settings. */
   readonly variant: string;
   readonly heartbeatMs: number;
@@ -46,39 +46,39 @@ export interface Setting {
 }
 
 /** The election timeout in ticks: raft counts heartbeats. */
-export const electionTickOf = ({ electionMs, heartbeatMs }: Setting): number =>
+export const electionTickOf = ({ electionMs, heartbeatMs }: ServerSettings): number =>
   Math.floor(electionMs / heartbeatMs);
 
 /** A line of raft that a member has printed. */
-export interface Heard {
+export interface ObservedRaftLine {
   /** Since 1970, by the member's stamp, as the line may arrive late. */
   readonly atMs: number;
-  readonly member: MemberName;
-  readonly line: ParsedLine;
+  readonly member: DrillMemberName;
+  readonly line: ParsedRaftLine;
 }
 
 /** Another event of a member. */
-export interface ServerNews extends Omit<Heard, "line"> {
+export interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
   readonly kind: ServerEvent["kind"];
 }
 
 export interface DrillCluster {
   readonly logFiles: readonly string[];
-  readonly network: Network;
+  readonly network: DrillNetwork;
   /** All members' lines so far, in the order in which they arrived. */
-  readonly heard: readonly Heard[];
-  readonly told: readonly ServerNews[];
-  readonly start: (member: MemberName) => void;
+  readonly heard: readonly ObservedRaftLine[];
+  readonly told: readonly ObservedServerEvent[];
+  readonly start: (member: DrillMemberName) => void;
   /** Sends SIGKILL and waits for the end. */
-  readonly kill: (member: MemberName) => Promise<void>;
+  readonly kill: (member: DrillMemberName) => Promise<void>;
   /** Stops a member's process, or continues it (SIGSTOP, SIGCONT). */
-  readonly setPaused: (member: MemberName, isPaused: boolean) => void;
+  readonly setPaused: (member: DrillMemberName, isPaused: boolean) => void;
   /** As etcd prints it; null before it has. */
-  readonly idOf: (member: MemberName) => string | null;
+  readonly idOf: (member: DrillMemberName) => string | null;
   /** For clients of a member. */
-  readonly socketOf: (member: MemberName) => string;
+  readonly socketOf: (member: DrillMemberName) => string;
   /** Writes a key through a member's own socket; false: it was refused. */
-  readonly put: (member: MemberName) => Promise<boolean>;
+  readonly put: (member: DrillMemberName) => Promise<boolean>;
   /** Why a member that should run does not, with its last line; or null. */
   readonly failure: () => string | null;
   /** Stops every server; their logs are complete afterwards. */
@@ -91,27 +91,27 @@ export interface DrillCluster {
  * `hasMachines`: each member has a machine of its own (netns.ts); otherwise relays stand between them, and
  * `gate` decides when messages go on.
  */
-export async function drillCluster(
-  program: Program,
-  setting: Setting,
+export async function createDrillCluster(
+  program: EtcdBinary,
+  setting: ServerSettings,
   hasMachines: boolean,
-  gate: Gate | null = null,
+  gate: TrafficInterceptor | null = null,
 ): Promise<DrillCluster> {
   const folder = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
-  const logFile = (name: MemberName): string => join(folder, "logs", `${name}.log`);
+  const logFile = (name: DrillMemberName): string => join(folder, "logs", `${name}.log`);
   const { heard, told, hear } = listener(logFile);
   const network = hasMachines
-    ? await machineNetwork()
-    : await relayNetwork(
+    ? await createNamespaceNetwork()
+    : await createProxyNetwork(
         (member) => idIn(heard, member),
         (member) => join(folder, peerSocket(member)),
         gate,
       );
   // From here on nothing is awaited, so that the caller can clean up, whatever happens.
-  const removeFolder = guardedFolder(folder);
+  const removeFolder = createSelfCleaningFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
-  const running = new Map<MemberName, Server>();
-  const kill = async (member: MemberName): Promise<void> => {
+  const running = new Map<DrillMemberName, ServerProcess>();
+  const kill = async (member: DrillMemberName): Promise<void> => {
     const server = running.get(member);
     running.delete(member);
     if (server === undefined || server.ended() !== null) return;
@@ -123,7 +123,7 @@ export async function drillCluster(
     told,
     network,
     kill,
-    logFiles: memberNames.map(logFile),
+    logFiles: drillMemberNames.map(logFile),
     start: (member) => {
       // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
       for (const socket of [peerSocket, clientSocket])
@@ -132,7 +132,7 @@ export async function drillCluster(
       const command = network.commandOn(member, [program.path, ...args]);
       running.set(
         member,
-        serverOf(command, folder, (text) => hear(member, text)),
+        spawnServer(command, folder, (text) => hear(member, text)),
       );
     },
     setPaused: (member, isPaused) =>
@@ -159,7 +159,7 @@ export async function drillCluster(
  * Makes the folder; the result removes it. If the drill is killed, a guard does so once the servers are gone.
  * The guard starts first, so that the folder is never without one.
  */
-export function guardedFolder(folder: string): () => void {
+export function createSelfCleaningFolder(folder: string): () => void {
   const guard = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
     env: { ...process.env, FOLDER: folder },
     stdio: ["pipe", "ignore", "ignore"],
@@ -174,15 +174,18 @@ export function guardedFolder(folder: string): () => void {
 }
 
 /** Keeps what members print: in files, and what it means. */
-function listener(logFile: (name: MemberName) => string): Pick<DrillCluster, "heard" | "told"> & {
-  readonly hear: (member: MemberName, text: string) => void;
+function listener(logFile: (name: DrillMemberName) => string): Pick<
+  DrillCluster,
+  "heard" | "told"
+> & {
+  readonly hear: (member: DrillMemberName, text: string) => void;
 } {
-  const heard: Heard[] = [];
-  const told: ServerNews[] = [];
-  const hear = (member: MemberName, text: string): void => {
+  const heard: ObservedRaftLine[] = [];
+  const told: ObservedServerEvent[] = [];
+  const hear = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
-    for (const { said, events, around } of messagesIn(text)) {
-      const atMs = originOf(around).stamp?.ms ?? Date.now();
+    for (const { said, events, around } of extractMessages(text)) {
+      const atMs = parseLineOrigin(around).stamp?.ms ?? Date.now();
       if (said !== null) heard.push({ atMs, member, line: said });
       for (const { kind } of events) told.push({ atMs, member, kind });
     }
@@ -190,21 +193,21 @@ function listener(logFile: (name: MemberName) => string): Pick<DrillCluster, "he
   return { heard, told, hear };
 }
 
-function idIn(heard: readonly Heard[], member: MemberName): string | null {
+function idIn(heard: readonly ObservedRaftLine[], member: DrillMemberName): string | null {
   const found = heard.find((said) => said.member === member && said.line.kind === "newRaft");
-  return found === undefined ? null : speakerOf(found.line);
+  return found === undefined ? null : authorIdOf(found.line);
 }
 
-const peerSocket = (name: MemberName): string => `${name}:1`;
-const clientSocket = (name: MemberName): string => `${name}:2`;
+const peerSocket = (name: DrillMemberName): string => `${name}:1`;
+const clientSocket = (name: DrillMemberName): string => `${name}:2`;
 
 function argumentsFor(
-  member: MemberName,
+  member: DrillMemberName,
   dataFolder: string,
-  { urlsOf }: Network,
+  { urlsOf }: DrillNetwork,
   token: string,
-  program: Program,
-  { heartbeatMs, electionMs, preVote, tickAdvance, logger }: Setting,
+  program: EtcdBinary,
+  { heartbeatMs, electionMs, preVote, tickAdvance, logger }: ServerSettings,
 ): readonly string[] {
   const { listen, peer } = urlsOf(member);
   const client = `unix://${clientSocket(member)}`;
@@ -215,12 +218,12 @@ function argumentsFor(
     "initial-advertise-peer-urls": peer,
     "listen-client-urls": client,
     "advertise-client-urls": client,
-    "initial-cluster": memberNames.map((name) => `${name}=${urlsOf(name).peer}`).join(),
+    "initial-cluster": drillMemberNames.map((name) => `${name}=${urlsOf(name).peer}`).join(),
     "initial-cluster-token": token,
     "initial-cluster-state": "new",
     "heartbeat-interval": String(heartbeatMs),
     "election-timeout": String(electionMs),
-    ...(!isBefore34(program) && {
+    ...(!isOlderThanEtcd34(program) && {
       "pre-vote": String(preVote),
       "initial-election-tick-advance": String(tickAdvance),
       logger,
@@ -230,7 +233,7 @@ function argumentsFor(
   return Object.entries(options).map(([name, value]) => `--${name}=${value}`);
 }
 
-export interface Server {
+export interface ServerProcess {
   readonly process: ChildProcess;
   /** Why it ended, with the line that explains it best; null while it runs. */
   readonly ended: () => string | null;
@@ -250,11 +253,11 @@ exec "$@" 3<&-
 const isReason = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 
 /** `command`: the program and its arguments, run in the folder. `hear` gets each line that it prints. */
-export function serverOf(
+export function spawnServer(
   command: readonly string[],
   folder: string,
   hear: (text: string) => void,
-): Server {
+): ServerProcess {
   // A setting in the environment would reach the server in addition to the drill's flags.
   const environment = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD"));
   const child = spawn("/bin/sh", ["-c", guarded, folder, ...command], {
@@ -284,9 +287,9 @@ export function serverOf(
 }
 
 /** Up to 3.3, etcd cannot write with version 3 of its interface through a Unix socket. */
-function put(socketPath: string, program: Program, timeoutMs: number): Promise<boolean> {
+function put(socketPath: string, program: EtcdBinary, timeoutMs: number): Promise<boolean> {
   const base64 = (text: string): string => Buffer.from(text).toString("base64");
-  const isOld = isBefore34(program);
+  const isOld = isOlderThanEtcd34(program);
   const [method, path, body] = isOld
     ? ["PUT", "/v2/keys/drill", "value=drill"]
     : ["POST", "/v3/kv/put", JSON.stringify({ key: base64("drill"), value: base64("drill") })];

@@ -5,13 +5,13 @@
 
 import { inflateSync, strFromU8 } from "fflate";
 
-import { Answers, OutOfNumbers } from "./kernel-host.ts";
-import { Edges } from "./graph.ts";
+import { KernelHost, IdOverflowError } from "./kernel-host.ts";
+import { GraphBuilder } from "./graph.ts";
 import { binaries } from "./kernel/binaries.ts";
 import * as at from "./kernel/layout.ts";
-import { packingOf } from "./packing.ts";
-import type { Packing } from "./packing.ts";
-import type { Property, System, GlobalState } from "./system.ts";
+import { chooseStateBitLayout } from "./packing.ts";
+import type { StateBitLayout } from "./packing.ts";
+import type { Property, TransitionSystem, GlobalState } from "./system.ts";
 
 /** The kernel's functions and counters (kernel/kernel.ts). */
 interface Kernel {
@@ -28,56 +28,96 @@ interface Kernel {
 }
 
 /** The first step that violates a property, or leads to a state that does. */
-export interface FoundViolation<Part, Shared> {
+export interface FoundViolation<LocalState, Shared> {
   /** Steps to `to`. */
   readonly depth: number;
   /** The number of the state before it; -1: `to` is an initial state. */
   readonly from: number;
-  readonly to: GlobalState<Part, Shared>;
+  readonly to: GlobalState<LocalState, Shared>;
 }
 
 /** What is kept of states once they are expanded. */
-export type Keeps = "nothing" | "paths" | "graph";
+export type StateRetention = "nothing" | "paths" | "graph";
 
-export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
-  readonly system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>;
-  readonly properties: readonly Property<Seen, SharedSeen>[];
-  readonly answers: Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen>;
-  readonly edges: Edges | null;
-  readonly violations: (FoundViolation<Part, Shared> | null)[];
+export class BreadthFirstSearch<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+> {
+  readonly system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >;
+  readonly properties: readonly Property<Observation, SharedObservation>[];
+  readonly answers: KernelHost<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >;
+  readonly edges: GraphBuilder | null;
+  readonly violations: (FoundViolation<LocalState, Shared> | null)[];
   transitions = 0;
   /** Of the deepest state found. */
   depth = 0;
   /** States whose successors are all known. */
   expanded = 0;
   isOutOfMemory = false;
-  readonly #keeps: Keeps;
-  readonly #packing: Packing;
+  readonly #keeps: StateRetention;
+  readonly #packing: StateBitLayout;
   readonly #words: number;
-  readonly #states: Rows;
+  readonly #states: ChunkedArray;
   /** Per state, the one from which it was found; -1: it is initial. */
-  readonly #sources = new Rows(1);
+  readonly #sources = new ChunkedArray(1);
   readonly #kernel: Kernel;
-  #again: Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> | null = null;
+  #again: BreadthFirstSearch<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  > | null = null;
   #levelStart = 0;
   #levelEnd = 0;
 
   constructor(
-    system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-    properties: readonly Property<Seen, SharedSeen>[],
-    keeps: Keeps,
-    packing = packingOf(system.slots),
+    system: TransitionSystem<
+      LocalState,
+      Shared,
+      Action,
+      Message,
+      SharedEffect,
+      Observation,
+      SharedObservation
+    >,
+    properties: readonly Property<Observation, SharedObservation>[],
+    keeps: StateRetention,
+    packing = chooseStateBitLayout(system.slots),
   ) {
     if (packing === null) throw new Error(`more slots than a search has room for: ${system.slots}`);
     this.system = system;
     this.properties = properties;
-    this.answers = new Answers(system, properties, packing);
-    this.edges = keeps === "graph" ? new Edges() : null;
+    this.answers = new KernelHost(system, properties, packing);
+    this.edges = keeps === "graph" ? new GraphBuilder() : null;
     this.violations = properties.map(() => null);
     this.#keeps = keeps;
     this.#packing = packing;
     this.#words = packing.words;
-    this.#states = new Rows(2 * packing.words);
+    this.#states = new ChunkedArray(2 * packing.words);
     this.#kernel = this.#instantiate();
     const hasCanonical = system.canonical !== null;
     this.#kernel.packAs(packing.partBits, packing.sharedShift, packing.sharedBits);
@@ -118,18 +158,27 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
    * Expands some states of the frontier, all of one level. If numbers no longer fit into a packed state, it
    * returns a new search that starts again with wider ones.
    */
-  advance(): Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
+  advance(): BreadthFirstSearch<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  > {
     try {
       this.#expand();
     } catch (error) {
-      if (!(error instanceof OutOfNumbers)) throw error;
+      if (!(error instanceof IdOverflowError)) throw error;
       const { partBits, sharedBits } = this.#packing;
       const more = [
         partBits + (error.of === "part" ? 1 : 0),
         sharedBits + (error.of === "shared" ? 1 : 0),
       ];
-      const wider = error.of === "rules" ? null : packingOf(this.system.slots, ...more);
-      if (wider !== null) return new Search(this.system, this.properties, this.#keeps, wider);
+      const wider = error.of === "rules" ? null : chooseStateBitLayout(this.system.slots, ...more);
+      if (wider !== null)
+        return new BreadthFirstSearch(this.system, this.properties, this.#keeps, wider);
       this.isOutOfMemory = true;
     }
     return this;
@@ -156,16 +205,16 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     this.#levelEnd = this.count;
   }
 
-  stateAt(number: number): GlobalState<Part, Shared> {
+  stateAt(number: number): GlobalState<LocalState, Shared> {
     const search = this.#withState(number);
     search.#unpack(number);
     return search.answers.stateAt(at.draftAt);
   }
 
   /** A shortest path to a state, the initial one first. */
-  pathTo(number: number): readonly GlobalState<Part, Shared>[] {
+  pathTo(number: number): readonly GlobalState<LocalState, Shared>[] {
     const search = this.#withState(number);
-    const path: GlobalState<Part, Shared>[] = [];
+    const path: GlobalState<LocalState, Shared>[] = [];
     for (let state = number; state >= 0; state = search.#sources.read(state, 1)[0] ?? -1) {
       path.push(search.stateAt(state));
     }
@@ -176,12 +225,12 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   pathToViolation({
     from,
     to,
-  }: FoundViolation<Part, Shared>): readonly GlobalState<Part, Shared>[] {
+  }: FoundViolation<LocalState, Shared>): readonly GlobalState<LocalState, Shared>[] {
     return from === -1 ? [to] : [...this.pathTo(from), to];
   }
 
   /** 1 for each state in which the state of at least one process is flagged. */
-  flagStates(isFlagged: (slot: number, part: Part) => boolean): Uint8Array {
+  flagStates(isFlagged: (slot: number, part: LocalState) => boolean): Uint8Array {
     const search = this.#withState(this.count - 1);
     const flags = search.answers.flagged(isFlagged);
     const first = at.draftAt >>> 2;
@@ -195,9 +244,19 @@ export class Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   /**
    * This search if it keeps its states; otherwise a second one that does, and finds them in the same order.
    */
-  #withState(number: number): Search<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
+  #withState(
+    number: number,
+  ): BreadthFirstSearch<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  > {
     if (this.#keeps !== "nothing") return this;
-    this.#again ??= new Search(this.system, [], "paths", this.#packing);
+    this.#again ??= new BreadthFirstSearch(this.system, [], "paths", this.#packing);
     while (this.#again.count <= number) this.#again.advance();
     return this.#again;
   }
@@ -262,7 +321,7 @@ function unpackedModules(): readonly WebAssembly.Module[] {
 const chunkRows = 2 ** 14;
 
 /** Rows of integers in chunks, so that the first ones can be freed. */
-export class Rows {
+export class ChunkedArray {
   count = 0;
   readonly #width: number;
   readonly #chunks: (Int32Array | null)[] = [];

@@ -3,14 +3,14 @@
 import * as at from "./kernel/layout.ts";
 
 /** Edges of state s are at starts[s] up to, not including, starts[s + 1]. State 0 is initial. */
-export interface Graph {
+export interface StateGraph {
   readonly states: number;
   readonly starts: Int32Array;
   readonly targets: Int32Array;
   readonly marks: Uint8Array;
 }
 
-export class Edges {
+export class GraphBuilder {
   #count = 0;
   #sources = 0;
   #starts = new Int32Array(2 ** 10);
@@ -20,9 +20,9 @@ export class Edges {
   /** Takes the edges of one expansion from the kernel's memory. */
   append(words: Int32Array, sources: number, edges: number): void {
     const first = this.#count;
-    this.#targets = withRoom(this.#targets, first + edges);
-    this.#marks = withRoom(this.#marks, first + edges);
-    this.#starts = withRoom(this.#starts, this.#sources + sources + 1);
+    this.#targets = ensureCapacity(this.#targets, first + edges);
+    this.#marks = ensureCapacity(this.#marks, first + edges);
+    this.#starts = ensureCapacity(this.#starts, this.#sources + sources + 1);
     for (let edge = 0, from = at.edgesAt >>> 2; edge < edges; edge += 1, from += 2) {
       this.#targets[first + edge] = words[from] as number;
       this.#marks[first + edge] = words[from + 1] as number;
@@ -36,7 +36,7 @@ export class Edges {
     this.#count += edges;
   }
 
-  get graph(): Graph {
+  get graph(): StateGraph {
     return {
       states: this.#sources,
       starts: this.#starts.subarray(0, this.#sources + 1),
@@ -51,7 +51,7 @@ export class Edges {
 }
 
 /** The list itself, or a longer copy, with room for `count` numbers. */
-export function withRoom<Numbers extends Int32Array | Uint8Array>(
+export function ensureCapacity<Numbers extends Int32Array | Uint8Array>(
   list: Numbers,
   count: number,
 ): Numbers {

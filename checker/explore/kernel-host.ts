@@ -5,14 +5,14 @@
  */
 
 import * as at from "./kernel/layout.ts";
-import type { Packing } from "./packing.ts";
-import type { Property, Relabelling, System, GlobalState } from "./system.ts";
+import type { StateBitLayout } from "./packing.ts";
+import type { Property, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
 
 /** More distinct values of a kind than there are numbers. */
-export class OutOfNumbers extends Error {
+export class IdOverflowError extends Error {
   readonly of: "part" | "shared" | "rules";
 
-  constructor(of: OutOfNumbers["of"]) {
+  constructor(of: IdOverflowError["of"]) {
     super(`more ${of} than a search has room for`);
     this.of = of;
   }
@@ -28,7 +28,15 @@ interface Counted {
   readonly refused: readonly string[];
 }
 
-export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
+export class KernelHost<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+> {
   /** Not shared with any thread: V8 does not count shared memory as part of its heap. */
   readonly memory = new WebAssembly.Memory({
     initial: at.pagesAtStart,
@@ -36,29 +44,45 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     shared: true,
   });
   /** Per slot; all slots number into one list, from 1 on. */
-  readonly parts: readonly Interner<Part>[];
+  readonly parts: readonly Interner<LocalState>[];
   readonly shareds: Interner<Shared>;
   /** Per property: how many distinct observations exercised it. */
   readonly relevant: number[];
-  readonly #system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>;
-  readonly #properties: readonly Property<Seen, SharedSeen>[];
+  readonly #system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >;
+  readonly #properties: readonly Property<Observation, SharedObservation>[];
   readonly #slotOf: number[] = [-1];
   readonly #messages: Interner<Message>;
-  readonly #demands: Interner<Demand>;
+  readonly #demands: Interner<SharedEffect>;
   readonly #signatures = new Interner<string>((signature) => signature);
-  readonly #seen = new Interner<Seen>((seen) => JSON.stringify(seen));
-  readonly #sharedSeen = new Interner<SharedSeen>((seen) => JSON.stringify(seen));
-  readonly #relabellings: Interner<Relabelling<Part, Shared>>;
+  readonly #seen = new Interner<Observation>((seen) => JSON.stringify(seen));
+  readonly #sharedSeen = new Interner<SharedObservation>((seen) => JSON.stringify(seen));
+  readonly #relabellings: Interner<Relabelling<LocalState, Shared>>;
   readonly #signatureTuples: (readonly string[])[] = [[]];
-  readonly #seenTuples: (readonly Seen[])[] = [[]];
+  readonly #seenTuples: (readonly Observation[])[] = [[]];
   readonly #counted: Counted[] = [];
   #rulesEnd = at.rulesAt;
   #words: Int32Array;
 
   constructor(
-    system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-    properties: readonly Property<Seen, SharedSeen>[],
-    packing: Packing,
+    system: TransitionSystem<
+      LocalState,
+      Shared,
+      Action,
+      Message,
+      SharedEffect,
+      Observation,
+      SharedObservation
+    >,
+    properties: readonly Property<Observation, SharedObservation>[],
+    packing: StateBitLayout,
   ) {
     if (system.slots > at.slotsMax) throw new Error(`more than ${at.slotsMax} slots`);
     if (system.bounds.length > at.boundsMax) throw new Error("more bounds than can be counted");
@@ -68,23 +92,23 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     this.relevant = properties.map(() => 0);
     const partsEnd = Math.min(2 ** packing.partBits, at.partsMax);
     const sharedsEnd = Math.min(2 ** packing.sharedBits, at.sharedsMax);
-    const numbered: (Part | undefined)[] = [undefined];
+    const numbered: (LocalState | undefined)[] = [undefined];
     this.parts = Array.from({ length: system.slots }, (_, slot) => {
-      const onNew = (id: number, part: Part): void => {
-        if (id >= partsEnd) throw new OutOfNumbers("part");
+      const onNew = (id: number, part: LocalState): void => {
+        if (id >= partsEnd) throw new IdOverflowError("part");
         this.#slotOf.push(slot);
         this.#describe(slot, id, part);
       };
       return new Interner(system.partName ?? system.partKey, onNew, numbered);
     });
     const onShared = (id: number, shared: Shared): void => {
-      if (id >= sharedsEnd) throw new OutOfNumbers("shared");
+      if (id >= sharedsEnd) throw new IdOverflowError("shared");
       this.#describeShared(id, shared);
     };
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#demands = new Interner(system.demandKey, undefined, [undefined]);
-    const onRelabelling = (id: number, one: Relabelling<Part, Shared>): void =>
+    const onRelabelling = (id: number, one: Relabelling<LocalState, Shared>): void =>
       this.#record(id, one);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
     this.#words = new Int32Array(this.memory.buffer);
@@ -97,13 +121,13 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 
   /** Writes a state's components where the kernel builds successors. */
-  draft({ parts, shared }: GlobalState<Part, Shared>): void {
+  draft({ parts, shared }: GlobalState<LocalState, Shared>): void {
     const numbers = parts.map((part, slot) => this.#interner(slot).idOf(part));
     this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAt >>> 2);
   }
 
   /** The state whose components the kernel has at `address`. */
-  stateAt(address: number): GlobalState<Part, Shared> {
+  stateAt(address: number): GlobalState<LocalState, Shared> {
     const state = this.words.subarray(address >>> 2, (address >>> 2) + this.#system.slots + 1);
     return {
       parts: this.parts.map((interner, slot) => interner.valueOf(state[slot] ?? 0)),
@@ -112,7 +136,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 
   /** Per number of a part: 1 if it is flagged. */
-  flagged(isFlagged: (slot: number, part: Part) => boolean): Uint8Array {
+  flagged(isFlagged: (slot: number, part: LocalState) => boolean): Uint8Array {
     return Uint8Array.from(this.#slotOf, (slot, id) =>
       slot >= 0 && isFlagged(slot, this.#interner(slot).valueOf(id)) ? 1 : 0,
     );
@@ -145,7 +169,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     }
   }
 
-  #describe(slot: number, id: number, part: Part): void {
+  #describe(slot: number, id: number, part: LocalState): void {
     const record = (at.partsAt + id * at.partBytes) >>> 2;
     const { canonical, observe } = this.#system;
     if (canonical !== null) {
@@ -169,7 +193,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   #write(record: readonly number[]): number {
     const address = this.#rulesEnd;
     this.#rulesEnd += 4 * record.length;
-    if (this.#rulesEnd > at.rulesEnd) throw new OutOfNumbers("rules");
+    if (this.#rulesEnd > at.rulesEnd) throw new IdOverflowError("rules");
     this.words.set(record, address >>> 2);
     return address;
   }
@@ -226,7 +250,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     return this.#write(record);
   }
 
-  #demandId(demand: Demand | null): number {
+  #demandId(demand: SharedEffect | null): number {
     return demand === null ? 0 : this.#demands.idOf(demand);
   }
 
@@ -236,8 +260,8 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     return relabelling === null ? 0 : this.#relabellings.idOf(relabelling);
   }
 
-  #record(id: number, { hit, slots, other }: Relabelling<Part, Shared>): void {
-    if (id >= at.relabellingsMax) throw new OutOfNumbers("rules");
+  #record(id: number, { hit, slots, other }: Relabelling<LocalState, Shared>): void {
+    if (id >= at.relabellingsMax) throw new IdOverflowError("rules");
     const places = this.parts.map((_, slot) => slots?.[slot] ?? slot);
     const bound = hit === null ? 0 : this.#boundOf(hit) + 1;
     const record = (at.relabellingsAt + id * at.relabellingBytes) >>> 2;
@@ -246,14 +270,14 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
       this.words[record + at.relabellingOther / 4] = this.#relabellings.idOf(other);
   }
 
-  #relabelled(id: number, { apply, slots }: Relabelling<Part, Shared>): number {
+  #relabelled(id: number, { apply, slots }: Relabelling<LocalState, Shared>): number {
     const slot = this.#slotOf[id] ?? 0;
     return this.#interner(slots?.[slot] ?? slot).idOf(
       apply(slot, this.#interner(slot).valueOf(id)),
     );
   }
 
-  #verdict(parts: readonly Seen[], shared: SharedSeen): number {
+  #verdict(parts: readonly Observation[], shared: SharedObservation): number {
     const state = { parts, shared };
     this.#properties.forEach((property, index) => {
       if (property.relevant(state)) this.relevant[index] = (this.relevant[index] ?? 0) + 1;
@@ -278,7 +302,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 
   /** How often each kind of action and each bound occurred. */
-  counts(): Counts {
+  counts(): ActionCounts {
     const { actionKinds, bounds } = this.#system;
     const counts = { actions: zeroes(actionKinds), refusals: zeroes(bounds) };
     const words = this.words;
@@ -298,7 +322,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
     return counts;
   }
 
-  #interner(slot: number): Interner<Part> {
+  #interner(slot: number): Interner<LocalState> {
     const interner = this.parts[slot];
     if (interner === undefined) throw new Error(`there is no slot ${slot}`);
     return interner;
@@ -311,7 +335,7 @@ export class Answers<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
   }
 }
 
-export interface Counts {
+export interface ActionCounts {
   readonly actions: Record<string, number>;
   readonly refusals: Record<string, number>;
 }

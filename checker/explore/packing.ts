@@ -5,7 +5,7 @@
 
 import * as at from "./kernel/layout.ts";
 
-export interface Packing {
+export interface StateBitLayout {
   readonly words: number;
   readonly partBits: number;
   readonly sharedShift: number;
@@ -16,7 +16,11 @@ const perWordMost = 4;
 const bitsMost = 22;
 
 /** The fewest words in which numbers have at least so many bits; null: the kernel has no room for them. */
-export function packingOf(slots: number, partBits = 13, sharedBits = 10): Packing | null {
+export function chooseStateBitLayout(
+  slots: number,
+  partBits = 13,
+  sharedBits = 10,
+): StateBitLayout | null {
   for (let perWord = Math.min(slots, perWordMost); perWord > 0; perWord -= 1) {
     const words = Math.ceil(slots / perWord);
     const last = slots - (words - 1) * perWord;

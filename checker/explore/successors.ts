@@ -1,46 +1,78 @@
 /** The steps of a system, written plainly: nothing is packed or memoized. Traces are made of them. */
 
-import type { Move, Relabelling, System, GlobalState } from "./system.ts";
+import type { Transition, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
 
-export interface PlainStep<Part, Shared, Action, Message, Demand> {
+export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
   readonly slot: number;
-  readonly move: Move<Part, Action, Message, Demand>;
+  readonly move: Transition<LocalState, Action, Message, SharedEffect>;
   readonly marks: number;
   /** Not in canonical form. */
-  readonly after: GlobalState<Part, Shared>;
+  readonly after: GlobalState<LocalState, Shared>;
 }
 
-export interface PlainSuccessors<Part, Shared, Action, Message, Demand> {
-  readonly steps: readonly PlainStep<Part, Shared, Action, Message, Demand>[];
+export interface Successors<LocalState, Shared, Action, Message, SharedEffect> {
+  readonly steps: readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[];
   /** The bounds that refused a step here, a name for each refusal. */
   readonly refused: readonly string[];
 }
 
 /** Every step from a state, slot by slot, in the order in which the system offers them. */
-export function plainSuccessors<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  state: GlobalState<Part, Shared>,
-): PlainSuccessors<Part, Shared, Action, Message, Demand> {
+export function computeSuccessors<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  state: GlobalState<LocalState, Shared>,
+): Successors<LocalState, Shared, Action, Message, SharedEffect> {
   const refused: string[] = [];
   const steps = state.parts.flatMap((part, slot) => {
     const offered = system.moves(slot, part);
     refused.push(...offered.refused);
-    return offered.moves.flatMap((move) => stepsOf(system, state, slot, move, refused));
+    return offered.moves.flatMap((move) => applyTransition(system, state, slot, move, refused));
   });
   return { steps, refused };
 }
 
 /** The steps of one move: one for each way in which its messages are received. */
-export function stepsOf<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  state: GlobalState<Part, Shared>,
+export function applyTransition<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  state: GlobalState<LocalState, Shared>,
   slot: number,
-  move: Move<Part, Action, Message, Demand>,
+  move: Transition<LocalState, Action, Message, SharedEffect>,
   refused: string[],
-): readonly PlainStep<Part, Shared, Action, Message, Demand>[] {
+): readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[] {
   const moved = { ...state, parts: state.parts.with(slot, move.part) };
   return move.messages
-    .reduce<readonly MarkedState<Part, Shared>[]>(
+    .reduce<readonly MarkedState<LocalState, Shared>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => afterMessage(system, from, to, message, refused)),
       guarded(system, moved, move.demand, move.marks, refused),
@@ -48,18 +80,26 @@ export function stepsOf<Part, Shared, Action, Message, Demand, Seen, SharedSeen>
     .map(({ whole, marks }) => ({ slot, move, marks, after: whole }));
 }
 
-interface MarkedState<Part, Shared> {
-  readonly whole: GlobalState<Part, Shared>;
+interface MarkedState<LocalState, Shared> {
+  readonly whole: GlobalState<LocalState, Shared>;
   readonly marks: number;
 }
 
-function guarded<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  whole: GlobalState<Part, Shared>,
-  demand: Demand | null,
+function guarded<LocalState, Shared, Action, Message, SharedEffect, Observation, SharedObservation>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  whole: GlobalState<LocalState, Shared>,
+  demand: SharedEffect | null,
   marks: number,
   refused: string[],
-): readonly MarkedState<Part, Shared>[] {
+): readonly MarkedState<LocalState, Shared>[] {
   if (demand === null) return [{ whole, marks }];
   const passed = system.guard(whole.shared, demand);
   if (passed.refusedBy !== null) {
@@ -69,13 +109,29 @@ function guarded<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
   return [{ whole: { ...whole, shared: passed.shared }, marks: marks | passed.marks }];
 }
 
-function afterMessage<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  { whole, marks }: MarkedState<Part, Shared>,
+function afterMessage<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  { whole, marks }: MarkedState<LocalState, Shared>,
   to: number,
   message: Message,
   refused: string[],
-): readonly MarkedState<Part, Shared>[] {
+): readonly MarkedState<LocalState, Shared>[] {
   const part = whole.parts[to];
   if (part === undefined) throw new Error(`a message to slot ${to}, which does not exist`);
   const received = system.receive(to, part, message, system.view(whole.shared));
@@ -88,16 +144,48 @@ function afterMessage<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
 }
 
 /** The canonical form of a state; the state itself if the system has none. */
-export const canonicalOf = <Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  state: GlobalState<Part, Shared>,
-): GlobalState<Part, Shared> => formsOf(system, state)[0] ?? state;
+export const canonicalize = <
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  state: GlobalState<LocalState, Shared>,
+): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
 
 /** That, and what else the state may be (`Relabelling.other`). */
-export function formsOf<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  state: GlobalState<Part, Shared>,
-): readonly GlobalState<Part, Shared>[] {
+export function listCanonicalForms<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  state: GlobalState<LocalState, Shared>,
+): readonly GlobalState<LocalState, Shared>[] {
   const { canonical } = system;
   if (canonical === null) return [state];
   const signatures = state.parts.map((part, slot) => canonical.signature(slot, part));
@@ -105,26 +193,42 @@ export function formsOf<Part, Shared, Action, Message, Demand, Seen, SharedSeen>
   if (relabelling === null) return [state];
   const { other } = relabelling;
   return [relabelling, ...(other === undefined ? [] : [other])].map((one) =>
-    relabelled(state, one),
+    applyRelabelling(state, one),
   );
 }
 
-export function relabelled<Part, Shared>(
-  { parts, shared }: GlobalState<Part, Shared>,
-  { apply, slots, applyShared }: Relabelling<Part, Shared>,
-): GlobalState<Part, Shared> {
+export function applyRelabelling<LocalState, Shared>(
+  { parts, shared }: GlobalState<LocalState, Shared>,
+  { apply, slots, applyShared }: Relabelling<LocalState, Shared>,
+): GlobalState<LocalState, Shared> {
   const applied = parts.map((part, slot) => apply(slot, part));
   const placed = applied.slice();
   slots?.forEach((to, slot) => {
-    placed[to] = applied[slot] as Part;
+    placed[to] = applied[slot] as LocalState;
   });
   return { parts: placed, shared: applyShared === undefined ? shared : applyShared(shared) };
 }
 
 /** Two states are equal exactly when their keys are. */
-export function stateKey<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  { parts, shared }: GlobalState<Part, Shared>,
+export function stateKey<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  { parts, shared }: GlobalState<LocalState, Shared>,
 ): string {
   return JSON.stringify([...parts.map(system.partKey), system.sharedKey(shared)]);
 }

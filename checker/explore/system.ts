@@ -4,48 +4,59 @@
  * may send messages to slots. Each function sees only its arguments, so it runs once per distinct input.
  */
 
-export interface System<Part, Shared, Action, Message, Demand, Seen, SharedSeen> {
+export interface TransitionSystem<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+> {
   readonly name: string;
   readonly slots: number;
-  readonly initial: readonly GlobalState<Part, Shared>[];
+  readonly initial: readonly GlobalState<LocalState, Shared>[];
   /** Injective: two parts of a slot are equal exactly when their keys are. */
-  readonly partKey: (part: Part) => string;
+  readonly partKey: (part: LocalState) => string;
   /** A shorter text with the same use, valid for this system object only; absent: the key. */
-  readonly partName?: (part: Part) => string;
+  readonly partName?: (part: LocalState) => string;
   readonly sharedKey: (shared: Shared) => string;
   readonly messageKey: (message: Message) => string;
-  readonly demandKey: (demand: Demand) => string;
+  readonly demandKey: (demand: SharedEffect) => string;
   /** The moves that a process can make, by its part alone. */
-  readonly moves: (slot: number, part: Part) => Moves<Part, Action, Message, Demand>;
+  readonly moves: (
+    slot: number,
+    part: LocalState,
+  ) => EnabledTransitions<LocalState, Action, Message, SharedEffect>;
   /** The shared state after a move with this demand, or the name of the bound that refuses it. */
-  readonly guard: (shared: Shared, demand: Demand) => Guarded<Shared>;
+  readonly guard: (shared: Shared, demand: SharedEffect) => GuardResult<Shared>;
   /** What `receive` may know of the shared state: an integer from 0 to 255, often 0. */
   readonly view: (shared: Shared) => number;
   /** What a message does to the slot that it reaches: one outcome or several; none if a bound refuses. */
   readonly receive: (
     slot: number,
-    part: Part,
+    part: LocalState,
     message: Message,
     view: number,
-  ) => Received<Part, Demand>;
+  ) => ReceiveResult<LocalState, SharedEffect>;
   /** Maps states that behave alike to one of them; null: no such reduction. */
-  readonly canonical: Canonical<Part, Shared> | null;
+  readonly canonical: Canonicalizer<LocalState, Shared> | null;
   /** What properties may see of a part; they are evaluated once per distinct observation. */
-  readonly observe: (slot: number, part: Part) => Seen;
-  readonly observeShared: (shared: Shared) => SharedSeen;
+  readonly observe: (slot: number, part: LocalState) => Observation;
+  readonly observeShared: (shared: Shared) => SharedObservation;
   /** All names that may occur, so that a report can list those that never did. */
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
 }
 
 /** One part per slot, and the shared state. */
-export interface GlobalState<Part, Shared> {
-  readonly parts: readonly Part[];
+export interface GlobalState<LocalState, Shared> {
+  readonly parts: readonly LocalState[];
   readonly shared: Shared;
 }
 
-export interface Moves<Part, Action, Message, Demand> {
-  readonly moves: readonly Move<Part, Action, Message, Demand>[];
+export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
+  readonly moves: readonly Transition<LocalState, Action, Message, SharedEffect>[];
   /**
    * The position of a move that is an ample set by itself (partial-order reduction): it commutes with all
    * that may happen before it, in any slot, and no property sees it. A search takes only that move; null:
@@ -56,33 +67,33 @@ export interface Moves<Part, Action, Message, Demand> {
   readonly refused: readonly string[];
 }
 
-export interface Move<Part, Action, Message, Demand> {
+export interface Transition<LocalState, Action, Message, SharedEffect> {
   readonly action: Action;
   /** One of `actionKinds`. */
   readonly kind: string;
   /** The part after the move, before messages arrive (one may go to the slot itself). */
-  readonly part: Part;
+  readonly part: LocalState;
   /** What it needs of the shared state; null: nothing. */
-  readonly demand: Demand | null;
+  readonly demand: SharedEffect | null;
   /** In this order. */
-  readonly messages: readonly SentMessage<Message>[];
+  readonly messages: readonly AddressedMessage<Message>[];
   /** The edge's label: bits (0 to 255) that analyses of the graph read. Their meaning is the system's. */
   readonly marks: number;
 }
 
-export interface SentMessage<Message> {
+export interface AddressedMessage<Message> {
   readonly to: number;
   readonly message: Message;
 }
 
 /** `marks` are added to those of the move. */
-export type Guarded<Shared> =
+export type GuardResult<Shared> =
   | { readonly shared: Shared; readonly marks: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 
-export interface Received<Part, Demand> {
+export interface ReceiveResult<LocalState, SharedEffect> {
   /** Each outcome is one successor; its demand (null: none) goes to `guard` next. */
-  readonly outcomes: readonly { readonly part: Part; readonly demand: Demand | null }[];
+  readonly outcomes: readonly { readonly part: LocalState; readonly demand: SharedEffect | null }[];
   /** The bound that refused, if there is no outcome. It refuses the whole step. */
   readonly refusedBy: string | null;
 }
@@ -91,46 +102,47 @@ export interface Received<Part, Demand> {
  * A canonical form. States that differ only by a relabelling behave alike, and the explorer keeps one of
  * them. The signatures of the parts decide which relabelling leads there.
  */
-export interface Canonical<Part, Shared = unknown> {
+export interface Canonicalizer<LocalState, Shared = unknown> {
   /** All that the relabelling depends on in one part, as text. */
-  readonly signature: (slot: number, part: Part) => string;
+  readonly signature: (slot: number, part: LocalState) => string;
   /** null: the state is canonical as it is. */
-  readonly relabelling: (signatures: readonly string[]) => Relabelling<Part, Shared> | null;
+  readonly relabelling: (signatures: readonly string[]) => Relabelling<LocalState, Shared> | null;
   /**
    * Every relabelling that only exchanges slots, without the identity. It keeps the set of signatures. A
    * search does not need these; they turn the states along a path into the ones really passed.
    */
-  readonly symmetries?: readonly Relabelling<Part, Shared>[];
+  readonly symmetries?: readonly Relabelling<LocalState, Shared>[];
 }
 
-export interface Relabelling<Part, Shared = unknown> {
+export interface Relabelling<LocalState, Shared = unknown> {
   /** Two relabellings are equal exactly when their keys are. */
   readonly key: string;
-  readonly apply: (slot: number, part: Part) => Part;
+  readonly apply: (slot: number, part: LocalState) => LocalState;
   /** The bound that this relabelling hits, if it may make two different states equal; otherwise null. */
   readonly hit: string | null;
   /** The slot to which the part of slot `i` moves; absent: all stay. */
   readonly slots?: readonly number[];
   /** If it is not known which of two states this is, this leads to the other, and both are kept. */
-  readonly other?: Relabelling<Part, Shared>;
+  readonly other?: Relabelling<LocalState, Shared>;
   /** Absent: the shared state names no slots, and stays. */
   readonly applyShared?: (shared: Shared) => Shared;
 }
 
 /** A property of states and steps. It sees only what the system lets it observe. */
-export interface Property<Seen, SharedSeen> {
+export interface Property<Observation, SharedObservation> {
   readonly name: string;
   readonly description: string;
   readonly source: string;
   /** Why this state violates it, or null. `null` in place of the function: a property of steps only. */
-  readonly checkState: ((state: SeenState<Seen, SharedSeen>) => string | null) | null;
+  readonly checkState:
+    ((state: ObservedState<Observation, SharedObservation>) => string | null) | null;
   /** Why a step of one slot violates it, or null; with the slot's observation before and after. */
-  readonly checkTransition: ((before: Seen, after: Seen) => string | null) | null;
+  readonly checkTransition: ((before: Observation, after: Observation) => string | null) | null;
   /** Does this state exercise the property? If none does, `holds` is vacuous. */
-  readonly relevant: (state: SeenState<Seen, SharedSeen>) => boolean;
+  readonly relevant: (state: ObservedState<Observation, SharedObservation>) => boolean;
 }
 
-export interface SeenState<Seen, SharedSeen> {
-  readonly parts: readonly Seen[];
-  readonly shared: SharedSeen;
+export interface ObservedState<Observation, SharedObservation> {
+  readonly parts: readonly Observation[];
+  readonly shared: SharedObservation;
 }

@@ -2,23 +2,23 @@
 
 import { basename } from "node:path";
 
-import type { Odds, Report, Trace } from "../../traces/schema/documents.ts";
+import type { Odds, CheckReport, Trace } from "../../traces/schema/documents.ts";
 import type { History } from "../../traces/logs/history/history.ts";
-import { evaluateAll } from "../check/evaluate.ts";
-import { oddsOf } from "../check/odds.ts";
-import type { SearchRun } from "../check/search-context.ts";
-import { setupOf } from "../check/setup.ts";
-import type { Setup } from "../check/setup.ts";
-import { propertiesNamed } from "../check/user-files.ts";
-import { jobFor } from "../sweep/jobs.ts";
-import { threadOf } from "../sweep/threads.ts";
+import { evaluateProperties } from "../check/evaluate.ts";
+import { computeOdds } from "../check/odds.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import { resolveSetup } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import { resolveProperties } from "../check/user-files.ts";
+import { createJob } from "../sweep/jobs.ts";
+import { createJobThread } from "../sweep/threads.ts";
 import { splitIntoEpisodes } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
 import type { Reproduction } from "../validate/reproduce.ts";
 
-export interface CheckedSetup extends Pick<Report, "results" | "explorations"> {
-  readonly setup: Setup;
+export interface CheckedSetup extends Pick<CheckReport, "results" | "explorations"> {
+  readonly setup: ModelSetup;
   /** Counterexamples and worst cases, by property. */
   readonly traces: ReadonlyMap<string, Trace>;
 }
@@ -49,33 +49,33 @@ const progressProperties = [
 /** Reproduces the incident's log, and checks its rejoin without and with PreVote. */
 export async function analyzeIncident(
   history: History,
-  run: SearchRun,
+  run: SearchContext,
   signal: AbortSignal,
 ): Promise<IncidentAnalysis> {
   const regime = { delay: "sync" } as const;
   // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
-  const original = setupOf("etcd-3.1.4", { regime });
+  const original = resolveSetup("etcd-3.1.4", { regime });
   const [episode] = splitIntoEpisodes(history);
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");
 
   // The largest search runs on a second core while this thread does the rest.
-  const thread = threadOf({ share: 0.5 });
+  const thread = createJobThread({ share: 0.5 });
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
     const safety = thread.answer(
-      jobFor("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
+      createJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
     );
     run.progress.note("Reproducing the log");
     const limits = { maxStates: defaultMatchStates, isTimeUp: run.isInterrupted };
     const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
     const progress = await checkRejoin(original, progressProperties, run);
     const withPreVote = await checkRejoin(
-      setupOf("etcd-3.1.4+prevote", { regime }),
+      resolveSetup("etcd-3.1.4+prevote", { regime }),
       ["safety", ...progressProperties],
       run,
     );
     const prevention = await checkSetup(
-      setupOf("etcd-3.4+prevote", { scenario: "partition", regime }),
+      resolveSetup("etcd-3.4+prevote", { scenario: "partition", regime }),
       ["EventuallyStableLeader", "ElectionRounds", "StepDowns"],
       run,
     );
@@ -99,21 +99,21 @@ export async function analyzeIncident(
 }
 
 async function checkRejoin(
-  setup: Setup,
+  setup: ModelSetup,
   properties: readonly string[],
-  run: SearchRun,
+  run: SearchContext,
 ): Promise<CheckedRejoin> {
   const checked = await checkSetup(setup, properties, run);
-  return { ...checked, odds: run.isInterrupted() ? null : oddsOf(setup) };
+  return { ...checked, odds: run.isInterrupted() ? null : computeOdds(setup) };
 }
 
 async function checkSetup(
-  setup: Setup,
+  setup: ModelSetup,
   properties: readonly string[],
-  run: SearchRun,
+  run: SearchContext,
 ): Promise<CheckedSetup> {
   const traces = new Map<string, Trace>();
-  const report = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
+  const report = await evaluateProperties(setup, resolveProperties(properties), run, (trace) => {
     traces.set(trace.property, trace);
     return null;
   });

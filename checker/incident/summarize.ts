@@ -1,18 +1,18 @@
 /** Puts the analysis of the incident into words, for both the terminal and the HTML report. */
 
-import type { Result, Trace } from "../../traces/schema/documents.ts";
-import { timeOfDay } from "../../traces/logs/history/timestamps.ts";
-import { numberIn, textIn } from "../validate/lines.ts";
-import type { Awaited } from "../validate/lines.ts";
+import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
+import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
+import { getNumberField, getStringField } from "../validate/lines.ts";
+import type { ExpectedLine } from "../validate/lines.ts";
 import type {
   IncidentReport,
   ReportTrace,
   VerdictCell,
   VerdictTable,
 } from "../../traces/viewer/incident-report.tsx";
-import { incidentSeconds } from "../check/odds.ts";
+import { incidentDurationSeconds } from "../check/odds.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import { commandHint } from "../usage-error.ts";
+import { formatCommandHint } from "../usage-error.ts";
 import { episodeLines, restartedMember } from "../validate/episodes.ts";
 import type { LogEpisode } from "../validate/episodes.ts";
 import type { Reproduction } from "../validate/reproduce.ts";
@@ -45,7 +45,7 @@ export function summarizeIncident(analysis: IncidentAnalysis): IncidentSummary {
       {
         label: "Not checked",
         text: "delayed or lost messages, more faults, writes.",
-        command: commandHint(`check ${withPreVote.setup.variant.name} --delay 0`),
+        command: formatCommandHint(`check ${withPreVote.setup.variant.name} --delay 0`),
       },
     ],
     fix: describePrevention(prevention),
@@ -80,11 +80,11 @@ function describeCause(
 ): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {
   const lines = episodeLines(episode);
   const rejoiner = restartedMember(episode);
-  const ofKind = (kind: string): Awaited[] => lines.filter((line) => line.kind === kind);
-  const causedByRejoiner = (kind: string): Awaited[] =>
-    ofKind(kind).filter((line) => textIn(line, "from") === rejoiner?.id);
+  const ofKind = (kind: string): ExpectedLine[] => lines.filter((line) => line.kind === kind);
+  const causedByRejoiner = (kind: string): ExpectedLine[] =>
+    ofKind(kind).filter((line) => getStringField(line, "from") === rejoiner?.id);
   const stepDowns = causedByRejoiner("higherTerm").filter(
-    (line) => textIn(line, "type") === "MsgAppResp",
+    (line) => getStringField(line, "type") === "MsgAppResp",
   );
   const rejections = causedByRejoiner("rejectedVote");
   const [first] = stepDowns;
@@ -93,15 +93,15 @@ function describeCause(
   if (!rejoiner || !winner || !first?.line.stamp || !election?.line.stamp) {
     throw new Error("the incident's log does not show a rejoin that deposes a leader");
   }
-  const timeOf = (expected: Awaited | undefined): string =>
-    timeOfDay(expected?.line.stamp ?? null) ?? "";
+  const timeOf = (expected: ExpectedLine | undefined): string =>
+    formatTimeOfDay(expected?.line.stamp ?? null) ?? "";
   const seconds = (election.line.stamp.ms - first.line.stamp.ms) / 1000;
-  const lostElections = new Set(rejections.map((line) => numberIn(line, "term"))).size;
+  const lostElections = new Set(rejections.map((line) => getNumberField(line, "term"))).size;
   const { name } = rejoiner;
   return {
     title: `etcd 3.1.4: no stable leader for ${seconds} s after ${name} rejoined`,
     causeSummary:
-      `${name} rejoined with a higher term (${numberIn(first, "messageTerm")} > ${numberIn(first, "term")}) ` +
+      `${name} rejoined with a higher term (${getNumberField(first, "messageTerm")} > ${getNumberField(first, "term")}) ` +
       "and a stale log.",
     cause: [
       {
@@ -117,7 +117,7 @@ function describeCause(
       },
       {
         time: timeOf(election),
-        text: `${winner.name} timed out first and won term ${numberIn(election, "term")}, in election round ${ofKind("becameCandidate").length}.`,
+        text: `${winner.name} timed out first and won term ${getNumberField(election, "term")}, in election round ${ofKind("becameCandidate").length}.`,
       },
     ],
   };
@@ -164,7 +164,7 @@ function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
           ? unknown
           : { text: inSeconds(column, column.odds.meanTicks) },
       ),
-      row(`Chance of ${incidentSeconds} s or more`, ({ odds }) =>
+      row(`Chance of ${incidentDurationSeconds} s or more`, ({ odds }) =>
         odds?.atLeast?.[0] === undefined
           ? unknown
           : { text: formatChance(odds.atLeast[0].probability) },
@@ -177,7 +177,7 @@ function tabulateVerdicts(columns: readonly CheckedRejoin[]): VerdictTable {
   };
 }
 
-function findResult({ results }: CheckedSetup, property: string): Result {
+function findResult({ results }: CheckedSetup, property: string): PropertyResult {
   const result = results.find((candidate) => candidate.property === property);
   if (result === undefined) throw new Error(`${property} was not checked`);
   return result;

@@ -6,10 +6,10 @@
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
 import type { NodeId } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import type { MemberInFile, ScenarioFile } from "../../traces/schema/documents.ts";
-import { exhibitsOfReads } from "./stale-reads.ts";
+import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/documents.ts";
+import { staleReadBugs } from "./stale-reads.ts";
 
-export interface Exhibit {
+export interface KnownBug {
   readonly name: string;
   readonly title: string;
   /** What goes wrong, in two or three sentences. */
@@ -37,7 +37,7 @@ type Start =
 type ExtendedStart = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;
 
 const [a, b, c, d, e] = ["mn-0", "mn-1", "sn-2", "mn-3", "sn-4"];
-const entries = (last: number, term = 5): MemberInFile["log"] => [{ term, last }];
+const entries = (last: number, term = 5): ScenarioFileMember["log"] => [{ term, last }];
 
 /** Two members with equal logs; the third, whom they follow, has just died. */
 const leaderHasDied: Exclude<Start, string> = {
@@ -48,7 +48,7 @@ const leaderHasDied: Exclude<Start, string> = {
   ],
 };
 
-const healthy = (names: readonly string[], leader: string): readonly MemberInFile[] =>
+const healthy = (names: readonly string[], leader: string): readonly ScenarioFileMember[] =>
   names.map((name) => ({
     name,
     term: 5,
@@ -60,16 +60,16 @@ const healthy = (names: readonly string[], leader: string): readonly MemberInFil
 const preVoteOnly: Partial<VersionRules> = { checkQuorum: false, preVote: true };
 
 /** The third member becomes a voter with the last entry. */
-const promoted: MemberInFile["log"] = [
+const promoted: ScenarioFileMember["log"] = [
   { term: 5, last: 10, change: { kind: "addVoter", member: 3 as NodeId } },
 ];
 
-const oneMore: MemberInFile["log"] = [
+const oneMore: ScenarioFileMember["log"] = [
   { term: 4, last: 9 },
   { term: 5, last: 10 },
 ];
 
-export const exhibits: readonly Exhibit[] = [
+export const knownBugs: readonly KnownBug[] = [
   {
     name: "etcd-9464-disruptive-rejoin",
     title: "A rejoining member deposes every new leader",
@@ -575,5 +575,5 @@ export const exhibits: readonly Exhibit[] = [
     },
     property: "LeaderCompleteness",
   },
-  ...exhibitsOfReads,
+  ...staleReadBugs,
 ];

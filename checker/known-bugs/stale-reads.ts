@@ -1,14 +1,14 @@
 /** Bugs in which a client reads stale data. */
 
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
-import type { Exhibit } from "./catalog.ts";
+import type { KnownBug } from "./catalog.ts";
 
 /** Messages and clocks may take any time, and one member's election timeout expires. */
 const anyTime: ConfigOverrides = { delay: "async", skew: "async" };
 
 const oneRead = { extends: "reads", budgets: { reads: 1, readRetries: 0 } };
 
-export const exhibitsOfReads: readonly Exhibit[] = [
+export const staleReadBugs: readonly KnownBug[] = [
   {
     name: "etcd-741-stale-read",
     title: "A deposed leader serves stale reads",

@@ -3,19 +3,19 @@
  * identify an entry; the model's entries carry no command. A member that is down shows its disk.
  */
 
-import type { SeenEnvironment } from "../../model/cluster/environment.ts";
+import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { Property } from "../explore/system.ts";
 import type { Log } from "../../model/raft/node.ts";
-import type { Member, SeenMember } from "../../model/cluster/member.ts";
+import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
-export type ClusterProperty = Property<SeenMember, SeenEnvironment>;
+export type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 
-const isLeader = ({ role, up }: SeenMember): boolean => up && role === "leader";
+const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "leader";
 
 /** What `shows` says of the first pair of different members for which it is not null. */
 function firstOfPairs(
-  members: readonly SeenMember[],
-  shows: (one: SeenMember, other: SeenMember) => string | null,
+  members: readonly MemberObservation[],
+  shows: (one: MemberObservation, other: MemberObservation) => string | null,
 ): string | null {
   for (const one of members) {
     for (const other of members) {
@@ -27,8 +27,8 @@ function firstOfPairs(
 }
 
 const hasPair = (
-  members: readonly SeenMember[],
-  isPair: (one: SeenMember, other: SeenMember) => boolean,
+  members: readonly MemberObservation[],
+  isPair: (one: MemberObservation, other: MemberObservation) => boolean,
 ): boolean => firstOfPairs(members, (one, other) => (isPair(one, other) ? "" : null)) !== null;
 
 export const electionSafety: ClusterProperty = {
@@ -61,8 +61,8 @@ export const leaderAppendOnly: ClusterProperty = {
 };
 
 /** What happened to a member's entries up to an index, if not all are still there; null: nothing. */
-function lostUpTo(before: SeenMember, after: SeenMember, to: number): string | null {
-  const changed = firstDisagreement(before.log, after.log, to);
+function lostUpTo(before: MemberObservation, after: MemberObservation, to: number): string | null {
+  const changed = findFirstLogConflict(before.log, after.log, to);
   if (changed !== undefined) {
     const [was, is] = changed.terms;
     return `its entry at index ${changed.first} was of term ${was} and is now of term ${is}`;
@@ -82,9 +82,9 @@ export const logMatching: ClusterProperty = {
   source: "Raft §5.3, Figure 3",
   checkState: ({ parts }) =>
     firstOfPairs(parts, (one, other) => {
-      const indexes = overlaps(one.log, other.log);
-      const differing = indexes.find((some) => !agrees(some));
-      const same = indexes.findLast(agrees);
+      const indexes = findLogOverlaps(one.log, other.log);
+      const differing = indexes.find((some) => !hasEqualTerms(some));
+      const same = indexes.findLast(hasEqualTerms);
       if (differing === undefined || same === undefined || same.last < differing.first) return null;
       return (
         `member ${one.id} and member ${other.id} hold the same entry at index ${same.last} ` +
@@ -96,7 +96,9 @@ export const logMatching: ClusterProperty = {
   relevant: ({ parts }) =>
     hasPair(parts, (one, other) => {
       const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
-      return overlaps(one.log, other.log).some((some) => agrees(some) && some.last > known);
+      return findLogOverlaps(one.log, other.log).some(
+        (some) => hasEqualTerms(some) && some.last > known,
+      );
     }),
 };
 
@@ -130,8 +132,8 @@ export const leaderCompleteness: ClusterProperty = {
 };
 
 /** How a leader's log lacks what a member knows as committed, as far as both logs can tell. */
-function missedBy(leader: SeenMember, member: SeenMember): string | null {
-  const differs = firstDisagreement(leader.log, member.log, member.commit);
+function missedBy(leader: MemberObservation, member: MemberObservation): string | null {
+  const differs = findFirstLogConflict(leader.log, member.log, member.commit);
   if (differs !== undefined) {
     const [own, committed] = differs.terms;
     return `at index ${differs.first} the leader holds term ${own} instead of term ${committed}`;
@@ -148,7 +150,7 @@ export const stateMachineSafety: ClusterProperty = {
   source: "Raft §5.4.3, Figure 3",
   checkState: ({ parts }) =>
     firstOfPairs(parts, (one, other) => {
-      const differs = firstDisagreement(one.log, other.log, Math.min(one.commit, other.commit));
+      const differs = findFirstLogConflict(one.log, other.log, Math.min(one.commit, other.commit));
       if (differs === undefined) return null;
       return (
         `member ${one.id} and member ${other.id} both know index ${differs.first} as committed, ` +
@@ -232,7 +234,7 @@ export const noPanic: ClusterProperty = {
  * With the log as the order of all writes, this and the properties above make a client's history
  * linearizable. Not among Raft's own, since only scenarios with reads exercise it.
  */
-export const freshReads: ClusterProperty = {
+export const linearizableReads: ClusterProperty = {
   name: "LinearizableReads",
   description: "A linearizable read sees at least what was committed when it was asked.",
   source: "Raft dissertation §6.4",
@@ -263,7 +265,7 @@ interface Stretch {
 }
 
 /** Indexes that two logs both hold; each log has one term for all of them. */
-export interface Overlap {
+export interface LogOverlap {
   readonly first: number;
   readonly last: number;
   readonly terms: readonly [number, number];
@@ -285,7 +287,7 @@ function stretchesOf({ base, runs }: Log): readonly Stretch[] {
 }
 
 /** The indexes that both logs know, in ascending order, up to and including `to`. */
-export function overlapsUpTo(a: Log, b: Log, to: number): readonly Overlap[] {
+export function findLogOverlapsUpTo(a: Log, b: Log, to: number): readonly LogOverlap[] {
   const ofB = stretchesOf(b);
   return stretchesOf(a).flatMap((mine) =>
     ofB.flatMap((theirs) => {
@@ -296,13 +298,14 @@ export function overlapsUpTo(a: Log, b: Log, to: number): readonly Overlap[] {
   );
 }
 
-export const overlaps = (a: Log, b: Log): readonly Overlap[] => overlapsUpTo(a, b, Infinity);
+export const findLogOverlaps = (a: Log, b: Log): readonly LogOverlap[] =>
+  findLogOverlapsUpTo(a, b, Infinity);
 
-export const agrees = ({ terms }: Overlap): boolean => terms[0] === terms[1];
+export const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
 
 /** The first indexes, up to `to`, at which the two logs hold different entries, or undefined. */
-export const firstDisagreement = (a: Log, b: Log, to: number): Overlap | undefined =>
-  overlapsUpTo(a, b, to).find((overlap) => !agrees(overlap));
+export const findFirstLogConflict = (a: Log, b: Log, to: number): LogOverlap | undefined =>
+  findLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
 
 /* Disturbers: members that depose a leader although they could not be elected themselves. */
 
@@ -310,7 +313,7 @@ export const firstDisagreement = (a: Log, b: Log, to: number): Overlap | undefin
  * Is the sender of a deposing message a disturber? Its log is stale: less than a quorum would vote for it
  * (Raft §5.4.1). And the deposed leader had a quorum of members that are up, not cut off, and not stale.
  */
-export function isDisturber(members: readonly Member[], sender: number): boolean {
+export function isDisruptiveServer(members: readonly Member[], sender: number): boolean {
   const quorum = Math.floor(members.length / 2) + 1;
   const isStale = (member: Member): boolean =>
     members.filter((voter) => isUpToDate(member, voter)).length < quorum;
@@ -320,7 +323,7 @@ export function isDisturber(members: readonly Member[], sender: number): boolean
 }
 
 /** Does a leader share its term with a majority, linked with it both ways? */
-export const hasUsableLeader = (members: readonly Member[]): boolean =>
+export const hasLeaderWithQuorum = (members: readonly Member[]): boolean =>
   usableLeader(members) !== undefined;
 
 const usableLeader = (members: readonly Member[]): Member | undefined =>
@@ -349,14 +352,14 @@ function votersFor(
 }
 
 /** Does everyone who can reach a leader with a quorum, maybe through others, follow it? */
-export const isFollowedByAll = (members: readonly Member[]): boolean =>
+export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
   isSharedByAll(
     members,
     ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
   );
 
 /** Does everyone who can reach such a leader have its whole log? */
-export const isHeldByAll = (members: readonly Member[]): boolean =>
+export const isLogReplicatedToAll = (members: readonly Member[]): boolean =>
   isSharedByAll(members, (member, leader) => {
     const [held, whole] = [lastOf(member), lastOf(leader)];
     return held.term === whole.term && held.last === whole.last;

@@ -1,6 +1,6 @@
 /** Every property by name: invariants, bounds on counts, and progress. */
 
-import type { SeenEnvironment } from "../../model/cluster/environment.ts";
+import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterProperty } from "./invariants.ts";
@@ -24,7 +24,7 @@ interface Bound {
   readonly name: "ElectionRounds" | "StepDowns";
   readonly description: string;
   readonly source: string;
-  readonly count: (environment: SeenEnvironment) => number;
+  readonly count: (environment: EnvironmentObservation) => number;
   readonly reason: (count: number) => string;
 }
 
@@ -65,17 +65,22 @@ function numbered(name: string): { readonly family: string; readonly max: number
 }
 
 /** The property of states and steps with this name, or null. */
-export function propertyNamed(name: string): ClusterProperty | null {
+export function findInvariant(name: string): ClusterProperty | null {
   const { family, max = 0 } = numbered(name) ?? {};
   const bound = bounds.find((one) => one.name === family);
   if (bound !== undefined) return bounded(bound, max);
   return (
-    [...safetyProperties, invariants.freshReads].find((property) => property.name === name) ?? null
+    [...safetyProperties, invariants.linearizableReads].find(
+      (property) => property.name === name,
+    ) ?? null
   );
 }
 
 /** How far the environment must count: one more than the property allows. */
-export function countsFor(name: string): { maxCampaigns?: number; countedStepDowns?: number } {
+export function counterLimitsFor(name: string): {
+  maxCampaigns?: number;
+  countedStepDowns?: number;
+} {
   const { family, max = 0 } = numbered(name) ?? {};
   if (family === "ElectionRounds") return { maxCampaigns: max + 1 };
   return family === "StepDowns" ? { countedStepDowns: max + 1 } : {};
@@ -83,17 +88,17 @@ export function countsFor(name: string): { maxCampaigns?: number; countedStepDow
 
 /* Progress properties are computed from the whole graph of an exploration. */
 
-export const worstNames = [
+export const worstCaseMetrics = [
   "ElectionRounds",
   "Elections",
   "StepDowns",
   "TimeToStableLeader",
   "Disruptions",
 ] as const;
-export type WorstName = (typeof worstNames)[number];
+export type WorstCaseMetric = (typeof worstCaseMetrics)[number];
 
 /** What one of them is called, in the singular. */
-export const countedNouns: Readonly<Record<WorstName, string>> = {
+export const metricUnitNames: Readonly<Record<WorstCaseMetric, string>> = {
   ElectionRounds: "campaign",
   Elections: "election",
   StepDowns: "step-down",
@@ -128,7 +133,7 @@ export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
   /** The finding that decides it, and the most that it allows; null: any number. */
-  readonly finding: WorstName | LivenessName;
+  readonly finding: WorstCaseMetric | LivenessName;
   readonly max: number | null;
 }
 
@@ -177,7 +182,7 @@ const progressProperties: readonly ProgressProperty[] = [
 
 const stableWithin = "The stable leader is elected within t ticks in every execution.";
 
-export function progressPropertyNamed(name: string): ProgressProperty | null {
+export function findProgressProperty(name: string): ProgressProperty | null {
   const { family, max = 0 } = numbered(name) ?? {};
   if (family === "TimeToStableLeader")
     return { name, description: stableWithin, finding: "TimeToStableLeader", max };
@@ -187,7 +192,7 @@ export function progressPropertyNamed(name: string): ProgressProperty | null {
 /** k and t stand for numbers. */
 export const allProperties: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
-  invariants.freshReads,
+  invariants.linearizableReads,
   ...bounds.map(({ name, description }) => ({ name: `${name}:k`, description })),
   ...progressProperties,
   { name: "TimeToStableLeader:t", description: stableWithin },

@@ -1,15 +1,19 @@
 /** A user's own property: what it sees of a state, and how a search evaluates it. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
-import type { Environment, Left, SeenEnvironment } from "../../model/cluster/environment.ts";
-import type { SeenMember } from "../../model/cluster/member.ts";
+import type {
+  Environment,
+  RemainingBudget,
+  EnvironmentObservation,
+} from "../../model/cluster/environment.ts";
+import type { MemberObservation } from "../../model/cluster/member.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { identities } from "../../model/cluster/scenarios.ts";
-import type { Identity } from "../../model/cluster/scenarios.ts";
+import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
+import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Progress } from "../../model/raft/node.ts";
-import { memberFields, namesOf, sentMessage } from "../../traces/trace/record.ts";
-import type { MemberFields, SentMessage } from "../../traces/schema/model-schema.ts";
-import type { SeenState } from "../explore/system.ts";
+import { toMemberFields, createNameLookup, toTraceMessage } from "../../traces/trace/record.ts";
+import type { MemberFields, TraceMessage } from "../../traces/schema/model-schema.ts";
+import type { ObservedState } from "../explore/system.ts";
 import { UsageError } from "../usage-error.ts";
 import type { ClusterProperty } from "./invariants.ts";
 
@@ -43,7 +47,7 @@ type Hidden = "timeout" | "timeoutOpen";
 export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" | "progress"> {
   readonly name: string;
   /** Messages in flight to it: by sender, then in the order sent (fifo). */
-  readonly inbox: readonly SentMessage[];
+  readonly inbox: readonly TraceMessage[];
   /** Entries of one term each, up to and including `last`; nothing is known of entries below the base. */
   readonly log: {
     readonly base: { readonly term: number; readonly last: number };
@@ -55,25 +59,25 @@ export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" 
 
 export interface EnvironmentView {
   /** What the environment may still do, and how often. */
-  readonly left: Left;
+  readonly left: RemainingBudget;
 }
 
-export function memberView(member: Member, members: readonly Identity[]): MemberView {
-  const nameOf = namesOf(members);
-  const fields = Object.entries(memberFields(member, nameOf)).filter(
+export function toMemberView(member: Member, members: readonly MemberIdentity[]): MemberView {
+  const nameOf = createNameLookup(members);
+  const fields = Object.entries(toMemberFields(member, nameOf)).filter(
     ([name]) => !hidden.includes(name),
   );
   const { id, log, progress } = member.node;
   return frozen({
     ...(Object.fromEntries(fields) as Omit<MemberFields, Hidden>),
     name: nameOf(id),
-    inbox: member.inbox.map(({ message }) => sentMessage(message, nameOf)),
+    inbox: member.inbox.map(({ message }) => toTraceMessage(message, nameOf)),
     log,
     progress: progress.map(({ id: peer, ...known }) => ({ member: nameOf(peer), ...known })),
   });
 }
 
-export const environmentView = ({ left }: Environment): EnvironmentView =>
+export const toEnvironmentView = ({ left }: Environment): EnvironmentView =>
   frozen({ left: { ...left } });
 
 /** Deeply, so that a property that changes its argument fails at once. */
@@ -84,15 +88,15 @@ function frozen<Value>(value: Value): Value {
 }
 
 /** A user's property as a search takes it. `from`: its file, or another name for its origin. */
-export interface AdaptedProperty extends ClusterProperty {
+export interface AdaptedUserProperty extends ClusterProperty {
   readonly from: string;
 }
 
-export const isUserProperty = (property: ClusterProperty): property is AdaptedProperty =>
+export const isUserProperty = (property: ClusterProperty): property is AdaptedUserProperty =>
   "from" in property;
 
 /** If a function of the property throws or returns nonsense, a `UsageError` names it. */
-export function adapted(property: UserProperty, from: string): AdaptedProperty {
+export function adaptUserProperty(property: UserProperty, from: string): AdaptedUserProperty {
   const { name, description, checkState, checkTransition, relevant } = property;
   const ask = <Answer>(part: string, answer: () => Answer): Answer => {
     try {
@@ -144,24 +148,24 @@ function shownError(error: unknown, from: string): string {
   return `${error.name}: ${error.message}${place === undefined ? "" : ` (line ${place})`}`;
 }
 
-/** Added by `observedWhole` to what built-in properties see. */
+/** Added by `withFullStateObservation` to what built-in properties see. */
 interface Viewed<View> {
   readonly view?: View;
 }
 
 /** The cluster as users' properties see it; built-in ones still see what they need. */
-export const observedWhole = (
+export const withFullStateObservation = (
   cluster: Cluster,
-  members: readonly Identity[] = identities(cluster.slots),
+  members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.slots),
 ): Cluster => ({
   ...cluster,
-  observe: (slot, member): SeenMember & Viewed<MemberView> => ({
+  observe: (slot, member): MemberObservation & Viewed<MemberView> => ({
     ...cluster.observe(slot, member),
-    view: memberView(member, members),
+    view: toMemberView(member, members),
   }),
-  observeShared: (environment): SeenEnvironment & Viewed<EnvironmentView> => ({
+  observeShared: (environment): EnvironmentObservation & Viewed<EnvironmentView> => ({
     ...cluster.observeShared(environment),
-    view: environmentView(environment),
+    view: toEnvironmentView(environment),
   }),
 });
 
@@ -171,7 +175,10 @@ function viewIn<View>(seen: object): View {
   return view;
 }
 
-const viewOf = ({ parts, shared }: SeenState<SeenMember, SeenEnvironment>): StateView => ({
+const viewOf = ({
+  parts,
+  shared,
+}: ObservedState<MemberObservation, EnvironmentObservation>): StateView => ({
   members: parts.map((part) => viewIn<MemberView>(part)),
   environment: viewIn<EnvironmentView>(shared),
 });

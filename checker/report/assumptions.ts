@@ -1,16 +1,16 @@
 /** Describes what a check assumed, so that no report shows a verdict without its bounds. */
 
 import type { Budgets } from "../../model/cluster/config.ts";
-import { titleOf } from "../../model/cluster/scenarios.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Link } from "../../model/cluster/scenarios.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
-import type { Assumptions, CheckSummary, Exploration } from "../../traces/schema/documents.ts";
-import { duration, times } from "../../traces/timeline/narrate.ts";
-import { searchBounds } from "../analysis/progress.ts";
-import type { AskedProperties } from "../check/plan.ts";
-import { machineOf } from "../check/concretize.ts";
-import { clusterOf } from "../check/setup.ts";
-import type { Setup } from "../check/setup.ts";
+import type { Assumptions, CheckSummary, SearchStatistics } from "../../traces/schema/documents.ts";
+import { formatDuration, pluralize } from "../../traces/timeline/narrate.ts";
+import { searchBoundNames } from "../analysis/progress.ts";
+import type { RequestedProperties } from "../check/plan.ts";
+import { createStateMachine } from "../check/concretize.ts";
+import { createCluster } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
 
 /** A budget of this size is never exhausted by a simulation, and is printed as unlimited. */
 export const unlimitedBudget = 1_000_000;
@@ -33,15 +33,17 @@ const fairness = "every running member ticks; every message that is not lost arr
 
 /** Records what was checked, and whether its searches visited every state within the bounds. */
 export function buildCheckSummary(
-  setup: Setup,
-  asked: AskedProperties,
-  explorations: readonly Exploration[],
+  setup: ModelSetup,
+  asked: RequestedProperties,
+  explorations: readonly SearchStatistics[],
 ): CheckSummary {
-  const isComplete = ({ stopReason, endedEarly, boundHits }: Exploration): boolean =>
-    stopReason === null && endedEarly !== true && searchBounds.every((bound) => !boundHits[bound]);
+  const isComplete = ({ stopReason, endedEarly, boundHits }: SearchStatistics): boolean =>
+    stopReason === null &&
+    endedEarly !== true &&
+    searchBoundNames.every((bound) => !boundHits[bound]);
   return {
     variant: setup.variant.name,
-    scenario: titleOf(setup.scenario),
+    scenario: scenarioTitle(setup.scenario),
     scenarioSettings: setup.scenario,
     network: setup.regime.network,
     bounds: setup.regime.bounds,
@@ -51,12 +53,12 @@ export function buildCheckSummary(
 }
 
 /** @param checksProgress - Whether a liveness property or a worst case is checked; these assume fairness. */
-export function describeAssumptions(setup: Setup, checksProgress: boolean): Assumptions {
+export function describeAssumptions(setup: ModelSetup, checksProgress: boolean): Assumptions {
   const { scenario } = setup;
-  const names = machineOf(clusterOf(setup)).members.map(({ name }) => name);
+  const names = createStateMachine(createCluster(setup)).members.map(({ name }) => name);
   return {
     model: describeModel(setup, names),
-    scenario: `${titleOf(scenario)}: ${scenario.description}`,
+    scenario: `${scenarioTitle(scenario)}: ${scenario.description}`,
     network: describeNetwork(setup),
     clocks: describeClocks(setup),
     bounds: listBounds(setup),
@@ -66,7 +68,7 @@ export function describeAssumptions(setup: Setup, checksProgress: boolean): Assu
   };
 }
 
-function describeModel({ variant, scenario }: Setup, names: readonly string[]): string {
+function describeModel({ variant, scenario }: ModelSetup, names: readonly string[]): string {
   const { checkQuorum, preVote } = variant.rules;
   const options = `CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`;
   const parts = [`${variant.name} (${options}), ${scenario.members} members`];
@@ -77,7 +79,7 @@ function describeModel({ variant, scenario }: Setup, names: readonly string[]): 
   return parts.join("; ");
 }
 
-function describeNetwork({ regime: { network } }: Setup): string {
+function describeNetwork({ regime: { network } }: ModelSetup): string {
   const order = network.order === "fifo" ? "FIFO" : "any order";
   switch (network.delay) {
     case "sync":
@@ -89,33 +91,36 @@ function describeNetwork({ regime: { network } }: Setup): string {
     case 0:
       return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
     default:
-      return `bounded delay (up to ${times(network.delay, "tick")} of the receiver), ${order}`;
+      return `bounded delay (up to ${pluralize(network.delay, "tick")} of the receiver), ${order}`;
   }
 }
 
 function describeClocks({
   scenario: { tickMs, electionTick },
   regime: { network },
-}: Setup): string {
+}: ModelSetup): string {
   const skew =
-    network.skew === "async" ? "unbounded skew" : `skew up to ${times(network.skew, "tick")}`;
-  const timeout = `${duration(tickMs * electionTick)} (${electionTick} ticks)`;
+    network.skew === "async" ? "unbounded skew" : `skew up to ${pluralize(network.skew, "tick")}`;
+  const timeout = `${formatDuration(tickMs * electionTick)} (${electionTick} ticks)`;
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
 
-function listBounds({ scenario, regime: { bounds } }: Setup): string[] {
+function listBounds({ scenario, regime: { bounds } }: ModelSetup): string[] {
   const list = [
-    `${times(bounds.capacity, "message")} per channel`,
+    `${pluralize(bounds.capacity, "message")} per channel`,
     bounds.maxCampaigns === null
       ? "any number of election rounds"
-      : times(bounds.maxCampaigns, "election round"),
+      : pluralize(bounds.maxCampaigns, "election round"),
   ];
   if (scenario.oneEntryPerAppend) list.push("one entry per append");
   return list;
 }
 
 /** Lists the faults and client requests that may occur. */
-function listFaults({ scenario, regime: { network } }: Setup, names: readonly string[]): string[] {
+function listFaults(
+  { scenario, regime: { network } }: ModelSetup,
+  names: readonly string[],
+): string[] {
   const {
     budgets,
     targets,
@@ -152,7 +157,7 @@ function listFaults({ scenario, regime: { network } }: Setup, names: readonly st
     );
   }
   if (pauseTicks !== undefined)
-    faults.push(`a pause of ${times(pauseTicks, "tick")} replaces each partition`);
+    faults.push(`a pause of ${pluralize(pauseTicks, "tick")} replaces each partition`);
   if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
   if (flappingLinks.length > 0)
     faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
@@ -160,7 +165,7 @@ function listFaults({ scenario, regime: { network } }: Setup, names: readonly st
   return faults;
 }
 
-function listExcludedFaults({ scenario, regime: { network } }: Setup): string[] {
+function listExcludedFaults({ scenario, regime: { network } }: ModelSetup): string[] {
   const {
     budgets,
     targets,

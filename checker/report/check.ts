@@ -3,7 +3,12 @@
 import { join } from "node:path";
 
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
-import type { CheckSummary, Exploration, Result, Trace } from "../../traces/schema/documents.ts";
+import type {
+  CheckSummary,
+  SearchStatistics,
+  PropertyResult,
+  Trace,
+} from "../../traces/schema/documents.ts";
 import { colours } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
@@ -13,8 +18,8 @@ import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
 /** Results that share one variant, scenario and network model. */
 export interface CheckSection {
   readonly summary: CheckSummary;
-  readonly results: readonly Result[];
-  readonly explorations: readonly Exploration[];
+  readonly results: readonly PropertyResult[];
+  readonly explorations: readonly SearchStatistics[];
   /** The traces of the violated properties. */
   readonly counterexamples: readonly Trace[];
 }
@@ -66,12 +71,12 @@ function selectCounterexamples(traces: readonly Trace[]): Trace[] {
 }
 
 /** Merges the rows of safety invariants that are not violated and have the same verdict and notes. */
-function collapseSafety(results: readonly Result[]): readonly Result[] {
+function collapseSafety(results: readonly PropertyResult[]): readonly PropertyResult[] {
   const safety = results.filter(({ property }) =>
     safetyProperties.some(({ name }) => name === property),
   );
   if (safety.length < safetyProperties.length) return results;
-  const keyOf = ({ verdict, reason, notes, expected }: Result): string =>
+  const keyOf = ({ verdict, reason, notes, expected }: PropertyResult): string =>
     JSON.stringify([verdict, reason, notes, expected]);
   const candidates = safety.filter(({ verdict }) => verdict !== "violated");
   const groups = candidates.map((a) => candidates.filter((b) => keyOf(a) === keyOf(b)));
@@ -89,7 +94,7 @@ function collapseSafety(results: readonly Result[]): readonly Result[] {
 }
 
 /** Formats one row of the verdict table, followed by its notes. */
-export function formatResult(result: Result): string[] {
+export function formatResult(result: PropertyResult): string[] {
   const { property, verdict, reason, expected, notes = [] } = result;
   let paint = verdict === "unknown" ? colours.yellow : colours.red;
   if (isAsExpected(result)) paint = colours.green;
@@ -134,10 +139,10 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
 }
 
 function formatStatistics(
-  { states, transitions, depth, boundHits, actions }: Exploration,
+  { states, transitions, depth, boundHits, actions }: SearchStatistics,
   i: number,
 ): string[] {
-  const listCounts = (counts: Exploration["actions"]): string =>
+  const listCounts = (counts: SearchStatistics["actions"]): string =>
     Object.entries(counts)
       .flatMap(([name, count]) => (count > 0 ? [`${name} ${formatCount(count)}`] : []))
       .join(", ");
@@ -182,7 +187,7 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
   return [];
 }
 
-function formatConclusion(results: readonly Result[]): string {
+function formatConclusion(results: readonly PropertyResult[]): string {
   const totals = `Result: ${summarizeVerdicts(results)}`;
   if (results.every(({ verdict }) => verdict === "holds"))
     return colours.bold(`${totals} within the bounds above.`);
@@ -191,7 +196,10 @@ function formatConclusion(results: readonly Result[]): string {
 }
 
 /** Lists the saved traces, one unwrapped path per line so that a terminal can open it. */
-export function formatSavedFiles(results: readonly Result[], directory: string | null): string[] {
+export function formatSavedFiles(
+  results: readonly PropertyResult[],
+  directory: string | null,
+): string[] {
   if (directory === null) return [];
   const names = results.flatMap(({ trace, html }) => [html ?? [], trace ?? []].flat());
   return names.map((name, i) => `${i === 0 ? "Traces:" : "       "} ${join(directory, name)}`);

@@ -2,10 +2,15 @@
 
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import type { Fields } from "../../traces/logs/history/raft-events.ts";
-import { headline, narrate, times } from "../../traces/timeline/narrate.ts";
-import type { Fact, MembersAt, Story, StoryMoment } from "../../traces/timeline/timeline.ts";
-import { storyOfTrace } from "../../traces/timeline/build.ts";
+import type { PartialMemberState } from "../../traces/logs/history/raft-events.ts";
+import { summarizeEvents, narrate, pluralize } from "../../traces/timeline/narrate.ts";
+import type {
+  TimelineEvent,
+  MemberStatesByName,
+  Timeline,
+  TimelineStep,
+} from "../../traces/timeline/timeline.ts";
+import { buildTraceTimeline } from "../../traces/timeline/build.ts";
 
 const pageWidth = 80;
 const minEventWidth = 32;
@@ -20,14 +25,14 @@ interface Row {
   readonly time: string;
   readonly text: string;
   /** The members after the event. */
-  readonly members: MembersAt;
+  readonly members: MemberStatesByName;
   /** Whether to print unchanged members too. */
   readonly isHeading?: true;
 }
 
 /** Returns the lines of the table. A lasso's cycle is shown once, although the trace holds it twice. */
 export function formatCounterexample(trace: Trace): string[] {
-  const story = storyOfTrace(trace);
+  const story = buildTraceTimeline(trace);
   // With unsynchronized clocks there is no common time, so rows are numbered by step.
   const isTimed = trace.network.skew !== "async";
   const events = listEvents(story, isTimed, trace.kind === "counterexample");
@@ -43,17 +48,17 @@ export function formatCounterexample(trace: Trace): string[] {
   ];
 }
 
-function describeLength({ moments, loop }: Story): string {
+function describeLength({ moments, loop }: Timeline): string {
   if (loop === null)
-    return moments.length === 0 ? "the initial state" : times(moments.length, "step");
-  const cycle = `a cycle of ${times(loop.lap, "step")}`;
-  return loop.from === 0 ? cycle : `${times(loop.from, "step")}, then ${cycle}`;
+    return moments.length === 0 ? "the initial state" : pluralize(moments.length, "step");
+  const cycle = `a cycle of ${pluralize(loop.lap, "step")}`;
+  return loop.from === 0 ? cycle : `${pluralize(loop.from, "step")}, then ${cycle}`;
 }
 
 /** Lists election events, faults and client requests, and optionally changes to logs. */
-function listEvents(story: Story, isTimed: boolean, includesLogs: boolean): Row[] {
+function listEvents(story: Timeline, isTimed: boolean, includesLogs: boolean): Row[] {
   const rows: Row[] = [];
-  const addRow = (first: StoryMoment, last: StoryMoment, text: string): void => {
+  const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {
     const time =
       isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.at + 1}`;
     rows.push({ step: first.at, time, text, members: last.after });
@@ -84,9 +89,9 @@ function listEvents(story: Story, isTimed: boolean, includesLogs: boolean): Row[
  * Describes a fact briefly, leaving terms to the table's columns. Equal responses of several members yield the
  * same text. Returns null if the other facts of the event make this one redundant.
  */
-function abbreviateFact(fact: Fact, event: readonly Fact[]): string | null {
+function abbreviateFact(fact: TimelineEvent, event: readonly TimelineEvent[]): string | null {
   const { member } = fact;
-  const has = (name: string, ...kinds: readonly Fact["kind"][]): boolean =>
+  const has = (name: string, ...kinds: readonly TimelineEvent["kind"][]): boolean =>
     event.some((other) => other.member === name && kinds.includes(other.kind));
   if ("candidate" in fact) {
     const { kind, candidate, isBehind } = fact;
@@ -118,11 +123,11 @@ function abbreviateFact(fact: Fact, event: readonly Fact[]): string | null {
     return `${member} steps down (${fact.by.type} from ${fact.by.from})`;
   if (fact.kind === "falseLead") return `${member} wrongly treats ${fact.lead} as leader`;
   if (fact.kind === "follows" || fact.kind === "violated") return null;
-  return withoutPeriod(headline([fact]));
+  return withoutPeriod(summarizeEvents([fact]));
 }
 
 /** Describes the effects of a step that can matter although etcd logs nothing about them. */
-function describeSilentEffects(moment: StoryMoment, includesLogs: boolean): string[] {
+function describeSilentEffects(moment: TimelineStep, includesLogs: boolean): string[] {
   const { member, step, facts } = moment;
   const details: string[] = [];
   const kind = step?.action.kind;
@@ -141,7 +146,7 @@ function describeSilentEffects(moment: StoryMoment, includesLogs: boolean): stri
 const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 
 /** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
-function markCycle({ loop, moments }: Story, events: readonly Row[]): readonly Row[] {
+function markCycle({ loop, moments }: Timeline, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;
   const start =
     events.find(({ step }) => step >= loop.from && step < loop.from + loop.lap)?.step ?? loop.from;
@@ -160,7 +165,7 @@ function markCycle({ loop, moments }: Story, events: readonly Row[]): readonly R
   return [...events.filter(({ step }) => step < start), heading, ...cycle];
 }
 
-function formatMember({ up, role, term }: Fields): string {
+function formatMember({ up, role, term }: PartialMemberState): string {
   return up === false || role === undefined ? "down" : `${roleLetters[role]} ${term}`;
 }
 

@@ -1,24 +1,35 @@
 /** What a drill found, for people: the answer, and then what was measured beside the model. */
 
 import type { Odds } from "../../traces/schema/documents.ts";
-import type { Drill, DrillModel, DrillRow, DrillRun } from "../../traces/schema/sweep.ts";
-import { agreementOf, agrees, comparableIn, runsForOdds, testLevel } from "../drill/ks-test.ts";
-import type { Agreement } from "../drill/ks-test.ts";
-import { times } from "../../traces/timeline/narrate.ts";
-import { terminalTable } from "./table.ts";
+import type {
+  DrillReport,
+  DrillPrediction,
+  DrillRow,
+  DrillRun,
+} from "../../traces/schema/sweep.ts";
+import {
+  runKsTest,
+  passesKsTest,
+  selectComparableRuns,
+  minRunsForKsTest,
+  significanceLevel,
+} from "../drill/ks-test.ts";
+import type { KsTestResult } from "../drill/ks-test.ts";
+import { pluralize } from "../../traces/timeline/narrate.ts";
+import { formatTerminalTable } from "./table.ts";
 import type { Table } from "./table.ts";
 
 /** The checks that fail, one in each line. */
-export const failedChecks = ({ rows }: Pick<Drill, "rows">): readonly string[] =>
+export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): readonly string[] =>
   rows.flatMap(({ fault, variant, checks }) =>
     checks
       .filter(({ holds }) => !holds)
       .map(({ description }) => `${fault}, ${variant}: does not hold: ${description}`),
   );
 
-export function drillText(document: Drill): string {
+export function formatDrillReport(document: DrillReport): string {
   const { etcd, heartbeatMs, electionMs, relaysBecause, rows } = document;
-  const many = rows.filter((row) => row.model.odds !== null && comparableIn(row).isTypical);
+  const many = rows.filter((row) => row.model.odds !== null && selectComparableRuns(row).isTypical);
   const few = rows.filter((row) => !many.includes(row));
   const network =
     relaysBecause === null
@@ -34,7 +45,7 @@ export function drillText(document: Drill): string {
       : [
           "",
           "Means of the servers, and in brackets what the model says:",
-          terminalTable(drillTable(few)),
+          formatTerminalTable(buildDrillTable(few)),
           "",
           ...few.flatMap(leftOut),
         ]),
@@ -43,31 +54,31 @@ export function drillText(document: Drill): string {
 }
 
 function verdictOf(rows: readonly DrillRow[]): readonly string[] {
-  const failed = failedChecks({ rows });
+  const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
-  const fewest = Math.min(...rows.map((row) => comparableIn(row).runs.length));
+  const fewest = Math.min(...rows.map((row) => selectComparableRuns(row).runs.length));
   if (fewest === 0)
     return ["Not everything could be compared with the model, see below; the rest agrees."];
-  const runs = `${times(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
+  const runs = `${pluralize(fewest, "run")}${rows.length === 1 ? "" : " of each kind"}`;
   return [`Servers and model agree, as far as ${runs} can show.`];
 }
 
 function leftOut(row: DrillRow): readonly string[] {
-  const { runs, busy } = comparableIn(row);
+  const { runs, busy } = selectComparableRuns(row);
   const what = `${row.fault}, ${row.variant}`;
   const different = row.runs.length - runs.length - busy;
   const lines: string[] = [];
   if (busy > 0)
     lines.push(
-      `${what}: ${times(busy, "run")} not compared, because the machine was busy. ${whileIdle}`,
+      `${what}: ${pluralize(busy, "run")} not compared, because the machine was busy. ${whileIdle}`,
     );
   if (different > 0) {
     lines.push(
-      `${what}: ${times(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
+      `${what}: ${pluralize(different, "run")} not compared, because the member returned with a different term or log than in the model.`,
     );
   }
   if (runs.length === 0) lines.push(`${what}: no run could be compared with the model.`);
-  else if (row.model.odds !== null && runs.length + busy >= runsForOdds) {
+  else if (row.model.odds !== null && runs.length + busy >= minRunsForKsTest) {
     lines.push(
       `${what}: times are not compared with the odds, as the machine was busy in ${busy} runs.`,
     );
@@ -88,31 +99,35 @@ const readLines = ({ fault, variant, clients }: DrillRow): readonly string[] =>
 
 function measuredLines(row: DrillRow): readonly string[] {
   const { fault, variant, model } = row;
-  const { runs } = comparableIn(row);
+  const { runs } = selectComparableRuns(row);
   if (model.odds === null) return [];
-  const agreement = agreementOf(runs, model.odds);
+  const agreement = runKsTest(runs, model.odds);
   const points = (share: number): string => (100 * share).toFixed(1);
   const others = row.runs.length - runs.length;
   const left = others === 0 ? "" : `; ${others} more began otherwise, or the machine was busy`;
-  const then = agrees(agreement)
+  const then = passesKsTest(agreement)
     ? "so a smaller difference would not show"
     : "so this is a real difference";
   return [
     "",
-    `${fault}, ${variant}: ${times(runs.length, "run")}${left}`,
+    `${fault}, ${variant}: ${pluralize(runs.length, "run")}${left}`,
     "",
-    terminalTable(measuredTable(runs, agreement, model.odds)),
+    formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",
     `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
       `Chance alone gives up to ${points(agreement.byChance)},`,
-    `${then} (Kolmogorov-Smirnov test, level ${100 * testLevel} %).`,
+    `${then} (Kolmogorov-Smirnov test, level ${100 * significanceLevel} %).`,
   ];
 }
 
 /** Shares of the model's executions; a row for the time within which each becomes stable. */
 const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
 
-export function measuredTable(runs: readonly DrillRun[], { ticks }: Agreement, odds: Odds): Table {
+export function buildMeasurementTable(
+  runs: readonly DrillRun[],
+  { ticks }: KsTestResult,
+  odds: Odds,
+): Table {
   const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
   const within = (most: number): number =>
     distribution.reduce((sum, [at, part]) => (at <= most ? sum + part : sum), 0);
@@ -166,7 +181,7 @@ function bound(most: number | "unbounded" | null): string {
   return most === "unbounded" ? "unbounded" : most === 0 ? "none" : `at most ${most}`;
 }
 
-export function drillTable(rows: readonly DrillRow[]): Table {
+export function buildDrillTable(rows: readonly DrillRow[]): Table {
   const cells = rows.map((row): Readonly<Record<string, string>> => {
     const { fault, variant, runs, model } = row;
     const { odds } = model;
@@ -176,7 +191,7 @@ export function drillTable(rows: readonly DrillRow[]): Table {
     return {
       fault,
       variant,
-      compared: `${comparableIn(row).runs.length} of ${runs.length}`,
+      compared: `${selectComparableRuns(row).runs.length} of ${runs.length}`,
       "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${fateIn(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
       "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
@@ -187,5 +202,5 @@ export function drillTable(rows: readonly DrillRow[]): Table {
 }
 
 /** What happens to the leader in the model. */
-const fateIn = ({ electionsMin, electionsMax }: DrillModel): string =>
+const fateIn = ({ electionsMin, electionsMax }: DrillPrediction): string =>
   electionsMax === 0 ? "never" : electionsMin === 1 ? "always" : "perhaps";

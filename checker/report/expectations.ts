@@ -1,6 +1,6 @@
 /** Compares verdicts with `--expect`, and derives the exit code. */
 
-import type { Result, Verdict } from "../../traces/schema/documents.ts";
+import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
 import { UsageError } from "../usage-error.ts";
 
 export type Expectations = ReadonlyMap<string, Verdict>;
@@ -38,7 +38,7 @@ export function parseExpectations(
 }
 
 /** Adds `expected` to each result that has an expectation. */
-export function applyExpectations<T extends Result>(
+export function applyExpectations<T extends PropertyResult>(
   results: readonly T[],
   expectations: Expectations,
 ): T[] {
@@ -49,18 +49,18 @@ export function applyExpectations<T extends Result>(
 }
 
 /** A property without an explicit expectation is expected to hold. */
-export const isAsExpected = ({ verdict, expected }: Result): boolean =>
+export const isAsExpected = ({ verdict, expected }: PropertyResult): boolean =>
   verdict === (expected ?? "holds");
 
 /** Returns 0 if all results are as expected, 3 if all the unexpected ones are unknown, and 1 otherwise. */
-export function exitCodeOf(results: readonly Result[]): 0 | 1 | 3 {
+export function exitCodeOf(results: readonly PropertyResult[]): 0 | 1 | 3 {
   const unexpected = results.filter((result) => !isAsExpected(result));
   if (unexpected.length === 0) return 0;
   return unexpected.every(({ verdict }) => verdict === "unknown") ? 3 : 1;
 }
 
 /** Summarizes verdicts, such as "2 violated, 10 hold". */
-export function summarizeVerdicts(results: readonly Result[]): string {
+export function summarizeVerdicts(results: readonly PropertyResult[]): string {
   const parts: string[] = [];
   for (const verdict of ["violated", "unknown", "holds"] as const) {
     const count = results.filter((result) => result.verdict === verdict).length;

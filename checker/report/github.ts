@@ -1,11 +1,11 @@
 /** Formats a report as GitHub Actions annotations. */
 
-import type { Report, Result } from "../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import { summarizeCheck } from "./assumptions.ts";
 import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
 
 /** Emits an error per unexpected verdict (a warning if it is unknown), then a notice with totals and bounds. */
-export function formatGithub({ results, checks = [] }: Report): string {
+export function formatGithub({ results, checks = [] }: CheckReport): string {
   const unexpected = results.filter((result) => !isAsExpected(result));
   const totals = `${summarizeVerdicts(results)}; ${unexpected.length} not as expected`;
   const notice = [totals, ...checks.map(summarizeCheck)].join("\n\n");
@@ -23,7 +23,7 @@ function formatAnnotation({
   reason,
   expected,
   trace,
-}: Result): string {
+}: PropertyResult): string {
   const lines = [`${property}: ${verdict}`];
   if (reason !== undefined) lines.push(reason);
   if (expected !== undefined) lines.push(`expected: ${expected}`);

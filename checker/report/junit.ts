@@ -1,10 +1,10 @@
 /** Formats a report as JUnit XML, with one test case per property. */
 
-import type { Report, Result } from "../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import { summarizeCheck } from "./assumptions.ts";
 import { isAsExpected } from "./expectations.ts";
 
-export function formatJunit({ results, checks = [] }: Report): string {
+export function formatJunit({ results, checks = [] }: CheckReport): string {
   const failures = results.filter((result) => !isAsExpected(result)).length;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -17,7 +17,7 @@ export function formatJunit({ results, checks = [] }: Report): string {
   ].join("\n");
 }
 
-function formatTestCase(result: Result): readonly string[] {
+function formatTestCase(result: PropertyResult): readonly string[] {
   const { variant, scenario, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scenario}`)}" name="${escapeXml(property)}"`;
   if (isAsExpected(result)) return [`${start}/>`];

@@ -1,7 +1,7 @@
 /** Tables as text, for terminals, in Markdown and as CSV; and the table of a comparison. */
 
-import type { ComparisonRow, Worst } from "../../traces/schema/documents.ts";
-import { networkText, timingText } from "../check/network.ts";
+import type { ComparisonRow, WorstCaseValue } from "../../traces/schema/documents.ts";
+import { describeNetwork, describeTiming } from "../check/network.ts";
 import { colours } from "./terminal.ts";
 
 export interface Table {
@@ -14,7 +14,7 @@ export interface Table {
 const gap = "  ";
 
 /** Verdicts are coloured if the terminal has colours. */
-export function terminalTable({ head, rows }: Table): string {
+export function formatTerminalTable({ head, rows }: Table): string {
   const widths = head.map((title, at) =>
     Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
   );
@@ -36,7 +36,7 @@ function painted(cell: string): string {
  * A wide table for a terminal of this width. Few rows become columns; otherwise it is cut into several
  * tables.
  */
-export function fitted(table: Table, width: number): readonly Table[] {
+export function fitTableToWidth(table: Table, width: number): readonly Table[] {
   const sideBySide = cutAt(width, tableWith([table.head, ...table.rows]));
   return sideBySide.length === 1 ? sideBySide : cutAt(width, table);
 }
@@ -70,14 +70,14 @@ function tableWith(some: readonly Cells[]): Table {
   return { head, rows };
 }
 
-export function markdownTable({ head, rows }: Table): string {
+export function formatMarkdownTable({ head, rows }: Table): string {
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
   return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
 }
 
 /** As CSV. */
-export const csvTable = ({ head, rows }: Table): string =>
+export const formatCsvTable = ({ head, rows }: Table): string =>
   [head, ...rows]
     .map((row) =>
       row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
@@ -86,13 +86,13 @@ export const csvTable = ({ head, rows }: Table): string =>
 
 /* The columns of a comparison, and its rows, a table for each regime. */
 
-export interface Column {
+export interface ComparisonColumn {
   readonly title: string;
   readonly cell: (row: ComparisonRow) => string;
 }
 
 const worstCell =
-  (name: string, of: (row: ComparisonRow) => Worst) =>
+  (name: string, of: (row: ComparisonRow) => WorstCaseValue) =>
   (row: ComparisonRow): string => {
     const worst = of(row);
     if (worst === "unbounded") return "unbounded";
@@ -112,14 +112,14 @@ function secondsCell(row: ComparisonRow): string {
 const amount = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
 
 /** Two significant digits, so that a small probability does not become 0. */
-export function probability(value: number | null): string {
+export function formatProbability(value: number | null): string {
   if (value === null) return "–";
   if (value === 0) return "0";
   const percent = value * 100;
   return percent >= 0.001 ? `${Number(percent.toPrecision(2))} %` : `${percent.toExponential(0)} %`;
 }
 
-export const columns: readonly Column[] = [
+export const comparisonColumns: readonly ComparisonColumn[] = [
   { title: "variant", cell: ({ variant }) => variant },
   { title: "safety", cell: ({ safety }) => safety },
   { title: "election rounds", cell: worstCell("ElectionRounds", ({ rounds }) => rounds) },
@@ -137,14 +137,14 @@ export const columns: readonly Column[] = [
 ];
 
 /** Only for a prompt network, as odds assume one. */
-export const oddsColumns: readonly Column[] = [
+export const oddsColumns: readonly ComparisonColumn[] = [
   { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
   { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
-  { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => probability(atLeast13s) },
+  { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => formatProbability(atLeast13s) },
 ];
 
 /** What an operator who replaces a member wants to know first. */
-const columnsOfSteps: readonly Column[] = [
+const columnsOfSteps: readonly ComparisonColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
   { title: "the cluster's leader", cell: leaderCell },
 ];
@@ -161,15 +161,19 @@ function leaderCell({
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;
 }
 
-export interface RegimeRows {
+export interface NetworkRowGroup {
   readonly title: string;
   readonly rows: readonly ComparisonRow[];
 }
 
-export function groupedByRegime(rows: readonly ComparisonRow[]): readonly RegimeRows[] {
+export function groupRowsByNetwork(rows: readonly ComparisonRow[]): readonly NetworkRowGroup[] {
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const titleOf = ({ scenario, ...timing }: ComparisonRow): string =>
-    [`From ${scenario}`, networkText(timing), ...(isSwept ? [] : [timingText(timing)])].join(", ");
+    [
+      `From ${scenario}`,
+      describeNetwork(timing),
+      ...(isSwept ? [] : [describeTiming(timing)]),
+    ].join(", ");
   return [...new Set(rows.map(titleOf))].map((title) => ({
     title,
     rows: rows.filter((row) => titleOf(row) === title),
@@ -177,13 +181,13 @@ export function groupedByRegime(rows: readonly ComparisonRow[]): readonly Regime
 }
 
 /** A table of rows with the same regime. The election timeout gets a column if it varies. */
-export function tableOf(rows: readonly ComparisonRow[]): Table {
+export function buildComparisonTable(rows: readonly ComparisonRow[]): Table {
   const hasOdds = rows.some(
     ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
   );
   const isSwept = new Set(rows.map(({ electionTick }) => electionTick)).size > 1;
   const isReplaced = rows.some(({ steps }) => steps !== undefined);
-  const [variant, ...others] = columns;
+  const [variant, ...others] = comparisonColumns;
   const shown = [
     ...(variant === undefined ? [] : [variant]),
     ...(isSwept
@@ -206,7 +210,7 @@ export function tableOf(rows: readonly ComparisonRow[]): Table {
 }
 
 /** What may hide something in a row: hits of search bounds, and a search that was stopped. */
-export function hidingLines({
+export function describeLimitingBounds({
   variant,
   limitingBounds,
   stopReason,

@@ -8,4 +8,4 @@ const { stdout } = process;
 export const colours = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 
 /** In characters; some terminals do not say theirs. */
-export const widthOfOutput = (): number => (stdout.isTTY === true && stdout.columns) || 80;
+export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { documentText, traceFileName, writeWhole } from "../../traces/schema/write.ts";
+import { serializeDocument, traceFileName, writeFileAtomic } from "../../traces/schema/write.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** A failed write does not throw, so that the command can print its results before it reports the error. */
@@ -19,15 +19,15 @@ export class TraceFiles {
 
   /** Returns the name of the file within the directory, or null if it was not saved. */
   saveJson(trace: Trace): string | null {
-    return this.#save(traceFileName(trace), documentText(trace));
+    return this.#save(traceFileName(trace), serializeDocument(trace));
   }
 
   /** Returns the name of the file within the directory, or null if it was not saved. */
   async saveHtml(trace: Trace): Promise<string | null> {
     if (this.directory === null || this.#error !== null) return null;
-    const { tracePage } = await import("../../traces/viewer/page.tsx");
+    const { renderTracePage } = await import("../../traces/viewer/page.tsx");
     const name = traceFileName(trace);
-    const html = await tracePage(trace, { jsonPath: join(this.directory, name) });
+    const html = await renderTracePage(trace, { jsonPath: join(this.directory, name) });
     return this.#save(name.replace(/\.trace\.json$/, ".html"), html);
   }
 
@@ -38,7 +38,7 @@ export class TraceFiles {
 
   #save(name: string, text: string): string | null {
     if (this.directory === null) return null;
-    const written = writeWhole(this.directory, name, text);
+    const written = writeFileAtomic(this.directory, name, text);
     if (written.ok) return name;
     this.#error ??= written.error;
     return null;

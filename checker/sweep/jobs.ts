@@ -2,27 +2,33 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type {
-  CellFields,
-  CellMatch,
-  FieldName,
-  FieldValue,
-  SweepAnswer,
+  SweepParameters,
+  SweepCellFilter,
+  SweepParameterName,
+  SweepParameterValue,
+  JobResult,
   SweepPlan,
 } from "../../traces/schema/sweep.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { safeName } from "../../traces/schema/write.ts";
-import { evaluateAll } from "../check/evaluate.ts";
-import { oddsOf } from "../check/odds.ts";
-import { propertiesNamed, readText } from "../check/user-files.ts";
-import { progressRowOf, rowOf } from "../check/comparison.ts";
-import { limitsOf, traceWriter } from "../check/search-context.ts";
-import type { LimitOptions, SearchRun } from "../check/search-context.ts";
-import { argumentsOf } from "../check/flags.ts";
-import { flatIn, picked, regimeText, setupOptions, setupForCheck } from "../check/setup.ts";
-import type { FlatOptions, Setup } from "../check/setup.ts";
-import { UsageError, valid } from "../usage-error.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { sanitizeFileName } from "../../traces/schema/write.ts";
+import { evaluateProperties } from "../check/evaluate.ts";
+import { computeOdds } from "../check/odds.ts";
+import { resolveProperties, readTextFile } from "../check/user-files.ts";
+import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
+import { resolveLimits, createTraceWriter } from "../check/search-context.ts";
+import type { LimitOptions, SearchContext } from "../check/search-context.ts";
+import { toCliArguments } from "../check/flags.ts";
+import {
+  pickSetupOptions,
+  pickDefined,
+  summarizeNetwork,
+  toSetupOptions,
+  setupForCheck,
+} from "../check/setup.ts";
+import type { FlatOptions, ModelSetup } from "../check/setup.ts";
+import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
 
 /** Plain data, with the variant's rules in full, so that any machine can answer it. */
@@ -33,7 +39,7 @@ export interface Job {
    * "compare", "odds", or names of properties with commas between; "progress": a comparison without safety.
    */
   readonly ask: string;
-  readonly setup: Setup;
+  readonly setup: ModelSetup;
   readonly limits: LimitOptions;
   /** The same question on the command line. */
   readonly command: string;
@@ -42,15 +48,18 @@ export interface Job {
 const limitNames = ["maxStates", "maxSeconds"];
 
 /** `options`: those of the command line. */
-export function jobFor(ask: string, variant: string, options: FlatOptions & LimitOptions): Job {
+export function createJob(ask: string, variant: string, options: FlatOptions & LimitOptions): Job {
   const isOdds = ask === "odds";
-  if (!isOdds && ask !== "compare") propertiesNamed(ask.split(","));
-  const [flat, limits] = [flatIn(options), picked(options, limitNames) as LimitOptions];
-  const asked = setupForCheck(variant, ask.split(","), setupOptions(flat));
+  if (!isOdds && ask !== "compare") resolveProperties(ask.split(","));
+  const [flat, limits] = [
+    pickSetupOptions(options),
+    pickDefined(options, limitNames) as LimitOptions,
+  ];
+  const asked = setupForCheck(variant, ask.split(","), toSetupOptions(flat));
   // Odds are always for a prompt network without faults.
   const scenario = { ...asked.scenario, budgets: noFaults };
   const setup = isOdds
-    ? { ...asked, scenario, regime: overrideConfig(lanRegime, { delay: "sync" }) }
+    ? { ...asked, scenario, regime: overrideConfig(defaultSearchConfig, { delay: "sync" }) }
     : asked;
   const start = [
     "scenario",
@@ -63,7 +72,9 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   ];
   const words = [
     ...(isOdds || ask === "compare" ? [ask, variant] : ["check", variant, "--property", ask]),
-    ...argumentsOf(isOdds ? picked(options, [...start, "maxStates"]) : { ...flat, ...limits }),
+    ...toCliArguments(
+      isOdds ? pickDefined(options, [...start, "maxStates"]) : { ...flat, ...limits },
+    ),
   ];
   const command = words
     .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
@@ -71,7 +82,7 @@ export function jobFor(ask: string, variant: string, options: FlatOptions & Limi
   return { id: contentHash(canonicalJson({ ask, setup, limits })), ask, setup, limits, command };
 }
 
-export interface AnswerOptions {
+export interface RunJobOptions {
   /** The folder for traces; absent: none are written. */
   readonly out?: string | undefined;
   /** The share of this machine's memory that the search may use. */
@@ -79,54 +90,60 @@ export interface AnswerOptions {
 }
 
 /** The document that the job's command prints with `--format json`. */
-export async function answerTo(
+export async function runJob(
   { ask, setup, limits }: Job,
-  run: SearchRun,
-  { out, share = 1 }: AnswerOptions = {},
-): Promise<SweepAnswer> {
-  if (ask === "odds") return oddsOf(setup, { maxStates: limits.maxStates });
-  const { bytesMax, ...others } = limitsOf(limits);
-  const own = { ...run, limits: { ...others, bytesMax: bytesMax * share } };
-  const write = out === undefined ? null : traceWriter(out, folderFor(setup));
+  run: SearchContext,
+  { out, share = 1 }: RunJobOptions = {},
+): Promise<JobResult> {
+  if (ask === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
+  const { maxBytes, ...others } = resolveLimits(limits);
+  const own = { ...run, limits: { ...others, maxBytes: maxBytes * share } };
+  const write = out === undefined ? null : createTraceWriter(out, folderFor(setup));
   if (ask === "compare" || ask === "progress") {
-    const row = await (ask === "compare" ? rowOf : progressRowOf)(setup, own, write);
+    const row = await (ask === "compare" ? computeComparisonRow : computeProgressRow)(
+      setup,
+      own,
+      write,
+    );
     return { format: "quorate-comparison", version: 2, rows: [row] };
   }
-  const found = await evaluateAll(setup, propertiesNamed(ask.split(",")), own, write);
+  const found = await evaluateProperties(setup, resolveProperties(ask.split(",")), own, write);
   return { format: "quorate-report", version: 2, ...found };
 }
 
 /** A folder for each regime, as the name of a trace has only variant, scenario and property. */
-const folderFor = ({ regime, scenario }: Setup): string =>
-  safeName(`${regimeText(regime)}, election tick ${scenario.electionTick}`.replaceAll(", ", "-"));
+const folderFor = ({ regime, scenario }: ModelSetup): string =>
+  sanitizeFileName(
+    `${summarizeNetwork(regime)}, election tick ${scenario.electionTick}`.replaceAll(", ", "-"),
+  );
 
 /** Every combination of one value of each name; the first name changes slowest. */
-export function combinations<Values extends Readonly<Record<string, readonly unknown[]>>>(
+export function cartesianProduct<Values extends Readonly<Record<string, readonly unknown[]>>>(
   values: Values,
 ): readonly { readonly [Name in keyof Values]: Values[Name][number] }[] {
   let found: readonly object[] = [{}];
   for (const [name, each] of Object.entries(values)) {
     found = found.flatMap((one) => each.map((value) => ({ ...one, [name]: value })));
   }
-  return found as ReturnType<typeof combinations<Values>>;
+  return found as ReturnType<typeof cartesianProduct<Values>>;
 }
 
 /** A job of a plan. */
-export interface Cell extends Job {
+export interface SweepJob extends Job {
   /** What the plan sets for this job. */
-  readonly fields: CellFields;
+  readonly fields: SweepParameters;
 }
 
 /** More would fill the memory before the first is answered. */
 const cellsMax = 100_000;
 
-export function readPlan(path: string): {
+export function readSweepPlan(path: string): {
   readonly plan: SweepPlan;
-  readonly cells: readonly Cell[];
+  readonly cells: readonly SweepJob[];
 } {
-  const plan = valid(readDocument("quorate-sweep-plan", readText(path)), path);
+  const plan = unwrap(parseDocument("quorate-sweep-plan", readTextFile(path)), path);
   try {
-    return { plan, cells: cellsOf(plan, dirname(path)) };
+    return { plan, cells: expandSweepPlan(plan, dirname(path)) };
   } catch (error) {
     if (error instanceof UsageError) throw new UsageError(`${path}: ${error.message}`);
     throw error;
@@ -137,22 +154,22 @@ export function readPlan(path: string): {
  * In the order of the plan, each question once. `folder`: where the plan's files of variants and scenarios
  * are.
  */
-export function cellsOf(plan: SweepPlan, folder: string): readonly Cell[] {
+export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
   const found = (name: string): string =>
     name.endsWith(".json") && !isAbsolute(name) ? join(folder, name) : name;
-  const cells = fieldsOf(plan).map((fields): Cell => {
+  const cells = fieldsOf(plan).map((fields): SweepJob => {
     const { variant = "", ask = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };
     const own = overrides.findLast(({ match }) => fits(fields, match))?.limits ?? limits;
-    return { ...jobFor(ask, found(variant), { ...options, ...own } as FlatOptions), fields };
+    return { ...createJob(ask, found(variant), { ...options, ...own } as FlatOptions), fields };
   });
   if (cells.length === 0)
     throw new UsageError("the plan has no cell: exclude less, or include some.");
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];
 }
 
-function fieldsOf({ matrix, exclude = [], include = [] }: SweepPlan): readonly CellFields[] {
+function fieldsOf({ matrix, exclude = [], include = [] }: SweepPlan): readonly SweepParameters[] {
   if (matrix.variant === undefined)
     throw new UsageError('matrix: lacks "variant"; name one or more.');
   const axes = Object.entries(matrix).map(
@@ -163,12 +180,12 @@ function fieldsOf({ matrix, exclude = [], include = [] }: SweepPlan): readonly C
     const most = cellsMax.toLocaleString("en");
     throw new UsageError(`matrix: has ${count.toLocaleString("en")} cells; give at most ${most}.`);
   }
-  const all: readonly CellFields[] = combinations(Object.fromEntries(axes));
+  const all: readonly SweepParameters[] = cartesianProduct(Object.fromEntries(axes));
   return [...all.filter((cell) => !exclude.some((match) => fits(cell, match))), ...include];
 }
 
 /** A range such as "3..20" stands for its numbers. */
-function valuesOf(value: FieldValue): readonly FieldValue[] {
+function valuesOf(value: SweepParameterValue): readonly SweepParameterValue[] {
   const ends = typeof value === "string" ? /^(\d+)\.\.(\d+)$/.exec(value) : null;
   if (ends === null) return [value];
   const [from, to] = [Number(ends[1]), Number(ends[2])];
@@ -178,8 +195,8 @@ function valuesOf(value: FieldValue): readonly FieldValue[] {
   return Array.from({ length: to - from + 1 }, (_, at) => from + at);
 }
 
-const fits = (cell: CellFields, match: CellMatch): boolean =>
+const fits = (cell: SweepParameters, match: SweepCellFilter): boolean =>
   Object.entries(match).every(([name, wanted]) => {
-    const own = cell[name as FieldName];
+    const own = cell[name as SweepParameterName];
     return own !== undefined && [wanted].flat().flatMap(valuesOf).includes(own);
   });

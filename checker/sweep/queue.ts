@@ -7,12 +7,12 @@ import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
 
-import type { SweepAnswer } from "../../traces/schema/sweep.ts";
+import type { JobResult } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Job } from "./jobs.ts";
-import { answerIn } from "./store.ts";
-import { threadOf } from "./threads.ts";
-import type { Ask, JobOutcome } from "./threads.ts";
+import { parseJobResult } from "./store.ts";
+import { createJobThread } from "./threads.ts";
+import type { JobExecutor, JobOutcome } from "./threads.ts";
 
 export interface QueueOptions {
   /** redis://:PASSWORD@HOST:PORT/DB */
@@ -31,8 +31,8 @@ const jobsInQueue = 500;
 const lookEveryMs = 250;
 
 /** Adds jobs again that Redis has lost, so that Redis and workers may come and go. */
-export const askQueue =
-  ({ url, rules, say }: QueueOptions): Ask =>
+export const createQueueExecutor =
+  ({ url, rules, say }: QueueOptions): JobExecutor =>
   async (jobs, onOutcome, signal) => {
     const { Queue } = await bullmq(url);
     const queue = new Queue<Job, JobOutcome>(rules, shared(url));
@@ -49,7 +49,7 @@ export const askQueue =
         const one = known[at];
         if (one?.finishedOn === undefined || signal.aborted) continue;
         const { processedOn = one.finishedOn, returnvalue, failedReason } = one;
-        const outcome = outcomeOf(job, returnvalue ?? { failed: failedReason });
+        const outcome = validateJobOutcome(job, returnvalue ?? { failed: failedReason });
         // The next sweep asks again.
         if (outcome.answer === null) await one.remove().catch(() => undefined);
         onOutcome(job, outcome, one.finishedOn - processedOn);
@@ -77,31 +77,33 @@ export const askQueue =
   };
 
 /** Whoever reaches Redis can write there, so an answer counts only if it is one, and to this question. */
-export function outcomeOf({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
+export function validateJobOutcome({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
   const { answer = null, failed }: { answer?: unknown; failed?: unknown } = Object(returned);
   if (answer === null)
     return { answer, failed: typeof failed === "string" ? failed : "its worker gave no reason" };
-  const read = answerIn(JSON.stringify(answer));
+  const read = parseJobResult(JSON.stringify(answer));
   const isOwn = read !== null && variantsIn(read).every((name) => name === setup.variant.name);
   return isOwn
     ? { answer: read }
     : { answer: null, failed: "Redis holds something else than its answer" };
 }
 
-const variantsIn = (answer: SweepAnswer): readonly string[] => {
+const variantsIn = (answer: JobResult): readonly string[] => {
   if (answer.format === "quorate-odds") return [answer.variant];
   const rows = answer.format === "quorate-report" ? answer.explorations : answer.rows;
   return rows.map(({ variant }) => variant);
 };
 
 /** Takes jobs until `signal` is aborted; unfinished ones then go to other workers. */
-export async function work(
+export async function runQueueWorker(
   { url, rules, say }: QueueOptions,
   threadCount: number,
   signal: AbortSignal,
 ): Promise<void> {
   const { Worker } = await bullmq(url);
-  const free = Array.from({ length: threadCount }, () => threadOf({ share: 1 / threadCount }));
+  const free = Array.from({ length: threadCount }, () =>
+    createJobThread({ share: 1 / threadCount }),
+  );
   const threads = [...free];
   const answer = async ({ data }: BullMQ.Job<Job, JobOutcome>): Promise<JobOutcome> => {
     const thread = free.pop();

@@ -6,16 +6,16 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { SweepAnswer } from "../../traces/schema/sweep.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { writeWhole } from "../../traces/schema/write.ts";
-import { valid } from "../usage-error.ts";
+import type { JobResult } from "../../traces/schema/sweep.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { writeFileAtomic } from "../../traces/schema/write.ts";
+import { unwrap } from "../usage-error.ts";
 
-export interface Store {
+export interface ResultCache {
   /** null: there is no readable answer. */
-  readonly get: (id: string) => SweepAnswer | null;
+  readonly get: (id: string) => JobResult | null;
   /** Keeps no answer that time, memory or a signal cut short: another run may find more. */
-  readonly put: (id: string, answer: SweepAnswer) => void;
+  readonly put: (id: string, answer: JobResult) => void;
 }
 
 /** The user's cache folder. */
@@ -23,35 +23,35 @@ const usual = (): string =>
   join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate", "sweeps");
 
 /** `rules`: the version of the sources; answers of other versions are ignored. */
-export function storeIn(folder: string = usual(), rules: string): Store {
+export function openResultCache(folder: string = usual(), rules: string): ResultCache {
   const own = join(folder, rules);
   return {
     get: (id) => {
       try {
-        return answerIn(readFileSync(join(own, `${id}.json`), "utf8"));
+        return parseJobResult(readFileSync(join(own, `${id}.json`), "utf8"));
       } catch {
         return null;
       }
     },
     put: (id, answer) => {
-      const cut = cutOf(answer);
+      const cut = stopReasonOf(answer);
       if (cut !== null && cut !== "states") return;
-      valid(writeWhole(own, `${id}.json`, JSON.stringify(answer)), "--store");
+      unwrap(writeFileAtomic(own, `${id}.json`, JSON.stringify(answer)), "--store");
     },
   };
 }
 
 /** The answer in a text that anybody may have written; null: there is none. */
-export function answerIn(text: string): SweepAnswer | null {
+export function parseJobResult(text: string): JobResult | null {
   for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
-    const read = readDocument(format, text);
+    const read = parseDocument(format, text);
     if (read.ok) return read.value;
   }
   return null;
 }
 
 /** Why its search stopped early; null: it did not. */
-export function cutOf(answer: SweepAnswer): string | null {
+export function stopReasonOf(answer: JobResult): string | null {
   switch (answer.format) {
     case "quorate-comparison":
       return answer.rows[0]?.stopReason ?? null;
@@ -83,11 +83,11 @@ declare const QUORATE_RULES_VERSION: string | undefined;
  * The version of the sources. The build puts the same hash into the package, so that installed copies and
  * sources can work on one sweep.
  */
-export const rulesVersion = (): string =>
-  typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : versionOfSources();
+export const getSourceVersion = (): string =>
+  typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : hashSourceFiles();
 
 /** A hash of all files of the model and the checker; line endings do not matter. */
-export function versionOfSources(): string {
+export function hashSourceFiles(): string {
   const root = fileURLToPath(new URL("../../", import.meta.url));
   const texts = ["model", "checker"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })

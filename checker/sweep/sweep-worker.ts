@@ -3,25 +3,25 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import { noLimits } from "../explore/explore.ts";
-import { progressText, silentRun } from "../check/search-context.ts";
-import { answerTo } from "./jobs.ts";
+import { formatProgress, createSilentContext } from "../check/search-context.ts";
+import { runJob } from "./jobs.ts";
 import type { Job } from "./jobs.ts";
 import type { ThreadData } from "./threads.ts";
 
 const { interrupted, ...options } = workerData as ThreadData;
 const note = (text: string): void => parentPort?.postMessage(text);
 const run = {
-  ...silentRun(noLimits),
+  ...createSilentContext(noLimits),
   progress: {
     note,
     say: () => undefined,
     done: () => undefined,
-    show: (label: string, now: Parameters<typeof progressText>[0]) =>
-      note(`${label}: ${progressText(now)}`),
+    show: (label: string, now: Parameters<typeof formatProgress>[0]) =>
+      note(`${label}: ${formatProgress(now)}`),
   },
   isInterrupted: () => Atomics.load(interrupted, 0) === 1,
 };
 
 parentPort?.on("message", (job: Job) => {
-  void answerTo(job, run, options).then((answer) => parentPort?.postMessage(answer));
+  void runJob(job, run, options).then((answer) => parentPort?.postMessage(answer));
 });

@@ -2,47 +2,49 @@
 
 import { Worker } from "node:worker_threads";
 
-import type { SweepAnswer } from "../../traces/schema/sweep.ts";
-import { workerFile } from "./worker-entry.ts";
-import type { SearchRun } from "../check/search-context.ts";
-import { answerTo } from "./jobs.ts";
-import type { AnswerOptions, Job } from "./jobs.ts";
+import type { JobResult } from "../../traces/schema/sweep.ts";
+import { resolveWorkerUrl } from "./worker-entry.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import { runJob } from "./jobs.ts";
+import type { RunJobOptions, Job } from "./jobs.ts";
 
 /** An answer, or the reason why there is none. */
 export interface JobOutcome {
-  readonly answer: SweepAnswer | null;
+  readonly answer: JobResult | null;
   readonly failed?: string;
 }
 
 /** Answers jobs in some way. Ends when each has its outcome, or soon after `signal` is aborted. */
-export type Ask = (
+export type JobExecutor = (
   jobs: Iterable<Job>,
   onOutcome: (job: Job, outcome: JobOutcome, elapsedMs: number) => void,
   signal: AbortSignal,
 ) => Promise<void>;
 
 /** One after another in this thread. */
-export const askHere =
-  (run: SearchRun, out: string | undefined): Ask =>
+export const createInlineExecutor =
+  (run: SearchContext, out: string | undefined): JobExecutor =>
   async (jobs, onOutcome) => {
     for (const job of jobs) {
       const startMs = performance.now();
-      onOutcome(job, { answer: await answerTo(job, run, { out }) }, performance.now() - startMs);
+      onOutcome(job, { answer: await runJob(job, run, { out }) }, performance.now() - startMs);
     }
   };
 
-export interface ThreadOptions extends AnswerOptions {
+export interface ThreadOptions extends RunJobOptions {
   /** Called with what a thread is doing. */
   readonly note?: (text: string) => void;
 }
 
 /** `count` at once. When `signal` is aborted, searches end with what they know. */
-export const askThreads =
-  (count: number, options: ThreadOptions = {}): Ask =>
+export const createThreadPoolExecutor =
+  (count: number, options: ThreadOptions = {}): JobExecutor =>
   async (jobs, onOutcome, signal) => {
-    const threads = Array.from({ length: count }, () => threadOf({ ...options, share: 1 / count }));
+    const threads = Array.from({ length: count }, () =>
+      createJobThread({ ...options, share: 1 / count }),
+    );
     const waiting: Iterator<Job> = jobs[Symbol.iterator]();
-    const lane = async (thread: Thread): Promise<void> => {
+    const lane = async (thread: JobThread): Promise<void> => {
       for (
         let next = waiting.next();
         next.done !== true && !signal.aborted;
@@ -67,7 +69,7 @@ export const askThreads =
 /** A search makes many objects that soon go: with more room for new ones they are collected less often. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192 };
 
-export interface Thread {
+export interface JobThread {
   /**
    * One job at a time. Fails if the thread dies, for example of too little memory; the next job gets a new
    * one.
@@ -80,18 +82,18 @@ export interface Thread {
 }
 
 /** The data of a worker thread; `interrupted` holds a 1 once it should stop. */
-export interface ThreadData extends AnswerOptions {
+export interface ThreadData extends RunJobOptions {
   readonly interrupted: Int32Array;
 }
 
-export function threadOf({ note, ...options }: ThreadOptions): Thread {
+export function createJobThread({ note, ...options }: ThreadOptions): JobThread {
   const interrupted = new Int32Array(new SharedArrayBuffer(4));
   const workerData: ThreadData = { ...options, interrupted };
   let worker: Worker | null = null;
   return {
     answer: (job) =>
       new Promise((resolve) => {
-        const own = (worker ??= new Worker(workerFile("sweep/sweep-worker"), {
+        const own = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
           workerData,
           resourceLimits,
         }));
@@ -100,7 +102,7 @@ export function threadOf({ note, ...options }: ThreadOptions): Thread {
           if (outcome.answer === null) worker = null;
           resolve(outcome);
         };
-        own.on("message", (said: string | SweepAnswer) => {
+        own.on("message", (said: string | JobResult) => {
           if (typeof said === "string") note?.(said);
           else settle({ answer: said });
         });

@@ -10,11 +10,11 @@
 export type WorkerName = `${string}-worker`;
 
 /** Does this run from its sources, through tsx, or from the bundles of the package? */
-export const isSource = import.meta.url.endsWith(".ts");
+export const isRunningFromSource = import.meta.url.endsWith(".ts");
 
 /** The URL to start the worker from. It needs no other options. */
-export function workerFile(name: WorkerName): URL {
-  return isSource
+export function resolveWorkerUrl(name: WorkerName): URL {
+  return isRunningFromSource
     ? throughTsx(name)
     : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
 }

@@ -7,19 +7,19 @@ import type { Index, Membership, NodeId, Role, Term } from "../../model/raft/nod
 import type { Input } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { Rules } from "../../model/raft/rules.ts";
-import { configurationIn, numberIn, textIn } from "./lines.ts";
-import type { Awaited } from "./lines.ts";
+import { parseMembership, getNumberField, getStringField } from "./lines.ts";
+import type { ExpectedLine } from "./lines.ts";
 
 /** An input of the member whose lines are followed. */
-export type Came = Extract<Input, { readonly kind: "tick" | "deliver" | "restart" }>;
+export type StepInput = Extract<Input, { readonly kind: "tick" | "deliver" | "restart" }>;
 
-export interface Way {
-  readonly before: Before;
-  readonly input: Came;
+export interface CandidateStep {
+  readonly before: Precondition;
+  readonly input: StepInput;
 }
 
 /** A member just before a step. Absent fields are unknown. */
-export interface Before {
+export interface Precondition {
   readonly term?: number | undefined;
   /** The term was lower than this. */
   readonly termBelow?: number;
@@ -28,7 +28,7 @@ export interface Before {
   readonly lead?: NodeId;
   readonly hasLead?: boolean;
   /** The end of its log. */
-  readonly end?: Position;
+  readonly end?: LogPosition;
   /** The log that a restart or a snapshot finds. */
   readonly commit?: number;
   /** The membership that a restart finds, or that a line of the same step shows. */
@@ -48,13 +48,13 @@ export interface Before {
   readonly isAlone?: boolean;
 }
 
-export interface Position {
+export interface LogPosition {
   readonly term: number;
   readonly index: number;
 }
 
 /** The member whose lines these are, and the members that they name. */
-export interface Reader {
+export interface CandidateStepContext {
   readonly self: NodeId;
   readonly rules: Rules;
   /** 0 for "0" and for an id that belongs to no member. */
@@ -63,9 +63,13 @@ export interface Reader {
 
 const nobody = 0 as NodeId;
 const campaigners: readonly Role[] = ["candidate", "preCandidate"];
-export const notLeading: readonly Role[] = ["follower", ...campaigners];
+export const nonLeaderRoles: readonly Role[] = ["follower", ...campaigners];
 
-export function waysToPrint(lines: readonly Awaited[], at: number, reader: Reader): readonly Way[] {
+export function listCandidateSteps(
+  lines: readonly ExpectedLine[],
+  at: number,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const line = lines[at];
   if (line === undefined) return [];
   const told = toldBy(stepFrom(lines, at), reader);
@@ -87,13 +91,13 @@ const termless = new Set([
 ]);
 
 /** The term at a line; if the line has none, that of the next line with one. */
-function termAt(lines: readonly Awaited[], at: number): number | undefined {
+function termAt(lines: readonly ExpectedLine[], at: number): number | undefined {
   if (termless.has(lines[at]?.kind ?? "")) return undefined;
   const next = lines.slice(at, at + linesOfStepMax);
   const naming = next.find(({ kind, fields }) => "term" in fields && !termless.has(kind));
   if (naming === undefined) return undefined;
   const isLater = naming !== lines[at] && naming.kind === "becameCandidate";
-  return numberIn(naming, "term") - (isLater ? 1 : 0);
+  return getNumberField(naming, "term") - (isLater ? 1 : 0);
 }
 
 /** Lines that can begin a step; others may continue one. */
@@ -113,7 +117,7 @@ const beginnings = new Set([
 const leads = new Set(["electedLeader", "changedLeader", "lostLeader"]);
 
 /** The lines that one step can have printed, starting here. */
-function stepFrom(lines: readonly Awaited[], at: number): readonly Awaited[] {
+function stepFrom(lines: readonly ExpectedLine[], at: number): readonly ExpectedLine[] {
   const rest = lines.slice(at, at + linesOfStepMax);
   const end = rest.findIndex((line, offset) => {
     const isAnswer = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
@@ -134,19 +138,19 @@ const linesOfStepMax = 16;
 
 interface Told {
   /** What the lines of the step show of the state before it. */
-  readonly before: Before;
-  readonly lead: Awaited | undefined;
+  readonly before: Precondition;
+  readonly lead: ExpectedLine | undefined;
   /** Its answer to a vote request. */
-  readonly answer: Awaited | undefined;
-  readonly tally: Awaited | undefined;
-  readonly restart: Awaited | undefined;
-  readonly follower: Awaited | undefined;
-  readonly snapshot: Awaited | undefined;
+  readonly answer: ExpectedLine | undefined;
+  readonly tally: ExpectedLine | undefined;
+  readonly restart: ExpectedLine | undefined;
+  readonly follower: ExpectedLine | undefined;
+  readonly snapshot: ExpectedLine | undefined;
   readonly configuration: Membership | undefined;
 }
 
-function toldBy(step: readonly Awaited[], { nodeOf }: Reader): Told {
-  const find = (...kinds: readonly string[]): Awaited | undefined =>
+function toldBy(step: readonly ExpectedLine[], { nodeOf }: CandidateStepContext): Told {
+  const find = (...kinds: readonly string[]): ExpectedLine | undefined =>
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
   const answer = find("castVote", "rejectedVote", "leaseNotExpired");
@@ -155,10 +159,15 @@ function toldBy(step: readonly Awaited[], { nodeOf }: Reader): Told {
   const switched = find("switchedConfiguration");
   return {
     before: {
-      ...(lead === undefined ? {} : { lead: nodeOf(textIn(lead, leadField)) }),
+      ...(lead === undefined ? {} : { lead: nodeOf(getStringField(lead, leadField)) }),
       ...(positioned === undefined
         ? {}
-        : { end: { term: numberIn(positioned, "logTerm"), index: numberIn(positioned, "index") } }),
+        : {
+            end: {
+              term: getNumberField(positioned, "logTerm"),
+              index: getNumberField(positioned, "index"),
+            },
+          }),
     },
     lead,
     answer,
@@ -167,14 +176,19 @@ function toldBy(step: readonly Awaited[], { nodeOf }: Reader): Told {
     restart: find("newRaft"),
     follower: find("becameFollower"),
     snapshot: find("restoringSnapshot", "restoredSnapshot", "tookSnapshot"),
-    configuration: switched === undefined ? undefined : configurationIn(switched, nodeOf),
+    configuration: switched === undefined ? undefined : parseMembership(switched, nodeOf),
   };
 }
 
-function waysOf(line: Awaited, term: number, told: Told, reader: Reader): readonly Way[] {
+function waysOf(
+  line: ExpectedLine,
+  term: number,
+  told: Told,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const { self, nodeOf } = reader;
-  const from = nodeOf(textIn(line, "from"));
-  const isPreVote = textIn(line, "type").startsWith("MsgPreVote");
+  const from = nodeOf(getStringField(line, "from"));
+  const isPreVote = getStringField(line, "type").startsWith("MsgPreVote");
   if (line.kind === "switchedConfiguration") return configured(line, told, reader);
   if (termless.has(line.kind)) return [restored(line, told, reader)];
   switch (line.kind) {
@@ -233,22 +247,22 @@ function waysOf(line: Awaited, term: number, told: Told, reader: Reader): readon
   }
 }
 
-const tick: Came = { kind: "tick", fires: true, draws: "open" };
+const tick: StepInput = { kind: "tick", fires: true, draws: "open" };
 
 /** Its election timeout expires. */
-const campaign = (term: number, { rules }: Reader): Way => ({
-  before: { term, roles: notLeading, elapsed: rules.electionTick - 1 },
+const campaign = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
+  before: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
   input: tick,
 });
 
 /** It enters this term as a candidate: its timeout has expired, or it has won the pre-vote. */
-const candidacy = (term: number, reader: Reader): readonly Way[] => [
+const candidacy = (term: number, reader: CandidateStepContext): readonly CandidateStep[] => [
   campaign(term - 1, reader),
   ...counts(undefined, term - 1, true, reader),
 ];
 
 /** A leader's check finds no quorum. */
-const alone = (term: number, { rules }: Reader): Way => ({
+const alone = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
   before: { term, roles: ["leader"], elapsed: rules.electionTick - 1, isAlone: true },
   input: tick,
 });
@@ -257,18 +271,18 @@ const alone = (term: number, { rules }: Reader): Way => ({
 function answered(
   from: NodeId,
   isGranted: boolean,
-  tally: Awaited | undefined,
+  tally: ExpectedLine | undefined,
   term: number,
   isPreVote: boolean,
-  reader: Reader,
-): readonly Way[] {
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const counted =
     tally === undefined
       ? {}
       : {
           counted: {
-            granted: numberIn(tally, "granted") - (isGranted ? 1 : 0),
-            rejected: numberIn(tally, "rejected") - (isGranted ? 0 : 1),
+            granted: getNumberField(tally, "granted") - (isGranted ? 1 : 0),
+            rejected: getNumberField(tally, "rejected") - (isGranted ? 0 : 1),
           },
         };
   const type = isPreVote ? "MsgPreVoteResp" : "MsgVoteResp";
@@ -283,11 +297,11 @@ function answered(
 
 /** An answer without a line decides the campaign. */
 function counts(
-  tally: Awaited | undefined,
+  tally: ExpectedLine | undefined,
   term: number,
   isPreVote: boolean,
-  reader: Reader,
-): readonly Way[] {
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const { self, rules } = reader;
   return rules.members
     .filter((from) => from !== self)
@@ -302,12 +316,16 @@ function counts(
     .map(({ before, input }) => ({ before: { isNearlyWon: true, ...before }, input }));
 }
 
-function ofOtherTerm(line: Awaited, { answer }: Told, reader: Reader): readonly Way[] {
+function ofOtherTerm(
+  line: ExpectedLine,
+  { answer }: Told,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const { nodeOf } = reader;
-  const type = textIn(line, "type") as MessageType;
-  const from = nodeOf(textIn(line, "from"));
-  const at = numberIn(line, "messageTerm");
-  const before = { term: numberIn(line, "term") };
+  const type = getStringField(line, "type") as MessageType;
+  const from = nodeOf(getStringField(line, "from"));
+  const at = getNumberField(line, "messageTerm");
+  const before = { term: getNumberField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote does not show a higher term.
   const asked =
@@ -319,21 +337,21 @@ function ofOtherTerm(line: Awaited, { answer }: Told, reader: Reader): readonly 
   return [...ways, { before, input: deliver(reader, type, from, at, { ...asked, context }) }];
 }
 
-const request = (line: Awaited): Partial<Message> => ({
-  logTerm: numberIn(line, "messageLogTerm") as Term,
-  index: numberIn(line, "messageIndex") as Index,
+const request = (line: ExpectedLine): Partial<Message> => ({
+  logTerm: getNumberField(line, "messageLogTerm") as Term,
+  index: getNumberField(line, "messageIndex") as Index,
 });
 
 /** It gets a request for a vote or a pre-vote. */
-function requested(line: Awaited, reader: Reader): readonly Way[] {
+function requested(line: ExpectedLine, reader: CandidateStepContext): readonly CandidateStep[] {
   const { nodeOf, rules } = reader;
-  const type = textIn(line, "type") as MessageType;
-  const term = numberIn(line, "term");
-  const from = nodeOf(textIn(line, "from"));
-  const vote = nodeOf(textIn(line, "vote"));
-  const ask = (at: number): Came => deliver(reader, type, from, at, request(line));
+  const type = getStringField(line, "type") as MessageType;
+  const term = getNumberField(line, "term");
+  const from = nodeOf(getStringField(line, "from"));
+  const vote = nodeOf(getStringField(line, "vote"));
+  const ask = (at: number): StepInput => deliver(reader, type, from, at, request(line));
   if (line.kind === "leaseNotExpired") {
-    const elapsed = rules.electionTick - numberIn(line, "remaining");
+    const elapsed = rules.electionTick - getNumberField(line, "remaining");
     return [{ before: { term, vote, hasLead: true, elapsed }, input: ask(term + 1) }];
   }
   if (type === "MsgPreVote") {
@@ -345,16 +363,20 @@ function requested(line: Awaited, reader: Reader): readonly Way[] {
 }
 
 /** It starts with a configuration, gets one with a snapshot, or applies a change. */
-function configured(line: Awaited, told: Told, reader: Reader): readonly Way[] {
+function configured(
+  line: ExpectedLine,
+  told: Told,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const { restart, follower, configuration: membership } = told;
   if (membership === undefined) return [];
   if (restart !== undefined) return [restarted(restart, told, reader)];
-  const term = follower === undefined ? {} : { term: numberIn(follower, "term") };
-  const start: Way = {
+  const term = follower === undefined ? {} : { term: getNumberField(follower, "term") };
+  const start: CandidateStep = {
     before: { membership, ...term },
     input: restarted(line, told, reader).input,
   };
-  const change: Way = {
+  const change: CandidateStep = {
     before: { changesTo: membership },
     input: { kind: "tick", fires: false, draws: "open" },
   };
@@ -362,30 +384,36 @@ function configured(line: Awaited, told: Told, reader: Reader): readonly Way[] {
 }
 
 /** Its leader sends a snapshot; the term in the line is that of the snapshot's last entry. */
-function restored(line: Awaited, told: Told, reader: Reader): Way {
+function restored(line: ExpectedLine, told: Told, reader: CandidateStepContext): CandidateStep {
   const { configuration, snapshot = line, lead } = told;
   const [index, logTerm] = [
-    numberIn(snapshot, "index") as Index,
-    numberIn(snapshot, "term") as Term,
+    getNumberField(snapshot, "index") as Index,
+    getNumberField(snapshot, "term") as Term,
   ];
   const { self, rules, nodeOf } = reader;
   const [peer = nobody] = rules.members.filter((id) => id !== self);
-  const sender = lead === undefined ? peer : nodeOf(textIn(lead, "lead"));
+  const sender = lead === undefined ? peer : nodeOf(getStringField(lead, "lead"));
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
-    before: { ...(line.kind === "restoringSnapshot" ? { commit: numberIn(line, "commit") } : {}) },
+    before: {
+      ...(line.kind === "restoringSnapshot" ? { commit: getNumberField(line, "commit") } : {}),
+    },
     input: deliver(reader, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
 
-function restarted(line: Awaited, { configuration }: Told, { rules }: Reader): Way {
+function restarted(
+  line: ExpectedLine,
+  { configuration }: Told,
+  { rules }: CandidateStepContext,
+): CandidateStep {
   const { electionTick, restartTicks } = rules;
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     before: {
-      term: numberIn(line, "term"),
-      end: { term: numberIn(line, "lastTerm"), index: numberIn(line, "lastIndex") },
-      commit: numberIn(line, "commit"),
+      term: getNumberField(line, "term"),
+      end: { term: getNumberField(line, "lastTerm"), index: getNumberField(line, "lastIndex") },
+      commit: getNumberField(line, "commit"),
       ...(configuration === undefined ? {} : { membership: configuration }),
     },
     input: { kind: "restart", advance, draws: "open" },
@@ -393,15 +421,21 @@ function restarted(line: Awaited, { configuration }: Told, { rules }: Reader): W
 }
 
 /** It becomes a follower again: after a restart, a lost campaign, or a message without a line. */
-function followed(line: Awaited, told: Told, reader: Reader): readonly Way[] {
-  const term = numberIn(line, "term");
+function followed(
+  line: ExpectedLine,
+  told: Told,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
+  const term = getNumberField(line, "term");
   const { restart, lead, answer } = told;
   if (restart !== undefined) return [restarted(restart, told, reader)];
   const { self, rules, nodeOf } = reader;
   const leader =
-    lead?.kind === "lostLeader" ? nobody : nodeOf(lead === undefined ? "" : textIn(lead, "lead"));
+    lead?.kind === "lostLeader"
+      ? nobody
+      : nodeOf(lead === undefined ? "" : getStringField(lead, "lead"));
   const [peer = nobody] = rules.members.filter((id) => id !== self);
-  const asker = answer === undefined ? peer : nodeOf(textIn(answer, "from"));
+  const asker = answer === undefined ? peer : nodeOf(getStringField(answer, "from"));
   const asked = answer === undefined ? {} : request(answer);
   const heard = deliver(reader, "MsgHeartbeat", leader === nobody ? peer : leader, term);
   const refusal = deliver(reader, "MsgVoteResp", peer, term, { reject: true });
@@ -419,10 +453,14 @@ function followed(line: Awaited, told: Told, reader: Reader): readonly Way[] {
 }
 
 /** The lead has changed, and no line before shows why. */
-function ofLead(line: Awaited, told: Told, reader: Reader): readonly Way[] {
+function ofLead(
+  line: ExpectedLine,
+  told: Told,
+  reader: CandidateStepContext,
+): readonly CandidateStep[] {
   const { self, nodeOf } = reader;
-  const term = numberIn(line, "term");
-  const lead = nodeOf(textIn(line, "lead"));
+  const term = getNumberField(line, "term");
+  const lead = nodeOf(getStringField(line, "lead"));
   if (line.kind === "lostLeader") {
     const [peer = nobody] = reader.rules.members.filter((id) => id !== self && id !== lead);
     const asked = deliver(reader, "MsgVote", peer, term);
@@ -432,18 +470,18 @@ function ofLead(line: Awaited, told: Told, reader: Reader): readonly Way[] {
   if (lead === self) return counts(told.tally, term, false, reader);
   const input = deliver(reader, "MsgHeartbeat", lead, term);
   return [
-    { before: { term, roles: notLeading }, input },
+    { before: { term, roles: nonLeaderRoles }, input },
     { before: { termBelow: term }, input },
   ];
 }
 
 const deliver = (
-  { self }: Reader,
+  { self }: CandidateStepContext,
   type: MessageType,
   from: NodeId,
   term: number,
   fields: Partial<Message> = {},
-): Came => ({
+): StepInput => ({
   kind: "deliver",
   draws: "open",
   message: {

@@ -3,11 +3,11 @@
  * between two episodes cannot be reconstructed, and each episode is reproduced on its own.
  */
 
-import { nodeId } from "../../model/raft/node.ts";
+import { asNodeId } from "../../model/raft/node.ts";
 import type { History } from "../../traces/logs/history/history.ts";
-import { momentsOf } from "../../traces/logs/history/causal-order.ts";
-import { numberIn, textIn, watchedMembers } from "./lines.ts";
-import type { Awaited, Watched } from "./lines.ts";
+import { computeCausalOrder } from "../../traces/logs/history/causal-order.ts";
+import { getNumberField, getStringField, listObservedMembers } from "./lines.ts";
+import type { ExpectedLine, ObservedMember } from "./lines.ts";
 
 /** The kinds of log line that a trace must reproduce: those about terms, votes and leaders. */
 export const electionLineKinds: ReadonlySet<string> = new Set([
@@ -39,18 +39,18 @@ export interface LoggedState {
   readonly lead?: string;
 }
 
-export interface EpisodeLine extends Awaited {
+export interface EpisodeLine extends ExpectedLine {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
 }
 
-export interface EpisodeMember extends Watched {
+export interface EpisodeMember extends ObservedMember {
   /** The election lines of this episode, or null if the member's log was not given. */
   readonly lines: readonly EpisodeLine[] | null;
   /** The state shown by the member's earlier lines. */
   readonly before: LoggedState;
   /** The lines that Raft printed while this member restarted, if that begins the episode. */
-  readonly restartLines: readonly Awaited[];
+  readonly restartLines: readonly ExpectedLine[];
   /** What the member's log continues with after the episode. */
   readonly followedBy: "lines" | "restart" | "nothing";
   /** The range of what must be added to its timestamps to get the reference member's time. */
@@ -80,8 +80,8 @@ const quietMs = 5000;
  * returns those with failed campaigns only. The bootstrap of a new cluster is not an episode.
  */
 export function splitIntoEpisodes(history: History): LogEpisode[] {
-  const { all, clocks } = momentsOf(history);
-  const readers = watchedMembers(history)
+  const { all, clocks } = computeCausalOrder(history);
+  const readers = listObservedMembers(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
     .map((member) => ({
       member,
@@ -113,7 +113,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     readers.map(({ state }) => ({
       before: state,
       lines: [] as EpisodeLine[],
-      restartLines: [] as Awaited[],
+      restartLines: [] as ExpectedLine[],
     }));
 
   const episodes: LogEpisode[] = [];
@@ -131,7 +131,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
         ...current[i]!,
         // A member that no line names still needs an identity in the trace.
         ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
-        node: nodeId(i + 1),
+        node: asNodeId(i + 1),
         lines: member.lines === null ? null : current[i]!.lines,
         followedBy: continuation(reader),
         clockOffset: {
@@ -198,19 +198,19 @@ export const restartedMember = ({ members }: LogEpisode): EpisodeMember | undefi
 const isBootstrap = (episode: LogEpisode): boolean => restartedMember(episode)?.before.term === 0;
 
 /** Raft prints "became follower" and then "newRaft" when it starts. An excerpt may omit the latter. */
-function isRestartLine(lines: readonly Awaited[], i: number, history: History): boolean {
+function isRestartLine(lines: readonly ExpectedLine[], i: number, history: History): boolean {
   const expected = lines[i]!;
   if (expected.kind === "newRaft") return true;
   if (expected.kind !== "becameFollower") return false;
   if (lines[i + 1]?.kind === "newRaft") return true;
-  const member = history.members.find(({ id }) => id === textIn(expected, "node"));
+  const member = history.members.find(({ id }) => id === getStringField(expected, "node"));
   return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
 }
 
 /** Returns a member's state after it has printed a line. */
-function applyLine(state: LoggedState, line: Awaited): LoggedState {
-  const term = numberIn(line, "term");
-  const self = textIn(line, "node");
+function applyLine(state: LoggedState, line: ExpectedLine): LoggedState {
+  const term = getNumberField(line, "term");
+  const self = getStringField(line, "node");
   switch (line.kind) {
     case "newRaft":
     case "becameFollower":
@@ -221,12 +221,12 @@ function applyLine(state: LoggedState, line: Awaited): LoggedState {
     case "becameLeader":
       return { term, vote: self, lead: self };
     case "castVote":
-      return textIn(line, "type") === "MsgVote"
-        ? { ...state, term, vote: textIn(line, "from") }
+      return getStringField(line, "type") === "MsgVote"
+        ? { ...state, term, vote: getStringField(line, "from") }
         : state;
     case "electedLeader":
     case "changedLeader":
-      return { ...state, term, lead: textIn(line, "lead") };
+      return { ...state, term, lead: getStringField(line, "lead") };
     case "lostLeader":
       return { ...state, term, lead: "0" };
     default:

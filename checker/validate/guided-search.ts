@@ -8,21 +8,21 @@
  * has few deviations but not always the fewest. Failing to find a trace proves nothing.
  */
 
-import { wholeCluster } from "../../model/cluster/cluster.ts";
-import type { MemberMove } from "../../model/cluster/effect.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import type { MemberTransition } from "../../model/cluster/effect.ts";
 import type { Action } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { lanRegime, noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import type { Regime } from "../../model/cluster/config.ts";
-import { initialState, settingsOf } from "../../model/cluster/scenarios.ts";
+import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import { createInitialState, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import { memoizedByObject } from "../../model/memoize.ts";
+import { memoizeByObject } from "../../model/memoize.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { MachineState } from "../../traces/trace/record.ts";
 import { matchesLine } from "./match-member.ts";
-import { stepsOf } from "../explore/successors.ts";
+import { applyTransition } from "../explore/successors.ts";
 import { electionLineKinds, episodeLines, restartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { loggedLogEnds, undoLatestWrites } from "./initial-state.ts";
@@ -58,7 +58,7 @@ export interface MatchOutcome {
 const unlimited = 1_000_000;
 
 /** The network in which the search runs. It is FIFO so that inboxes keep the order of sending. */
-export const searchNetwork: Regime = overrideConfig(lanRegime, {
+export const searchNetwork: SearchConfig = overrideConfig(defaultSearchConfig, {
   delay: "async",
   skew: "async",
   loss: unlimited,
@@ -88,7 +88,7 @@ export class GuidedSearch {
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
   private readonly visited = new Map<string, Zone[]>();
-  private readonly memberKey = memoizedByObject((member: Member) => this.cluster.partName(member));
+  private readonly memberKey = memoizeByObject((member: Member) => this.cluster.partName(member));
 
   constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
     this.episode = episode;
@@ -108,8 +108,8 @@ export class GuidedSearch {
         transfers,
       },
     };
-    const rules = { ...variant.rules, ...settingsOf(scenario) };
-    this.cluster = wholeCluster(variant.name, rules, this.scenario, searchNetwork);
+    const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+    this.cluster = createUnreducedCluster(variant.name, rules, this.scenario, searchNetwork);
     for (const { term, last } of loggedLogEnds(episode)) {
       this.lastIndexByTerm.set(term, Math.max(last, this.lastIndexByTerm.get(term) ?? 0));
     }
@@ -193,7 +193,7 @@ export class GuidedSearch {
     const zeros = this.episode.members.map(() => 0);
     return {
       scenario,
-      state: initialState(this.cluster.rules, scenario, searchNetwork),
+      state: createInitialState(this.cluster.rules, scenario, searchNetwork),
       zone: this.timing.initialZone(startupMs),
       ticks: zeros,
       cursors: zeros,
@@ -205,7 +205,7 @@ export class GuidedSearch {
 
   private expand(node: MatchNode, deviations: number): void {
     for (const [i, member] of node.state.parts.entries()) {
-      const consider = (move: MemberMove, cost: number | null): void => {
+      const consider = (move: MemberTransition, cost: number | null): void => {
         const printed = cost === null ? null : this.countMatches(node, i, move);
         if (cost === null || printed === null) return;
         // Faults at the start are few and explain a lot, so they precede other steps that print nothing.
@@ -222,7 +222,7 @@ export class GuidedSearch {
   }
 
   /** Returns the deliveries in which a message overtakes others. etcd has several streams per peer. */
-  private reorderedDeliveries(i: number, member: Member): MemberMove[] {
+  private reorderedDeliveries(i: number, member: Member): MemberTransition[] {
     const { inbox } = member;
     return inbox.flatMap((envelope, position) => {
       const { from, type } = envelope.message;
@@ -240,7 +240,7 @@ export class GuidedSearch {
   }
 
   /** Returns by how much a move deviates from a healthy synchronous cluster, or null to skip it. */
-  private countDeviations(node: MatchNode, i: number, { kind }: MemberMove): number | null {
+  private countDeviations(node: MatchNode, i: number, { kind }: MemberTransition): number | null {
     const { parts } = node.state;
     const member = parts[i]!;
     const { lines, followedBy } = this.episode.members[i]!;
@@ -295,7 +295,7 @@ export class GuidedSearch {
   }
 
   /** Returns how many of its member's next lines a move prints, or null if it prints anything else. */
-  private countMatches(node: MatchNode, i: number, move: MemberMove): number | null {
+  private countMatches(node: MatchNode, i: number, move: MemberTransition): number | null {
     const { members } = this.episode;
     const { lines, followedBy } = members[i]!;
     if (move.part.panic !== null) return null;
@@ -315,7 +315,12 @@ export class GuidedSearch {
     return events.length;
   }
 
-  private take(node: MatchNode, i: number, move: MemberMove, printed: number): MatchNode | null {
+  private take(
+    node: MatchNode,
+    i: number,
+    move: MemberTransition,
+    printed: number,
+  ): MatchNode | null {
     const ticked = move.kind === "tick" ? 1 : 0;
     const ticks = node.ticks.with(i, node.ticks[i]! + ticked);
     const cursors = node.cursors.with(i, node.cursors[i]! + printed);
@@ -326,7 +331,7 @@ export class GuidedSearch {
       (member) => node.state.parts[member]!.up,
     );
     if (zone === null) return null;
-    const [step] = stepsOf(this.cluster, node.state, i, move, []);
+    const [step] = applyTransition(this.cluster, node.state, i, move, []);
     if (step === undefined) return null;
     return {
       scenario: node.scenario,

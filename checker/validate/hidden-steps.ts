@@ -5,7 +5,7 @@
  */
 
 import type {
-  Ballot,
+  ReceivedVote,
   Index,
   Membership,
   NodeId,
@@ -15,19 +15,19 @@ import type {
   Term,
 } from "../../model/raft/node.ts";
 import type { Rules } from "../../model/raft/rules.ts";
-import { beforeChange, withMembership } from "./lines.ts";
-import { notLeading } from "./candidate-steps.ts";
-import type { Before, Position } from "./candidate-steps.ts";
+import { withPendingConfChange, withMembership } from "./lines.ts";
+import { nonLeaderRoles } from "./candidate-steps.ts";
+import type { Precondition, LogPosition } from "./candidate-steps.ts";
 
 /**
  * How much of the state is known. "begins": only what lines have shown since the log began; "missing": all
  * except what the missing line would have shown; or everything.
  */
-export type Known = "begins" | "missing" | "all";
+export type StateKnowledge = "begins" | "missing" | "all";
 
-export interface Standing {
+export interface InferredMemberState {
   readonly node: NodeState;
-  readonly known: Known;
+  readonly known: StateKnowledge;
   /** How many lines must be missing before this one. */
   readonly missing: number;
 }
@@ -35,11 +35,11 @@ export interface Standing {
 const nobody = 0 as NodeId;
 
 /** A member of which nothing is known, except perhaps who votes. */
-export const unknownMember = (
+export const createUnknownMemberState = (
   id: NodeId,
   { electionTick }: Rules,
   membership: Membership | undefined,
-): Standing => ({
+): InferredMemberState => ({
   node: withMembership(
     {
       id,
@@ -65,16 +65,16 @@ export const unknownMember = (
 });
 
 /** The member as it must be before a step, or a sentence that says why it cannot be so. */
-export function standingBefore(
-  standing: Standing,
-  before: Before,
+export function satisfyPrecondition(
+  standing: InferredMemberState,
+  before: Precondition,
   isRestart: boolean,
   rules: Rules,
-): Standing | string {
+): InferredMemberState | string {
   const term = termBefore(standing, before);
   if (typeof term === "string") return term;
   const isLater = term > standing.node.term;
-  const from: Standing = isLater ? inLaterTerm(standing, term) : standing;
+  const from: InferredMemberState = isLater ? inLaterTerm(standing, term) : standing;
   const end = endBefore(from.node, before, isRestart);
   if (typeof end === "string") return end;
   const membership = before.membership ?? from.node.log.base.membership;
@@ -84,7 +84,7 @@ export function standingBefore(
   if (typeof printed === "string") return printed;
   const present = printed.node.log.base.membership ?? { voters: rules.members, learners: [] };
   const to = before.changesTo ?? (before.holdsChange === true ? present : undefined);
-  const changing = to === undefined ? null : beforeChange(printed.node, to);
+  const changing = to === undefined ? null : withPendingConfChange(printed.node, to);
   const changed = printed.changed || changing?.isKnown === false;
   const isMissing = changed && from.known === "all";
   return {
@@ -94,7 +94,10 @@ export function standingBefore(
   };
 }
 
-function termBefore({ node, known }: Standing, { term, termBelow }: Before): number | string {
+function termBefore(
+  { node, known }: InferredMemberState,
+  { term, termBelow }: Precondition,
+): number | string {
   const isFirst = known === "begins" && node.term === 0;
   if (termBelow !== undefined) {
     if (isFirst) return termBelow - 1;
@@ -105,7 +108,10 @@ function termBefore({ node, known }: Standing, { term, termBelow }: Before): num
 }
 
 /** It reached this term by missing lines; a log that begins here lacks none. */
-function inLaterTerm({ node, known, missing }: Standing, term: number): Standing {
+function inLaterTerm(
+  { node, known, missing }: InferredMemberState,
+  term: number,
+): InferredMemberState {
   const isFirst = known === "begins" && node.term === 0;
   const later = {
     ...node,
@@ -128,7 +134,7 @@ function inLaterTerm({ node, known, missing }: Standing, term: number): Standing
  */
 function endBefore(
   node: NodeState,
-  { end, commit }: Before,
+  { end, commit }: Precondition,
   isRestart: boolean,
 ): Pick<NodeState, "log" | "commit"> | string {
   const own = endOf(node);
@@ -148,13 +154,13 @@ function endBefore(
   return { log: logUpTo(end, commit ?? end.index), commit: known as Index };
 }
 
-const endOf = ({ log }: NodeState): Position => {
+const endOf = ({ log }: NodeState): LogPosition => {
   const { term, last } = log.runs.at(-1) ?? log.base;
   return { term, index: last };
 };
 
 /** Nothing is known of entries before the last one, and no line that is followed needs them. */
-function logUpTo({ term, index }: Position, commit: number): NodeState["log"] {
+function logUpTo({ term, index }: LogPosition, commit: number): NodeState["log"] {
   const at = Math.min(index, commit) as Index;
   const run = { term: term as Term, last: index as Index };
   return { base: { term: term as Term, last: at }, runs: at < index ? [run] : [] };
@@ -163,7 +169,11 @@ function logUpTo({ term, index }: Position, commit: number): NodeState["log"] {
 type Printed = { readonly node: NodeState; readonly changed: boolean };
 
 /** Role, vote, lead and answers: each would have printed a line if it had changed. */
-function printedBefore({ node, known }: Standing, before: Before, rules: Rules): Printed | string {
+function printedBefore(
+  { node, known }: InferredMemberState,
+  before: Precondition,
+  rules: Rules,
+): Printed | string {
   const role = roleBefore(node, known, before);
   if (role === null)
     return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
@@ -190,9 +200,13 @@ const rolesAfter: Readonly<Record<Role, readonly Role[]>> = {
   leader: ["follower", "preCandidate"],
 };
 
-function roleBefore({ role, vote, id }: NodeState, known: Known, before: Before): Role | null {
+function roleBefore(
+  { role, vote, id }: NodeState,
+  known: StateKnowledge,
+  before: Precondition,
+): Role | null {
   // A member is its own leader only if it leads.
-  const byLead = before.lead === undefined ? [role] : before.lead === id ? leading : notLeading;
+  const byLead = before.lead === undefined ? [role] : before.lead === id ? leading : nonLeaderRoles;
   const roles = before.roles ?? byLead;
   if (roles.includes(role)) return role;
   const mayLead = known !== "all" && (vote === nobody || vote === id);
@@ -201,7 +215,11 @@ function roleBefore({ role, vote, id }: NodeState, known: Known, before: Before)
   return roles.find(isPossible) ?? null;
 }
 
-function leadBefore(node: NodeState, isSure: boolean, { lead, hasLead }: Before): NodeId | null {
+function leadBefore(
+  node: NodeState,
+  isSure: boolean,
+  { lead, hasLead }: Precondition,
+): NodeId | null {
   const { id, role, vote } = node;
   if (role === "leader") return lead === undefined || lead === id ? id : null;
   const own = node.lead === id || role === "candidate" ? nobody : node.lead;
@@ -217,9 +235,9 @@ function leadBefore(node: NodeState, isSure: boolean, { lead, hasLead }: Before)
 /** Its own vote, and as many other answers as are counted before the next one. */
 function votesBefore(
   { id, role, votes, log }: NodeState,
-  { counted: told, answering, isNearlyWon }: Before,
+  { counted: told, answering, isNearlyWon }: Precondition,
   { members }: Rules,
-): readonly Ballot[] {
+): readonly ReceivedVote[] {
   if (role !== "candidate" && role !== "preCandidate") return votes;
   const own = votes.length === 0 ? [{ from: id, granted: true }] : votes;
   const voters = log.base.membership?.voters ?? members;
@@ -239,7 +257,11 @@ function votesBefore(
 }
 
 /** Timers, and a leader's progress: they print nothing when they change. */
-function withTimers(node: NodeState, before: Before, { electionTick, members }: Rules): NodeState {
+function withTimers(
+  node: NodeState,
+  before: Precondition,
+  { electionTick, members }: Rules,
+): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
   const { elapsed, isAlone } = before;
   const timed = { ...node, timeout: electionTick, timeoutOpen: true };

@@ -4,9 +4,9 @@
  * A wrong guess can make the search fail, but never makes it accept a line that it did not print.
  */
 
-import type { StartingMember } from "../../model/cluster/scenarios.ts";
-import { quorumOf } from "../../model/raft/node.ts";
-import { numberIn, textIn } from "./lines.ts";
+import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
+import { quorumSize } from "../../model/raft/node.ts";
+import { getNumberField, getStringField } from "./lines.ts";
 import { episodeLines } from "./episodes.ts";
 import type { EpisodeMember, LogEpisode, LoggedState } from "./episodes.ts";
 
@@ -16,7 +16,7 @@ interface LogEnd {
   readonly last: number;
 }
 
-export function deriveInitialState(episode: LogEpisode): StartingMember[] {
+export function deriveInitialState(episode: LogEpisode): InitialMemberSpec[] {
   const { members } = episode;
   const states = members.map((member) => ({ ...member.before, ...inferFromLaterLines(member) }));
   const following = states.filter(({ lead = "0" }) => lead !== "0");
@@ -44,7 +44,7 @@ export function deriveInitialState(episode: LogEpisode): StartingMember[] {
     const end = log.at(-1);
     return Math.min(end?.last ?? 0, newestLog.find(({ term }) => term === end?.term)?.last ?? 0);
   });
-  const committed = replicated.toSorted((a, b) => b - a)[quorumOf(members.length) - 1]!;
+  const committed = replicated.toSorted((a, b) => b - a)[quorumSize(members.length) - 1]!;
   const numberOf = (id: string): number => members.findIndex((member) => member.id === id) + 1;
 
   return members.map((member, i) => {
@@ -69,7 +69,9 @@ export function deriveInitialState(episode: LogEpisode): StartingMember[] {
  * Returns the state before the leader's latest client writes, so that they can be in flight during
  * the episode. The leader and its followers then have the same log.
  */
-export function undoLatestWrites(cluster: readonly StartingMember[]): readonly StartingMember[] {
+export function undoLatestWrites(
+  cluster: readonly InitialMemberSpec[],
+): readonly InitialMemberSpec[] {
   const leaderTerm = cluster.find(({ role }) => role === "leader")?.term;
   const current = cluster.filter(({ log }) => log.length > 0 && log.at(-1)?.term === leaderTerm);
   const running = current.filter(({ condition }) => condition === "up");
@@ -102,9 +104,9 @@ export function loggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member:
     fieldNames
       .filter(([, term]) => term in line.fields)
       .map(([member, term, last]) => ({
-        member: textIn(line, member),
-        term: numberIn(line, term),
-        last: numberIn(line, last),
+        member: getStringField(line, member),
+        term: getNumberField(line, term),
+        last: getNumberField(line, last),
       })),
   );
 }
@@ -127,11 +129,12 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
 function inferFromLaterLines({ lines, before }: EpisodeMember): LoggedState {
   let { term, vote, lead } = before;
   for (const line of lines ?? []) {
-    if ("term" in line.fields) term ??= numberIn(line, "term");
-    if ("vote" in line.fields && numberIn(line, "term") === term) vote ??= textIn(line, "vote");
+    if ("term" in line.fields) term ??= getNumberField(line, "term");
+    if ("vote" in line.fields && getNumberField(line, "term") === term)
+      vote ??= getStringField(line, "vote");
     if (line.kind === "electedLeader") lead ??= "0";
-    if (line.kind === "changedLeader") lead ??= textIn(line, "from");
-    if (line.kind === "lostLeader") lead ??= textIn(line, "lead");
+    if (line.kind === "changedLeader") lead ??= getStringField(line, "from");
+    if (line.kind === "lostLeader") lead ??= getStringField(line, "lead");
   }
   return Object.fromEntries(
     Object.entries({ term, vote, lead }).filter(([, value]) => value !== undefined),

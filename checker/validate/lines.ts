@@ -1,9 +1,14 @@
 /** The lines of a history that `validate` follows, member by member, and what they say of the members. */
 
-import type { Change, Index, Membership, NodeId, NodeState } from "../../model/raft/node.ts";
-import type { AbsentMember, History, Member, RaftLine } from "../../traces/logs/history/history.ts";
+import type { ConfChange, Index, Membership, NodeId, NodeState } from "../../model/raft/node.ts";
+import type {
+  MemberWithoutLog,
+  History,
+  MemberHistory,
+  RaftLine,
+} from "../../traces/logs/history/history.ts";
 
-export interface Awaited {
+export interface ExpectedLine {
   readonly line: RaftLine;
   readonly kind: string;
   /** As in the log: members are hexadecimal ids. */
@@ -12,14 +17,14 @@ export interface Awaited {
   readonly beginsProcess: boolean;
 }
 
-export interface Watched {
+export interface ObservedMember {
   /** From 1, by ascending id, as etcd orders members. */
   readonly node: NodeId;
   readonly name: string;
   /** Hexadecimal; empty: no line names this member. */
   readonly id: string;
   /** null: there is no log of this member, so it may have done anything. */
-  readonly lines: readonly Awaited[] | null;
+  readonly lines: readonly ExpectedLine[] | null;
   /** How many lines of raft were left out; see `followed`. */
   readonly ignored: number;
 }
@@ -28,7 +33,7 @@ export interface Watched {
  * Lines about terms, votes, leaders, restarts, members and snapshots. The others are about entries or
  * leader transfers, or are printed only for debugging.
  */
-export const followed: ReadonlySet<string> = new Set([
+export const validatedLineKinds: ReadonlySet<string> = new Set([
   "becameFollower",
   "becamePreCandidate",
   "becameCandidate",
@@ -57,16 +62,16 @@ export const followed: ReadonlySet<string> = new Set([
 ]);
 
 /** Every member that has lines, that lines name, or that the cluster must have. */
-export function watchedMembers(
+export function listObservedMembers(
   history: Pick<History, "members" | "absent"> & Partial<Pick<History, "clusterSize">>,
-): readonly Watched[] {
+): readonly ObservedMember[] {
   // A member whose lines name no id has no line of raft.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
   const configured = history.members.flatMap(({ raft }) => raft.flatMap(configuredIn));
   const others = [...new Set(configured)].filter((id) => named.every((member) => member.id !== id));
-  const known: readonly (Pick<Member, "name" | "id" | "raft"> | AbsentMember)[] = [
+  const known: readonly (Pick<MemberHistory, "name" | "id" | "raft"> | MemberWithoutLog)[] = [
     ...named,
     ...others.map((id) => ({ id, name: null })),
   ];
@@ -75,8 +80,8 @@ export function watchedMembers(
   const silent = Math.max(0, size - known.length);
   const unnamed = Array.from({ length: silent }, () => ({ name: "a silent member", id: "" }));
   return [...byId, ...unnamed].map((member, slot) => {
-    const raft = "raft" in member ? (member as Member).raft : null;
-    const lines = raft?.filter(({ said }) => followed.has(said.kind)) ?? null;
+    const raft = "raft" in member ? (member as MemberHistory).raft : null;
+    const lines = raft?.filter(({ said }) => validatedLineKinds.has(said.kind)) ?? null;
     return {
       node: (slot + 1) as NodeId,
       name: member.name ?? member.id,
@@ -91,7 +96,7 @@ const configuredIn = ({ said }: RaftLine): readonly string[] =>
   said.kind === "switchedConfiguration" ? [...said.fields.voters, ...said.fields.learners] : [];
 
 /** The only member of a cluster wins by its own vote; otherwise there are at least three. */
-const isAlone = ({ raft }: Member): boolean =>
+const isAlone = ({ raft }: MemberHistory): boolean =>
   raft.some(
     ({ said }, at) =>
       said.kind === "receivedVote" &&
@@ -99,7 +104,7 @@ const isAlone = ({ raft }: Member): boolean =>
       ["becameLeader", "becameCandidate"].includes(raft[at + 1]?.said.kind ?? ""),
   );
 
-const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): Awaited => ({
+const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): ExpectedLine => ({
   line,
   kind: line.said.kind,
   fields: line.said.fields as Readonly<Record<string, unknown>>,
@@ -107,12 +112,12 @@ const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): Awaited 
 });
 
 /** A number in a field; 0 if the line has no such field. */
-export const numberIn = ({ fields }: Pick<Awaited, "fields">, name: string): number => {
+export const getNumberField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): number => {
   const value = fields[name];
   return typeof value === "number" ? value : 0;
 };
 
-export const textIn = ({ fields }: Pick<Awaited, "fields">, name: string): string => {
+export const getStringField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): string => {
   const value = fields[name];
   return typeof value === "string" ? value : "";
 };
@@ -123,7 +128,10 @@ export const textIn = ({ fields }: Pick<Awaited, "fields">, name: string): strin
  */
 
 /** The members in a line about a configuration. */
-export function configurationIn({ fields }: Awaited, nodeOf: (id: string) => NodeId): Membership {
+export function parseMembership(
+  { fields }: ExpectedLine,
+  nodeOf: (id: string) => NodeId,
+): Membership {
   const nodesIn = (name: string): readonly NodeId[] =>
     ((fields[name] ?? []) as readonly string[]).map(nodeOf).toSorted((a, b) => a - b);
   return { voters: nodesIn("voters"), learners: nodesIn("learners") };
@@ -133,9 +141,9 @@ export function configurationIn({ fields }: Awaited, nodeOf: (id: string) => Nod
  * Who votes at the start of a log that does not say so: those whom this member asks before its first
  * configuration, or a configuration of any log; undefined: all members.
  */
-export function votersAtFirst(
-  { node, lines }: Watched,
-  members: readonly Watched[],
+export function inferInitialVoters(
+  { node, lines }: ObservedMember,
+  members: readonly ObservedMember[],
   nodeOf: (id: string) => NodeId,
 ): readonly (Membership | undefined)[] {
   const own = lines ?? [];
@@ -143,7 +151,7 @@ export function votersAtFirst(
   const before = own.slice(0, first === -1 ? undefined : first);
   if (before.length === 0) return [undefined];
   const requests = before.filter(({ kind }) => kind === "sentVoteRequest");
-  const asked = new Set([node, ...requests.map((line) => nodeOf(textIn(line, "to")))]);
+  const asked = new Set([node, ...requests.map((line) => nodeOf(getStringField(line, "to")))]);
   // At a start, members are added one after another.
   const settled = members.flatMap(({ lines: all }) =>
     (all ?? []).filter((line, at) => isConfiguration(line) && !isConfiguration(all?.[at + 1])),
@@ -151,7 +159,7 @@ export function votersAtFirst(
   if (settled.length === 0) return [undefined];
   const possible = [
     ...(asked.size === 1 ? [] : [{ voters: [...asked].toSorted((a, b) => a - b), learners: [] }]),
-    ...settled.map((line) => configurationIn(line, nodeOf)),
+    ...settled.map((line) => parseMembership(line, nodeOf)),
   ].filter(
     ({ voters }) => voters.length < members.length && [...asked].every((id) => voters.includes(id)),
   );
@@ -160,8 +168,8 @@ export function votersAtFirst(
 }
 
 /** The members that a campaign asks if it begins here, with the candidate; null: none begins. */
-export function votersAsked(
-  lines: readonly Awaited[],
+export function inferVotersFromCampaign(
+  lines: readonly ExpectedLine[],
   at: number,
   self: NodeId,
   nodeOf: (id: string) => NodeId,
@@ -169,8 +177,8 @@ export function votersAsked(
   if (!campaigning.has(lines[at]?.kind ?? "")) return null;
   const asked = new Set([self]);
   for (const line of lines.slice(at + 1)) {
-    const isOwnVote = line.kind === "receivedVote" && nodeOf(textIn(line, "from")) === self;
-    if (line.kind === "sentVoteRequest") asked.add(nodeOf(textIn(line, "to")));
+    const isOwnVote = line.kind === "receivedVote" && nodeOf(getStringField(line, "from")) === self;
+    if (line.kind === "sentVoteRequest") asked.add(nodeOf(getStringField(line, "to")));
     else if (asked.size > 1 || !(isOwnVote || campaigning.has(line.kind))) break;
   }
   return [...asked].toSorted((a, b) => a - b);
@@ -178,7 +186,7 @@ export function votersAsked(
 
 const campaigning = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
 
-const isConfiguration = (line: Awaited | undefined): boolean =>
+const isConfiguration = (line: ExpectedLine | undefined): boolean =>
   line?.kind === "switchedConfiguration";
 
 /** A member with this membership and nothing left to apply. */
@@ -193,7 +201,7 @@ export function withMembership(node: NodeState, membership: Membership | undefin
  * A member that has committed a change to this membership but not applied it. `isKnown` is false if one
  * change does not lead there: earlier ones are then not in the log.
  */
-export function beforeChange(
+export function withPendingConfChange(
   node: NodeState,
   to: Membership,
 ): { node: NodeState; isKnown: boolean } {
@@ -212,8 +220,8 @@ export function beforeChange(
 }
 
 /** One member at a time; null if that is not enough. To change nothing, it adds a voter again. */
-function changeBetween(from: Membership, to: Membership): Change | null {
-  const placeIn = ({ voters, learners }: Membership, id: NodeId): Change["kind"] =>
+function changeBetween(from: Membership, to: Membership): ConfChange | null {
+  const placeIn = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] =>
     voters.includes(id) ? "addVoter" : learners.includes(id) ? "addLearner" : "remove";
   const all = [...from.voters, ...from.learners, ...to.voters, ...to.learners];
   const changed = [...new Set(all)].filter((id) => placeIn(from, id) !== placeIn(to, id));

@@ -3,32 +3,38 @@
  * ways to reach a line, those with the fewest missing lines are kept.
  */
 
-import type { Event } from "../../model/raft/events.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
 import type { NodeId, NodeState, Term } from "../../model/raft/node.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Rules } from "../../model/raft/rules.ts";
-import { standingBefore, unknownMember } from "./hidden-steps.ts";
-import type { Standing } from "./hidden-steps.ts";
-import { followed, numberIn, votersAsked, votersAtFirst, withMembership } from "./lines.ts";
-import type { Awaited, Watched } from "./lines.ts";
-import { waysToPrint } from "./candidate-steps.ts";
-import type { Came, Reader, Way } from "./candidate-steps.ts";
+import { satisfyPrecondition, createUnknownMemberState } from "./hidden-steps.ts";
+import type { InferredMemberState } from "./hidden-steps.ts";
+import {
+  validatedLineKinds,
+  getNumberField,
+  inferVotersFromCampaign,
+  inferInitialVoters,
+  withMembership,
+} from "./lines.ts";
+import type { ExpectedLine, ObservedMember } from "./lines.ts";
+import { listCandidateSteps } from "./candidate-steps.ts";
+import type { StepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
 
 /** One step of the member and the lines that it prints, from `from` up to but not including `to`. */
-export interface Taken {
+export interface MatchedStep {
   readonly from: number;
   readonly to: number;
-  readonly input: Came;
+  readonly input: StepInput;
   /** The member after it. */
-  readonly standing: Standing;
-  readonly before: Taken | null;
+  readonly standing: InferredMemberState;
+  readonly before: MatchedStep | null;
   /** Where one of its lines is missing; the log may have another line there. */
-  readonly nearly: Refused | null;
+  readonly nearly: RejectedStep | null;
 }
 
 /** A step that does not print the line. */
-export interface Refused {
-  readonly input: Came;
+export interface RejectedStep {
+  readonly input: StepInput;
   readonly node: NodeState;
   readonly from: number;
   /** The step agrees with the log up to here. */
@@ -36,52 +42,54 @@ export interface Refused {
   /** Why the member cannot be in the state that this step needs, or null. */
   readonly why: string | null;
   /** What it prints where the log differs. */
-  readonly instead: Event | null;
+  readonly instead: RaftEvent | null;
 }
 
-export interface Followed {
+export interface MemberMatchResult {
   readonly outcome: "explained" | "unexplained" | "unknown";
   /** How many lines are explained, up to the first that is not. */
   readonly reached: number;
-  readonly last: Taken | null;
+  readonly last: MatchedStep | null;
   /** The nearest misses for the first line that is not explained. */
-  readonly refused: readonly Refused[];
+  readonly refused: readonly RejectedStep[];
   readonly steps: number;
 }
 
 /** The model's own function, passed in. */
-export type StepOf = (node: NodeState, input: Input, rules: Rules, holds?: boolean) => Step;
+export type StepFunction = (node: NodeState, input: Input, rules: Rules, holds?: boolean) => Step;
 
-export interface Setting {
+export interface MatchContext {
   readonly rules: Rules;
-  readonly members: readonly Watched[];
-  readonly step: StepOf;
+  readonly members: readonly ObservedMember[];
+  readonly step: StepFunction;
   readonly isTimeUp: () => boolean;
 }
 
 /** How many ways to reach a line are kept. */
-const keptMax = 8;
+const maxRecords = 8;
 
 /** A log may lack this share of its lines: a shipper that drops one in fifty loses half as many. */
 const missingMax = (lines: number): number => 2 + Math.floor(lines / 25);
 
 interface Reached {
-  readonly standing: Standing;
-  readonly taken: Taken | null;
+  readonly standing: InferredMemberState;
+  readonly taken: MatchedStep | null;
   /** Its last step is not on its disk, so only a restart may follow. */
   readonly isUnsaved?: boolean;
 }
 
-export function follow(member: Watched, setting: Setting): Followed {
+export function matchMemberLog(member: ObservedMember, setting: MatchContext): MemberMatchResult {
   const lines = member.lines ?? [];
   const reader = readerOf(member, setting);
   const reached = new Map<number, Reached[]>();
-  const begun = votersAtFirst(member, setting.members, reader.nodeOf).map((voters): Reached => ({
-    standing: unknownMember(member.node, setting.rules, voters),
-    taken: null,
-  }));
+  const begun = inferInitialVoters(member, setting.members, reader.nodeOf).map(
+    (voters): Reached => ({
+      standing: createUnknownMemberState(member.node, setting.rules, voters),
+      taken: null,
+    }),
+  );
   reached.set(0, begun);
-  let [nearest, steps]: [readonly Refused[], number] = [[], 0];
+  let [nearest, steps]: [readonly RejectedStep[], number] = [[], 0];
   for (let at = 0; at < lines.length; at += 1) {
     const here = reached.get(at);
     if (here === undefined) continue;
@@ -89,8 +97,8 @@ export function follow(member: Watched, setting: Setting): Followed {
     if (at % 64 === 0 && setting.isTimeUp()) {
       return { outcome: "unknown", reached: at, last: here[0]?.taken ?? null, refused: [], steps };
     }
-    const ways = waysToPrint(lines, at, reader);
-    const asked = votersAsked(lines, at, member.node, reader.nodeOf);
+    const ways = listCandidateSteps(lines, at, reader);
+    const asked = inferVotersFromCampaign(lines, at, member.node, reader.nodeOf);
     const others = here.flatMap((one) => [...unsaved(one), ...unheard(one, asked)]);
     for (const one of [...here, ...others]) {
       const anew = begunAnew(one, lines, at);
@@ -125,20 +133,23 @@ export function follow(member: Watched, setting: Setting): Followed {
 }
 
 /** The steps that agree with the log for longest. */
-function nearestOf(known: readonly Refused[], one: Refused): readonly Refused[] {
+function nearestOf(known: readonly RejectedStep[], one: RejectedStep): readonly RejectedStep[] {
   const to = known[0]?.to ?? 0;
   if (one.to > to) return [one];
   return one.to === to ? [...known, one] : known;
 }
 
-function readerOf({ node }: Watched, { rules, members }: Setting): Reader {
+function readerOf(
+  { node }: ObservedMember,
+  { rules, members }: MatchContext,
+): CandidateStepContext {
   const byId = new Map(members.map((member) => [member.id, member.node]));
   const nodeOf = (id: string): NodeId => (id === "" ? undefined : byId.get(id)) ?? (0 as NodeId);
   return { self: node, rules, nodeOf };
 }
 
 /** The fewest missing lines first, and one of equal members. */
-function keep(reached: Map<number, Reached[]>, taken: Taken): void {
+function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
   const { standing } = taken;
   const known = reached.get(taken.to) ?? [];
   const isSame = (one: Reached): boolean => keyOf(one.standing) === keyOf(standing);
@@ -148,7 +159,7 @@ function keep(reached: Map<number, Reached[]>, taken: Taken): void {
   const all = [...others, { standing, taken }];
   reached.set(
     taken.to,
-    all.toSorted((a, b) => a.standing.missing - b.standing.missing).slice(0, keptMax),
+    all.toSorted((a, b) => a.standing.missing - b.standing.missing).slice(0, maxRecords),
   );
 }
 
@@ -177,20 +188,20 @@ function unheard(
 /** A new member enters term 1 by itself, without an input (node.go `StartNode`). */
 function begunAnew(
   { standing, taken }: Reached,
-  lines: readonly Awaited[],
+  lines: readonly ExpectedLine[],
   at: number,
-): Taken | null {
+): MatchedStep | null {
   const [before, line] = [lines[at - 1], lines[at]];
   const starts = before?.kind === "newRaft" || before?.kind === "becameFollower";
-  if (!starts || numberIn(before, "term") !== 0) return null;
-  if (line?.kind !== "becameFollower" || numberIn(line, "term") !== 1) return null;
+  if (!starts || getNumberField(before, "term") !== 0) return null;
+  if (line?.kind !== "becameFollower" || getNumberField(line, "term") !== 1) return null;
   const after = { ...standing.node, term: 1 as Term };
-  const input: Came = { kind: "restart", advance: 0, draws: "open" };
+  const input: StepInput = { kind: "restart", advance: 0, draws: "open" };
   const own = { ...standing, node: after };
   return { from: at, to: at + 1, input, standing: own, before: taken, nearly: null };
 }
 
-const keyOf = ({ node, known }: Standing): string => {
+const keyOf = ({ node, known }: InferredMemberState): string => {
   const { term, vote, lead, role, votes, commit, log } = node;
   const { voters = [], learners = [] } = log.base.membership ?? {};
   const answers = votes.map(({ from, granted }) => `${from}${granted ? "+" : "-"}`).join("");
@@ -199,23 +210,23 @@ const keyOf = ({ node, known }: Standing): string => {
 
 function taking(
   { standing, taken, isUnsaved }: Reached,
-  { before, input }: Way,
+  { before, input }: CandidateStep,
   at: number,
-  lines: readonly Awaited[],
-  { rules, step, members }: Setting,
-): Taken | Refused {
+  lines: readonly ExpectedLine[],
+  { rules, step, members }: MatchContext,
+): MatchedStep | RejectedStep {
   const isRestart = input.kind === "restart";
   const refusal = { input, node: standing.node, from: at, to: at, instead: null };
   if (isUnsaved === true && !isRestart) return { ...refusal, why: "only a restart forgets a step" };
   const begins = lines[at]?.beginsProcess === true && !isRestart;
   const from = begins ? inNewProcess(standing) : standing;
-  const ready = standingBefore(from, before, isRestart, rules);
+  const ready = satisfyPrecondition(from, before, isRestart, rules);
   if (typeof ready === "string") return { ...refusal, why: ready };
   const { node } = ready;
   const whole = wholeInput(input, node);
   const done = step(node, whole, rules, before.holdsChange);
   if (done.panic !== null) return { ...refusal, why: `the library panics: ${done.panic}` };
-  const fit = fitOf(done.events, lines, at, members);
+  const fit = matchEventsToLines(done.events, lines, at, members);
   const refused = {
     input: whole,
     node,
@@ -229,7 +240,7 @@ function taking(
   const membership = before.changesTo ?? done.node.log.base.membership;
   // A restart finds what the member had committed, if that was saved.
   const kept = isRestart ? done.node : { ...done.node, commit: from.node.commit };
-  const after: Standing = {
+  const after: InferredMemberState = {
     node: withMembership(kept, membership),
     known: isKnown ? "all" : ready.known,
     missing: ready.missing + fit.missing,
@@ -239,13 +250,13 @@ function taking(
 }
 
 /** A process whose first lines are not in the log: only its disk is known. */
-const inNewProcess = ({ node, known, missing }: Standing): Standing => ({
+const inNewProcess = ({ node, known, missing }: InferredMemberState): InferredMemberState => ({
   node: { ...node, role: "follower", lead: 0 as NodeId, votes: [], progress: [] },
   known: known === "all" ? "begins" : known,
   missing,
 });
 
-function wholeInput(input: Came, node: NodeState): Came {
+function wholeInput(input: StepInput, node: NodeState): StepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;
   if (message.type === "MsgSnap") {
@@ -261,7 +272,7 @@ interface Fit {
   readonly to: number;
   readonly missing: number;
   /** The first event that is not in the log, and how far the log agrees; null: all are in it. */
-  readonly instead: Event | null;
+  readonly instead: RaftEvent | null;
   readonly agreesTo: number;
 }
 
@@ -272,18 +283,18 @@ const missingOfStepMax = 2;
  * Compares the lines that a step prints with those of the log, in order. A log or a process may begin and
  * end within a step; everywhere else, missing lines are counted.
  */
-export function fitOf(
-  events: readonly Event[],
-  lines: readonly Awaited[],
+export function matchEventsToLines(
+  events: readonly RaftEvent[],
+  lines: readonly ExpectedLine[],
   at: number,
-  members: readonly Watched[],
+  members: readonly ObservedMember[],
 ): Fit {
-  const printed = events.filter(({ kind }) => followed.has(kind));
+  const printed = events.filter(({ kind }) => validatedLineKinds.has(kind));
   const isTorn = at === 0 || lines[at]?.beginsProcess === true;
   const asked = printed.filter(({ kind }) => kind === "sentVoteRequest");
   let [to, missing]: [number, number] = [at, 0];
-  let [instead, agreesTo]: [Event | null, number] = [null, at];
-  let before: Event | null = null;
+  let [instead, agreesTo]: [RaftEvent | null, number] = [null, at];
+  let before: RaftEvent | null = null;
   for (const event of printed) {
     const line = lines[to];
     if (line === undefined || (to > at && line.beginsProcess && event.kind !== "newRaft")) break;
@@ -306,26 +317,37 @@ export function fitOf(
 
 const ids = new Set(["node", "from", "to", "lead", "vote"]);
 /** The model does not know what the server has applied and stored, nor the peers that newRaft names. */
-export const ofServer: ReadonlySet<string> = new Set(["peers", "applied", "offset", "count"]);
+export const unmodelledLogFields: ReadonlySet<string> = new Set([
+  "peers",
+  "applied",
+  "offset",
+  "count",
+]);
 
 /** Tests whether an event of the model prints exactly this log line. */
 export function matchesLine(
-  event: Event,
-  { kind, fields }: Awaited,
-  members: readonly Watched[],
+  event: RaftEvent,
+  { kind, fields }: ExpectedLine,
+  members: readonly ObservedMember[],
 ): boolean {
   if (event.kind !== kind) return false;
   const idOf = (node: number): string => members[node - 1]?.id ?? "0";
   return Object.entries(fields).every(
-    ([name, value]) => ofServer.has(name) || valueIn(event, name, idOf) === readAs(value),
+    ([name, value]) =>
+      unmodelledLogFields.has(name) || getEventField(event, name, idOf) === joinIfArray(value),
   );
 }
 
 /** A field as its line is parsed: members by their ids, several of them in one text. */
-export function valueIn(event: Event, name: string, idOf: (node: number) => string): unknown {
+export function getEventField(
+  event: RaftEvent,
+  name: string,
+  idOf: (node: number) => string,
+): unknown {
   const value = (event as unknown as Readonly<Record<string, unknown>>)[name];
   if (Array.isArray(value)) return value.map(idOf).join(" ");
   return ids.has(name) ? idOf(value as number) : value;
 }
 
-export const readAs = (value: unknown): unknown => (Array.isArray(value) ? value.join(" ") : value);
+export const joinIfArray = (value: unknown): unknown =>
+  Array.isArray(value) ? value.join(" ") : value;

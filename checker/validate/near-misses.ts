@@ -3,15 +3,20 @@
  * against it.
  */
 
-import type { Event } from "../../model/raft/events.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
-import { fitOf, ofServer, readAs, valueIn } from "./match-member.ts";
-import type { Refused, Setting } from "./match-member.ts";
-import type { Awaited, Watched } from "./lines.ts";
-import type { Came } from "./candidate-steps.ts";
-import { namesLeader } from "../../traces/logs/history/causal-order.ts";
-import { numberIn, textIn } from "./lines.ts";
+import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
+import {
+  matchEventsToLines,
+  unmodelledLogFields,
+  joinIfArray,
+  getEventField,
+} from "./match-member.ts";
+import type { RejectedStep, MatchContext } from "./match-member.ts";
+import type { ExpectedLine, ObservedMember } from "./lines.ts";
+import type { StepInput } from "./candidate-steps.ts";
+import { isLeaderMessageType } from "../../traces/logs/history/causal-order.ts";
+import { getNumberField, getStringField } from "./lines.ts";
 
 export interface NearMiss {
   /** The step, in words. */
@@ -23,10 +28,10 @@ export interface NearMiss {
 const missesMax = 6;
 
 /** Steps that differ in one value say most; then those that print something else. */
-export function nearMissesOf(
-  refused: readonly Refused[],
-  lines: readonly Awaited[],
-  setting: Setting,
+export function findNearMisses(
+  refused: readonly RejectedStep[],
+  lines: readonly ExpectedLine[],
+  setting: MatchContext,
 ): readonly NearMiss[] {
   const misses = new Map<string, NearMiss>();
   const printing = refused.filter(({ instead }) => instead !== null);
@@ -38,11 +43,15 @@ export function nearMissesOf(
   return [...misses.values()].slice(0, missesMax);
 }
 
-function guardOf(refused: Refused, lines: readonly Awaited[], setting: Setting): string {
+function guardOf(
+  refused: RejectedStep,
+  lines: readonly ExpectedLine[],
+  setting: MatchContext,
+): string {
   const { instead, to } = refused;
   if (instead === null) return "it prints nothing";
   const idOf = (node: number): string => setting.members[node - 1]?.id ?? "0";
-  const printed = logLine(instead, setting.rules.wording, idOf)?.text ?? instead.kind;
+  const printed = formatRaftEvent(instead, setting.rules.wording, idOf)?.text ?? instead.kind;
   const rule = refusingRule(refused, lines, setting);
   const differs = rule ?? fieldsThatDiffer(instead, lines[to], idOf);
   return `${differs === null ? "" : `${differs}; `}it prints "${printed}" instead`;
@@ -64,16 +73,16 @@ const otherValues: Readonly<
 };
 
 function refusingRule(
-  { input, node, from, to }: Refused,
-  lines: readonly Awaited[],
-  { rules, step, members }: Setting,
+  { input, node, from, to }: RejectedStep,
+  lines: readonly ExpectedLine[],
+  { rules, step, members }: MatchContext,
 ): string | null {
   for (const [rule, values] of Object.entries(otherValues)) {
     const own = rules[rule as keyof VersionRules];
     for (const value of values) {
       if (value === own) continue;
       const { events } = step(node, input, { ...rules, [rule]: value });
-      if (fitOf(events, lines, from, members).agreesTo <= to) continue;
+      if (matchEventsToLines(events, lines, from, members).agreesTo <= to) continue;
       return `${rule} is ${JSON.stringify(own)}, and only ${JSON.stringify(value)} would print the line`;
     }
   }
@@ -82,21 +91,21 @@ function refusingRule(
 
 /** Steps that print the same kind of line with other values. */
 function fieldsThatDiffer(
-  event: Event,
-  line: Awaited | undefined,
+  event: RaftEvent,
+  line: ExpectedLine | undefined,
   idOf: (node: number) => string,
 ): string | null {
   if (line?.kind !== event.kind) return null;
   const told = Object.entries(line.fields).flatMap(([name, read]) => {
-    const [value, want] = [valueIn(event, name, idOf), readAs(read)];
-    return value === want || ofServer.has(name)
+    const [value, want] = [getEventField(event, name, idOf), joinIfArray(read)];
+    return value === want || unmodelledLogFields.has(name)
       ? []
       : [`${name} is ${String(value)}, not ${String(want)}`];
   });
   return told.length === 0 ? null : told.join(", ");
 }
 
-function describeInput(members: readonly Watched[], input: Came): string {
+function describeInput(members: readonly ObservedMember[], input: StepInput): string {
   const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
   switch (input.kind) {
     case "tick":
@@ -114,7 +123,7 @@ function describeInput(members: readonly Watched[], input: Came): string {
 
 /** A line that another member's line contradicts. */
 interface Contradiction {
-  readonly member: Watched;
+  readonly member: ObservedMember;
   readonly line: number;
   readonly why: string;
 }
@@ -123,31 +132,41 @@ interface Contradiction {
  * Each log was followed alone, and the other members could send whatever its lines needed. If they have
  * logs too, those show for whom they voted and who led.
  */
-export function contradictionsIn(members: readonly Watched[]): readonly Contradiction[] {
+export function findCrossLogContradictions(
+  members: readonly ObservedMember[],
+): readonly Contradiction[] {
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const votes = new Map<string, Map<string, Awaited>>();
-  const leaders = new Map<number, Map<string, Awaited>>();
+  const votes = new Map<string, Map<string, ExpectedLine>>();
+  const leaders = new Map<number, Map<string, ExpectedLine>>();
   for (const { id, lines } of members) {
     for (const line of lines ?? []) {
-      const term = numberIn(line, "term");
+      const term = getNumberField(line, "term");
       const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
       // A candidate votes for itself.
-      const candidate = isVote ? textIn(line, "from") : line.kind === "becameCandidate" ? id : null;
+      const candidate = isVote
+        ? getStringField(line, "from")
+        : line.kind === "becameCandidate"
+          ? id
+          : null;
       if (candidate !== null) addTo(votes, `${id} ${term}`, candidate, line);
       if (line.kind === "becameLeader") addTo(leaders, term, id, line);
     }
   }
-  const against = (id: string, line: Awaited): string | null => {
-    const [from, type, term] = [textIn(line, "from"), textIn(line, "type"), numberIn(line, "term")];
+  const against = (id: string, line: ExpectedLine): string | null => {
+    const [from, type, term] = [
+      getStringField(line, "from"),
+      getStringField(line, "type"),
+      getNumberField(line, "term"),
+    ];
     if (line.kind === "receivedVote" && type === "MsgVoteResp" && from !== id) {
-      const given = votes.get(`${from} ${term}`) ?? new Map<string, Awaited>();
+      const given = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
       const [other] = given;
       if (other === undefined || given.has(id)) return null;
       return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${placeOf(other[1])})`;
     }
-    const isMessage = line.kind === "higherTerm" && namesLeader(type);
+    const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
-    const led = isMessage ? numberIn(line, "messageTerm") : term;
+    const led = isMessage ? getNumberField(line, "messageTerm") : term;
     const other = [...(leaders.get(led) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
@@ -164,15 +183,15 @@ export function contradictionsIn(members: readonly Watched[]): readonly Contradi
 }
 
 function addTo<Key>(
-  all: Map<Key, Map<string, Awaited>>,
+  all: Map<Key, Map<string, ExpectedLine>>,
   key: Key,
   whom: string,
-  line: Awaited,
+  line: ExpectedLine,
 ): void {
-  const known = all.get(key) ?? new Map<string, Awaited>();
+  const known = all.get(key) ?? new Map<string, ExpectedLine>();
   all.set(key, known.set(whom, known.get(whom) ?? line));
 }
 
-const msOf = ({ line }: Awaited): number => line.stamp?.ms ?? 0;
+const msOf = ({ line }: ExpectedLine): number => line.stamp?.ms ?? 0;
 
-const placeOf = ({ line }: Awaited): string => `${line.place.file}:${line.place.line}`;
+const placeOf = ({ line }: ExpectedLine): string => `${line.place.file}:${line.place.line}`;

@@ -2,7 +2,7 @@
 
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import type { EpisodeMatch, Trace, Validation } from "../../traces/schema/documents.ts";
-import { networkText } from "../check/network.ts";
+import { describeNetwork } from "../check/network.ts";
 import type { Reproduction } from "./reproduce.ts";
 
 const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
@@ -90,7 +90,7 @@ export function formatReproduction(
     const { member, file, line, text } = blockingLine;
     output.push(`  Blocked   ${member}, ${file}:${line}`, `${indent}${text}`);
   }
-  add("Network", networkText(trace));
+  add("Network", describeNetwork(trace));
   add("Assumed", describeAssumptions(trace));
   add(
     "Timers",

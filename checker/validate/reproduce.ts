@@ -5,14 +5,14 @@ import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatch, Trace } from "../../traces/schema/documents.ts";
-import { same } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/schema/parse-json.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import type { Machine, MachineStep } from "../../traces/trace/record.ts";
-import type { Awaited } from "./lines.ts";
-import { machineOf, violationOf } from "../check/concretize.ts";
-import { clusterOf } from "../check/setup.ts";
-import type { Setup } from "../check/setup.ts";
-import { propertyNamed } from "../properties/properties.ts";
+import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import type { ExpectedLine } from "./lines.ts";
+import { createStateMachine, checkStepViolation } from "../check/concretize.ts";
+import { createCluster } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import { findInvariant } from "../properties/properties.ts";
 import { episodeLines, restartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { GuidedSearch, searchNetwork } from "./guided-search.ts";
@@ -66,11 +66,11 @@ export function reproduceEpisode(
       ? recordRoundsCounterexample(setup, actions, electionRounds)
       : recordTrace(
           { ...setup, kind: "walk", property: "MatchesLogs", reason: summary },
-          machineOf(clusterOf(setup)),
+          createStateMachine(createCluster(setup)),
           path,
         );
 
-  const cite = ({ fields, line }: Awaited): EpisodeMatch["firstLine"] => ({
+  const cite = ({ fields, line }: ExpectedLine): EpisodeMatch["firstLine"] => ({
     member: episode.members.find(({ id }) => id === fields["node"])?.name ?? "unknown",
     ...line.place,
     text: line.text,
@@ -139,7 +139,7 @@ function findStrictestSetup(
   variant: Variant,
   searched: Scenario,
   actions: readonly Action[],
-): { setup: Setup; path: MachineStep[] } {
+): { setup: ModelSetup; path: MachineStep[] } {
   const count = (kind: Action["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
@@ -162,7 +162,7 @@ function findStrictestSetup(
       for (const order of ["fifo", "any"] as const) {
         const regime = overrideConfig(searchNetwork, { delay, order, skew, loss: count("lose") });
         const setup = { variant, scenario, regime };
-        const path = takeActions(machineOf(clusterOf(setup)), actions);
+        const path = takeActions(createStateMachine(createCluster(setup)), actions);
         if (path !== null) return { setup, path };
       }
     }
@@ -171,11 +171,13 @@ function findStrictestSetup(
 }
 
 /** Returns the steps that take the actions from the initial state, or null if one is not enabled. */
-function takeActions(machine: Machine, actions: readonly Action[]): MachineStep[] | null {
+function takeActions(machine: StateMachine, actions: readonly Action[]): MachineStep[] | null {
   const path: MachineStep[] = [];
   for (const action of actions) {
     const state = path.at(-1)?.after ?? machine.initial;
-    const step = machine.successors(state).find((successor) => same(successor.action, action));
+    const step = machine
+      .successors(state)
+      .find((successor) => isJsonEqual(successor.action, action));
     if (step === undefined) return null;
     path.push(step);
   }
@@ -184,18 +186,18 @@ function takeActions(machine: Machine, actions: readonly Action[]): MachineStep[
 
 /** Records an execution as a counterexample to the largest bound on election rounds that it exceeds. */
 function recordRoundsCounterexample(
-  given: Setup,
+  given: ModelSetup,
   actions: readonly Action[],
   rounds: number,
 ): Trace {
   // The model counts campaigns only where they are bounded.
   const setup = { ...given, regime: overrideConfig(given.regime, { maxCampaigns: rounds }) };
-  const property = propertyNamed(`ElectionRounds:${rounds - 1}`)!;
-  const cluster = clusterOf(setup);
-  const machine = machineOf(cluster);
+  const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
+  const cluster = createCluster(setup);
+  const machine = createStateMachine(cluster);
   const path = takeActions(machine, actions) ?? [];
   for (const [violatedAt, { after }] of path.entries()) {
-    const reason = violationOf(cluster, property, after, after);
+    const reason = checkStepViolation(cluster, property, after, after);
     if (reason === null) continue;
     const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
     return { ...recordTrace(header, machine, path), violatedAt };

@@ -7,7 +7,7 @@
  * All times are whole milliseconds.
  */
 
-import type { Awaited } from "./lines.ts";
+import type { ExpectedLine } from "./lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { Zone } from "./zone.ts";
 
@@ -132,7 +132,7 @@ export class EpisodeTiming {
   }
 
   /** Returns when the step that printed a line can have happened, on the member's own clock. */
-  private window(expected: Awaited | undefined): [earliest: number, latest: number] {
+  private window(expected: ExpectedLine | undefined): [earliest: number, latest: number] {
     const timestamp = expected?.line.stamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);

@@ -5,18 +5,21 @@
 
 import type { Rules, VersionRules } from "../../model/raft/rules.ts";
 import type { Validation } from "../../traces/schema/documents.ts";
-import { clocksOf } from "../../traces/logs/history/causal-order.ts";
-import type { Clocks } from "../../traces/logs/history/causal-order.ts";
-import type { History, Member } from "../../traces/logs/history/history.ts";
-import { contradictionsIn, nearMissesOf } from "./near-misses.ts";
-import { watchedMembers } from "./lines.ts";
-import type { Watched } from "./lines.ts";
-import { follow } from "./match-member.ts";
-import type { Followed, Setting, StepOf } from "./match-member.ts";
+import { estimateClockSkew } from "../../traces/logs/history/causal-order.ts";
+import type { ClockSkewEstimate } from "../../traces/logs/history/causal-order.ts";
+import type { History, MemberHistory } from "../../traces/logs/history/history.ts";
+import { findCrossLogContradictions, findNearMisses } from "./near-misses.ts";
+import { listObservedMembers } from "./lines.ts";
+import type { ObservedMember } from "./lines.ts";
+import { matchMemberLog } from "./match-member.ts";
+import type { MemberMatchResult, MatchContext, StepFunction } from "./match-member.ts";
 import type { NearMiss } from "./near-misses.ts";
-import { leasesLeft, variantFor } from "../../traces/logs/ingest/versions.ts";
+import {
+  listRemainingLeaseTicks,
+  variantNameForVersion,
+} from "../../traces/logs/ingest/versions.ts";
 
-export interface RulesTried {
+export interface CandidateRules {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   /** ticks */
   readonly electionTick: number;
@@ -24,8 +27,8 @@ export interface RulesTried {
 
 /** The result for one member's log. */
 interface Outcome {
-  readonly member: Watched;
-  readonly followed: Followed;
+  readonly member: ObservedMember;
+  readonly followed: MemberMatchResult;
   /** The number of the first line that is impossible, and why; null: none is, or the search was cut. */
   readonly stuck: Stuck | null;
 }
@@ -36,13 +39,13 @@ interface Stuck {
   readonly refutedBy: "member" | "others";
 }
 
-export function validate(
+export function validateHistory(
   history: History,
-  { variant, electionTick }: RulesTried,
-  step: StepOf,
+  { variant, electionTick }: CandidateRules,
+  step: StepFunction,
   isTimeUp: () => boolean,
 ): Omit<Validation, "explainedBy"> {
-  const members = watchedMembers(history);
+  const members = listObservedMembers(history);
   const rules: Rules = {
     ...variant.rules,
     members: members.map(({ node }) => node),
@@ -52,7 +55,7 @@ export function validate(
     oneEntryPerAppend: false,
   };
   const outcomes = outcomesOf(members, { rules, members, step, isTimeUp });
-  const clocks = clocksOf(history);
+  const clocks = estimateClockSkew(history);
   const first = firstStuck(outcomes, clocks);
   const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");
   const sum = (count: (one: Outcome) => number): number =>
@@ -78,12 +81,12 @@ export function validate(
   };
 }
 
-function outcomesOf(members: readonly Watched[], setting: Setting): readonly Outcome[] {
-  const contradictions = contradictionsIn(members);
+function outcomesOf(members: readonly ObservedMember[], setting: MatchContext): readonly Outcome[] {
+  const contradictions = findCrossLogContradictions(members);
   return members
     .filter(({ lines }) => lines !== null)
     .map((member) => {
-      const followed = follow(member, setting);
+      const followed = matchMemberLog(member, setting);
       const refuted = contradictions.find((one) => one.member === member);
       const reached = followed.reached;
       if (refuted !== undefined && refuted.line < reached) {
@@ -91,7 +94,7 @@ function outcomesOf(members: readonly Watched[], setting: Setting): readonly Out
         return { member, followed, stuck: { at: refuted.line, misses, refutedBy: "others" } };
       }
       if (followed.outcome !== "unexplained") return { member, followed, stuck: null };
-      const misses = nearMissesOf(followed.refused, member.lines ?? [], setting);
+      const misses = findNearMisses(followed.refused, member.lines ?? [], setting);
       return { member, followed, stuck: { at: reached, misses, refutedBy: "member" } };
     });
 }
@@ -99,7 +102,7 @@ function outcomesOf(members: readonly Watched[], setting: Setting): readonly Out
 type StuckOutcome = Outcome & { readonly stuck: Stuck };
 
 /** The earliest impossible line, by the members' aligned clocks. */
-function firstStuck(outcomes: readonly Outcome[], clocks: Clocks): StuckOutcome | null {
+function firstStuck(outcomes: readonly Outcome[], clocks: ClockSkewEstimate): StuckOutcome | null {
   const msOf = ({ member, stuck }: StuckOutcome): number =>
     clocks.msOf(member.id, member.lines?.[stuck.at]?.line.stamp ?? null) ?? 0;
   const stuck = outcomes.filter((one): one is StuckOutcome => one.stuck !== null);
@@ -115,7 +118,7 @@ function prefixOf(outcome: Outcome): Validation["longestPrefix"][number] {
   return { member: name, lines: matched, of: lines?.length ?? 0, last };
 }
 
-function lineAt({ name, lines }: Watched, at: number): Validation["firstUnexplained"] {
+function lineAt({ name, lines }: ObservedMember, at: number): Validation["firstUnexplained"] {
   const line = lines?.[at]?.line;
   return line === undefined ? null : { member: name, ...line.place, text: line.text };
 }
@@ -135,7 +138,7 @@ function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
   });
 }
 
-const clockNotes = ({ differences }: Clocks, { members }: History): readonly string[] =>
+const clockNotes = ({ differences }: ClockSkewEstimate, { members }: History): readonly string[] =>
   differences
     .filter(({ isContradictory }) => isContradictory)
     .map(({ member }) => {
@@ -153,29 +156,32 @@ const defaultTickMs = 100;
  * The election timeout in ticks. If no line says it, the lowest that the leases in the lines allow, by the
  * ticks that they have left.
  */
-export function electionTickOf({ members }: Pick<History, "members">): number {
+export function inferElectionTick({ members }: Pick<History, "members">): number {
   const told = members.map(({ settings }) => settings);
   const tickMs = told.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
   const electionMs = told.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
   const set = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
-  return leasesLeft(members).reduce((most, ticks) => Math.max(most, ticks), Math.max(2, set));
+  return listRemainingLeaseTicks(members).reduce(
+    (most, ticks) => Math.max(most, ticks),
+    Math.max(2, set),
+  );
 }
 
 /**
  * The variants that may have written these logs, the likeliest first: that of the logged version, or those
  * with this wording.
  */
-export function variantNamesOf({ members }: Pick<History, "members">): readonly string[] {
+export function rankLikelyVariants({ members }: Pick<History, "members">): readonly string[] {
   const settings = {
     preVote: preVoteOf(members),
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
   };
-  const isSaid = ({ versionFrom }: Member): boolean =>
+  const isSaid = ({ versionFrom }: MemberHistory): boolean =>
     versionFrom !== null && versionFrom !== "wording";
   const said = members.find(isSaid)?.version ?? null;
   const worded = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
-    versions.flatMap((version) => variantFor(version, settings) ?? []);
+    versions.flatMap((version) => variantNameForVersion(version, settings) ?? []);
   const names = said === null ? [] : namesOf([said]);
   // Other programs have raft without check-quorum.
   const all = names.length > 0 ? names : [...namesOf([worded, ...everyVersion]), "raft-basic"];
@@ -185,7 +191,7 @@ export function variantNamesOf({ members }: Pick<History, "members">): readonly 
 const everyVersion = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 
 /** From settings or from votes; null: the version's default. */
-function preVoteOf(members: readonly Member[]): boolean | null {
+function preVoteOf(members: readonly MemberHistory[]): boolean | null {
   const set = members.flatMap(({ settings }) => settings.preVote ?? []);
   const asksPreVotes = members.some(({ raft }) =>
     raft.some(({ said }) => said.kind === "castVote" && said.fields.type === "MsgPreVote"),

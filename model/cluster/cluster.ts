@@ -2,54 +2,59 @@
 
 import {
   actionKinds,
-  bounds,
-  boundsWithReads,
-  demandKey,
+  boundNames,
+  boundNamesWithReads,
+  sharedEffectKey,
   environmentKey,
-  guard,
+  applySharedEffect,
   observeEnvironment,
 } from "./environment.ts";
-import { noDemand } from "./effect.ts";
-import type { Spending } from "./environment.ts";
+import { emptySharedEffect } from "./effect.ts";
+import type { BudgetKind } from "./environment.ts";
 import {
-  carries,
-  hasRoomFrom,
+  isLinkUp,
+  hasChannelCapacity,
   memberKey,
-  memberNameOf,
+  createCompactMemberKey,
   messageKey,
-  newNames,
+  createStateInterners,
   observeMember,
-  withMessage,
+  enqueueMessage,
 } from "./member.ts";
 import type { Member } from "./member.ts";
-import { hasHeard } from "../raft/election.ts";
+import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import { memoizedByObject } from "../memoize.ts";
-import { movesOf, stepsOf } from "./transitions.ts";
-import type { AmpleOf, Context, MemberMoves } from "./transitions.ts";
-import { withAnswers } from "./reads.ts";
-import type { Regime } from "./config.ts";
+import { memoizeByObject } from "../memoize.ts";
+import { listMemberTransitions, createStepCache } from "./transitions.ts";
+import type { AmpleSelector, TransitionContext, MemberTransitions } from "./transitions.ts";
+import { withReadEffects } from "./reads.ts";
+import type { SearchConfig } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
-import { changesOf, initialState, rulesBySlot, scenarioIdentities } from "./scenarios.ts";
+import {
+  planMembershipChanges,
+  createInitialState,
+  resolveMemberRules,
+  scenarioIdentities,
+} from "./scenarios.ts";
 import type { Scenario } from "./scenarios.ts";
-import type { Cluster, Received } from "./system.ts";
+import type { Cluster, MemberReceiveResult } from "./system.ts";
 
 /**
  * Every state and step as it is: `reductions/reduced.ts` makes a search of it smaller. Member `n` (from 1) is
  * slot `n - 1`.
  */
-export function wholeCluster(
+export function createUnreducedCluster(
   name: string,
   rules: Rules,
   scenario: Scenario,
-  regime: Regime,
-  ampleOf: AmpleOf = () => null,
+  regime: SearchConfig,
+  ampleOf: AmpleSelector = () => null,
 ): Cluster {
-  const initial = initialState(rules, scenario, regime);
-  const names = newNames();
-  const bySlot = rulesBySlot(rules, scenario);
-  const steps = stepsOf(bySlot, regime.reductions.timeouts, names);
-  const context: Context = {
+  const initial = createInitialState(rules, scenario, regime);
+  const names = createStateInterners();
+  const bySlot = resolveMemberRules(rules, scenario);
+  const steps = createStepCache(bySlot, regime.reductions.timeouts, names);
+  const context: TransitionContext = {
     bySlot,
     regime,
     steps,
@@ -58,7 +63,7 @@ export function wholeCluster(
     isPossible: (spending) =>
       (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
     breakages: scenario,
-    changes: changesOf(scenario, rules),
+    changes: planMembershipChanges(scenario, rules),
   };
   const hasClients = initial.shared.clients !== undefined;
   const moves = movesIn(context, hasClients);
@@ -68,22 +73,22 @@ export function wholeCluster(
     initial: [initial],
     members: scenarioIdentities(scenario),
     partKey: memberKey,
-    partName: memberNameOf(names),
+    partName: createCompactMemberKey(names),
     sharedKey: environmentKey,
     messageKey,
-    demandKey,
+    demandKey: sharedEffectKey,
     moves: (_slot, member) => moves(member),
-    guard: (environment, demand) => guard(environment, demand, regime),
+    guard: (environment, demand) => applySharedEffect(environment, demand, regime),
     view: () => 0,
     receive: (_slot, member, message) => receive(member, message, regime),
     canonical: null,
     observe: (_slot, member) => observeMember(member),
     observeShared: observeEnvironment,
     actionKinds: kindsIn(scenario),
-    bounds: hasClients ? boundsWithReads : bounds,
+    bounds: hasClients ? boundNamesWithReads : boundNames,
     steps,
-    carries,
-    hasHeard,
+    carries: isLinkUp,
+    hasHeard: hasHeardLeaderOrCandidate,
     rules,
     bySlot,
     abstraction: "none",
@@ -91,11 +96,14 @@ export function wholeCluster(
   };
 }
 
-function movesIn(context: Context, hasClients: boolean): (member: Member) => MemberMoves {
+function movesIn(
+  context: TransitionContext,
+  hasClients: boolean,
+): (member: Member) => MemberTransitions {
   const isAlwaysTold = context.regime.reductions.abstraction === "reads";
-  return memoizedByObject((member) => {
-    const found = movesOf(member.node.id - 1, member, context);
-    return hasClients ? withAnswers(found, member, isAlwaysTold) : found;
+  return memoizeByObject((member) => {
+    const found = listMemberTransitions(member.node.id - 1, member, context);
+    return hasClients ? withReadEffects(found, member, isAlwaysTold) : found;
   });
 }
 
@@ -108,28 +116,31 @@ const kindsIn = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): reado
     return kind !== "change" || steps !== undefined;
   });
 
-const mayFlap = (spending: Spending, { unlimitedFaults }: Scenario): boolean =>
+const mayFlap = (spending: BudgetKind, { unlimitedFaults }: Scenario): boolean =>
   unlimitedFaults === true && (spending === "partitions" || spending === "heals");
 
 /**
  * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A
  * stalled member reads it later; meanwhile a prompt network does not wait for it.
  */
-function receive(member: Member, message: Message, regime: Regime): Received {
-  if (!member.up || !carries(member, message.from, member.node.id)) {
+function receive(member: Member, message: Message, regime: SearchConfig): MemberReceiveResult {
+  if (!member.up || !isLinkUp(member, message.from, member.node.id)) {
     return { outcomes: [{ part: member, demand: null }], refusedBy: null };
   }
   if (member.stalled !== undefined) {
     return {
-      outcomes: [{ part: withMessage(member, message, regime), demand: null }],
+      outcomes: [{ part: enqueueMessage(member, message, regime), demand: null }],
       refusedBy: null,
     };
   }
-  if (!hasRoomFrom(member, message.from, regime)) return { outcomes: [], refusedBy: "capacity" };
+  if (!hasChannelCapacity(member, message.from, regime))
+    return { outcomes: [], refusedBy: "capacity" };
   const demand =
-    regime.network.delay === "sync" ? { ...noDemand(member.node.id - 1), inFlight: 1 } : null;
+    regime.network.delay === "sync"
+      ? { ...emptySharedEffect(member.node.id - 1), inFlight: 1 }
+      : null;
   return {
-    outcomes: [{ part: withMessage(member, message, regime), demand }],
+    outcomes: [{ part: enqueueMessage(member, message, regime), demand }],
     refusedBy: null,
   };
 }

@@ -47,7 +47,7 @@ export interface Reductions {
 }
 
 /** Everything that defines a search, apart from the protocol rules and the scenario. */
-export interface Regime {
+export interface SearchConfig {
   readonly network: NetworkModel;
   readonly bounds: SearchBounds;
   readonly reductions: Reductions;
@@ -71,10 +71,10 @@ const groupOfField = {
   por: "reductions",
   symmetry: "reductions",
   abstraction: "reductions",
-} as const satisfies Record<keyof ConfigOverrides, keyof Regime>;
+} as const satisfies Record<keyof ConfigOverrides, keyof SearchConfig>;
 
 /** Copies the three groups of `base`, which may be a trace or a result, and replaces the given fields. */
-export function overrideConfig(base: Regime, overrides: ConfigOverrides = {}): Regime {
+export function overrideConfig(base: SearchConfig, overrides: ConfigOverrides = {}): SearchConfig {
   const config = {
     network: { ...base.network },
     bounds: { ...base.bounds },
@@ -113,7 +113,7 @@ export const regimeSays = {
 };
 
 /** How often the environment may take each kind of step, as said in `--help`. */
-export const clusterBudgets = {
+export const faultBudgetDescriptions = {
   crashes: "crashes",
   restarts: "restarts after a crash",
   partitions: "times that a member is cut off",
@@ -123,7 +123,7 @@ export const clusterBudgets = {
   transfers: "leader transfers",
 };
 /** Only where clients read; the last two only with free timers. */
-export const readBudgets = {
+export const readBudgetDescriptions = {
   reads: "clients' reads",
   readRetries: "times that a server asks its leader again for a read",
   expiries: "election timeouts that expire, if clients read and --network is async",
@@ -132,16 +132,18 @@ export const readBudgets = {
 
 export interface Budgets
   extends
-    Readonly<Record<keyof typeof clusterBudgets, number>>,
-    Readonly<Partial<Record<keyof typeof readBudgets, number>>> {}
+    Readonly<Record<keyof typeof faultBudgetDescriptions, number>>,
+    Readonly<Partial<Record<keyof typeof readBudgetDescriptions, number>>> {}
 
 /** Each kind of step, so many times. */
-export const eachBudget = (most: number): Budgets =>
-  Object.fromEntries(Object.keys(clusterBudgets).map((name) => [name, most])) as unknown as Budgets;
-export const noFaults = eachBudget(0);
+export const uniformBudgets = (most: number): Budgets =>
+  Object.fromEntries(
+    Object.keys(faultBudgetDescriptions).map((name) => [name, most]),
+  ) as unknown as Budgets;
+export const noFaults = uniformBudgets(0);
 
 /** A LAN whose round trip is shorter than a tick, with clocks that keep step. */
-export const lanRegime: Regime = {
+export const defaultSearchConfig: SearchConfig = {
   network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   bounds: { capacity: 8, maxCampaigns: null, countedStepDowns: null },
   reductions: { timeouts: "lazy", termNormalization: true, por: true },
@@ -151,5 +153,5 @@ export const lanRegime: Regime = {
  * The steps with which an operator replaces a member, each as soon as a leader accepts it. The new member
  * is added as a voter, or as a learner and then promoted once it has caught up; the old one is removed.
  */
-export const operatorSteps = ["add", "learner", "promote", "remove"] as const;
-export type OperatorStep = (typeof operatorSteps)[number];
+export const replacementSteps = ["add", "learner", "promote", "remove"] as const;
+export type ReplacementStep = (typeof replacementSteps)[number];

@@ -1,25 +1,25 @@
 /** What a step of the rules does around the node: to its member, the environment and the others. */
 
-import type { Action, Demand, Spending } from "./environment.ts";
-import type { Event } from "../raft/events.ts";
+import type { Action, SharedEffect, BudgetKind } from "./environment.ts";
+import type { RaftEvent } from "../raft/events.ts";
 import { noIndex, noNode } from "../raft/node.ts";
 import type { NodeId, NodeState } from "../raft/node.ts";
 import type { ReadState, Step } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { marks, senderMark } from "./environment.ts";
-import { carries } from "./member.ts";
+import { edgeLabelBits, encodeSenderLabel } from "./environment.ts";
+import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 
 /** A move of one slot. `messages`: those that leave the member; none while it is cut off. */
-export interface MemberMove {
+export interface MemberTransition {
   readonly action: Action;
   readonly kind: Action["kind"];
   readonly part: Member;
-  readonly demand: Demand | null;
+  readonly demand: SharedEffect | null;
   readonly messages: readonly { readonly to: number; readonly message: Message }[];
   readonly marks: number;
   /** What the rules did, for a trace; empty if they did not run. */
-  readonly events: readonly Event[];
+  readonly events: readonly RaftEvent[];
   /** What the rules sent, whether or not it left the member. */
   readonly sent: readonly Message[];
   /** What the rules answered to the member's own server; absent: nothing. */
@@ -28,8 +28,8 @@ export interface MemberMove {
 
 /** What happens along with a step of the rules. */
 export interface SideEffects {
-  readonly clock: Demand["clock"];
-  readonly spends: Spending | null;
+  readonly clock: SharedEffect["clock"];
+  readonly spends: BudgetKind | null;
   /** The sender of the delivered message, or `noNode`. */
   readonly sender: NodeId;
   /** How many messages leave the channels. */
@@ -39,10 +39,10 @@ export interface SideEffects {
 export const noSideEffects: SideEffects = { clock: null, spends: null, sender: noNode, taken: 0 };
 
 /** What a step of the rules does, as the cluster sees it. */
-export interface Result {
+export interface StepSummary {
   /** The node afterwards; null after a panic. */
   readonly node: NodeState | null;
-  readonly messages: MemberMove["messages"];
+  readonly messages: MemberTransition["messages"];
   readonly campaigns: number;
   readonly isElected: boolean;
   /** Did a leader step down with its process running and its quorum active? */
@@ -51,8 +51,8 @@ export interface Result {
   readonly isRemoved: boolean;
 }
 
-export function resultOf(before: NodeState, { node, sent, events, panic }: Step): Result {
-  const has = (wanted: Event["kind"]): boolean => events.some(({ kind }) => kind === wanted);
+export function summarizeStep(before: NodeState, { node, sent, events, panic }: Step): StepSummary {
+  const has = (wanted: RaftEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
   return {
     node: panic === null ? withoutUnread(node) : null,
     messages: sent.map((message) => ({ to: message.to - 1, message })),
@@ -75,23 +75,24 @@ const removes = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
   );
 
 /** The move that takes this action, from the step of the rules. */
-export function effectOf(
+export function createMemberTransition(
   action: Action,
   slot: number,
   member: Member,
   {
     step: { events, sent, panic, readStates },
     result,
-  }: { readonly step: Step; readonly result: Result },
+  }: { readonly step: Step; readonly result: StepSummary },
   { clock, spends, sender, taken }: SideEffects,
-): MemberMove {
+): MemberTransition {
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
   if (node === null || isRemoved) {
-    const part = node === null ? { ...crashed(member), panic } : crashed({ ...member, node });
+    const part =
+      node === null ? { ...crashMember(member), panic } : crashMember({ ...member, node });
     const messages = node === null ? [] : leaving(member, result.messages);
     const lost = taken + member.inbox.length;
-    const demand = { ...noDemand(slot), clock: "stops", spends, inFlight: -lost } as const;
+    const demand = { ...emptySharedEffect(slot), clock: "stops", spends, inFlight: -lost } as const;
     return { action, kind, part, demand, messages, marks: 0, events, sent };
   }
   const stepDowns = isDeposed ? 1 : 0;
@@ -104,9 +105,9 @@ export function effectOf(
     demand: isFree ? null : demand,
     messages: leaving(member, result.messages),
     marks:
-      (campaigns > 0 ? marks.campaign : 0) |
-      (isElected ? marks.election : 0) |
-      (isDeposed ? marks.deposition | senderMark(sender) : 0),
+      (campaigns > 0 ? edgeLabelBits.campaign : 0) |
+      (isElected ? edgeLabelBits.election : 0) |
+      (isDeposed ? edgeLabelBits.deposition | encodeSenderLabel(sender) : 0),
     events,
     sent,
     ...(readStates && { readStates }),
@@ -114,9 +115,12 @@ export function effectOf(
 }
 
 /** The messages that the member's links let out. */
-const leaving = (member: Member, messages: MemberMove["messages"]): MemberMove["messages"] =>
+const leaving = (
+  member: Member,
+  messages: MemberTransition["messages"],
+): MemberTransition["messages"] =>
   member.cut || member.broken !== undefined
-    ? messages.filter(({ message }) => carries(member, member.node.id, message.to))
+    ? messages.filter(({ message }) => isLinkUp(member, member.node.id, message.to))
     : messages;
 
 /**
@@ -137,11 +141,11 @@ function withoutUnread(node: NodeState): NodeState {
 }
 
 /** A move of the environment, in which the rules do not run. */
-export const environmentMove = (
+export const createEnvironmentTransition = (
   action: Action,
   part: Member,
-  demand: Demand | null,
-): MemberMove => ({
+  demand: SharedEffect | null,
+): MemberTransition => ({
   action,
   kind: action.kind,
   part,
@@ -152,7 +156,7 @@ export const environmentMove = (
   sent: [],
 });
 
-export const noDemand = (slot: number): Demand => ({
+export const emptySharedEffect = (slot: number): SharedEffect => ({
   slot,
   clock: null,
   spends: null,
@@ -162,14 +166,18 @@ export const noDemand = (slot: number): Demand => ({
 });
 
 /** `taken`: how many messages leave the channels. */
-export const spending = (slot: number, spends: Spending, taken: number): Demand => ({
-  ...noDemand(slot),
+export const spendBudgetEffect = (
+  slot: number,
+  spends: BudgetKind,
+  taken: number,
+): SharedEffect => ({
+  ...emptySharedEffect(slot),
   spends,
   inFlight: -taken,
 });
 
 /** A member that is down: only the hard state and log of `node` still count (`restart` in restart.ts). */
-export function crashed(member: Member): Member {
+export function crashMember(member: Member): Member {
   const { reads: _, ...node } = member.node;
   return {
     ...member,

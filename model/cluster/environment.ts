@@ -1,27 +1,27 @@
 /** The state that members share: the clocks, what the environment may still do, and the counts. */
 
-import { clusterBudgets, readBudgets } from "./config.ts";
-import type { Budgets, Regime } from "./config.ts";
+import { faultBudgetDescriptions, readBudgetDescriptions } from "./config.ts";
+import type { Budgets, SearchConfig } from "./config.ts";
 import type { BrokenLink } from "./member.ts";
 import { maxIndex, noIndex } from "../raft/node.ts";
-import type { Change, Index, NodeId } from "../raft/node.ts";
-import type { Draws } from "../raft/inputs.ts";
+import type { ConfChange, Index, NodeId } from "../raft/node.ts";
+import type { TimeoutDraws } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 
 export interface Environment {
   /** Per slot: its ticks beyond those of the slowest member that is up; -1 while down. */
   readonly clocks: readonly number[];
-  readonly left: Left;
+  readonly left: RemainingBudget;
   readonly campaigns: number;
   readonly stepDowns: number;
   /** Messages in all channels; counted only if the regime is prompt, otherwise 0. */
   readonly inFlight: number;
   /** Absent: no client reads. */
-  readonly clients?: Clients;
+  readonly clients?: ClientReadState;
 }
 
 /** What clients may know. The log is the order of all writes, so positions in it say how old an answer is. */
-export interface Clients {
+export interface ClientReadState {
   /**
    * Some member knows the log up to here as committed, so a client may have been told of each write in it.
    */
@@ -34,44 +34,55 @@ export interface Clients {
   readonly stale: { readonly slot: number; readonly index: Index; readonly floor: Index } | null;
 }
 
-export interface Left extends Budgets {
+export interface RemainingBudget extends Budgets {
   readonly losses: number;
   readonly dups: number;
 }
-export type Spending = keyof Left;
+export type BudgetKind = keyof RemainingBudget;
 
-const spendings = ["losses", "dups", ...Object.keys(clusterBudgets)] as readonly Spending[];
+const spendings = [
+  "losses",
+  "dups",
+  ...Object.keys(faultBudgetDescriptions),
+] as readonly BudgetKind[];
 
 /** Scenarios without clients have none of these. */
-const readSpendings = Object.keys(readBudgets) as readonly Spending[];
+const readSpendings = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
 
 /** Spending that harms the cluster; the rest helps it or uses it. */
-const faults: readonly Spending[] = ["losses", "dups", "crashes", "partitions", "transfers"];
+const faults: readonly BudgetKind[] = ["losses", "dups", "crashes", "partitions", "transfers"];
 
 /** The names of the bounds that can refuse a step. */
-export const bounds = [...spendings, "skew", "delay", "capacity", "campaigns", "farGap"] as const;
+export const boundNames = [
+  ...spendings,
+  "skew",
+  "delay",
+  "capacity",
+  "campaigns",
+  "farGap",
+] as const;
 
 /** Those of a scenario with clients. */
-export const boundsWithReads = [...bounds, ...readSpendings] as const;
+export const boundNamesWithReads = [...boundNames, ...readSpendings] as const;
 
 /** What a member's step needs from the environment. */
-export interface Demand {
+export interface SharedEffect {
   readonly slot: number;
   /**
    * "ticks": its clock advances; "stops": it goes down; "starts": it comes up; "waits": its clock stays,
    * but a prompt network must be empty first, as for a tick.
    */
   readonly clock: "ticks" | "stops" | "starts" | "waits" | null;
-  readonly spends: Spending | null;
+  readonly spends: BudgetKind | null;
   readonly campaigns: number;
   readonly stepDowns: number;
   /** How many messages enter the channels; below 0: leave them. */
   readonly inFlight: number;
-  readonly read?: ReadDemand;
+  readonly read?: ReadEffect;
 }
 
 /** What a member's step means for clients. */
-export interface ReadDemand {
+export interface ReadEffect {
   /** What the member knows as committed afterwards. */
   readonly committed: Index;
   readonly isAsked: boolean;
@@ -81,7 +92,7 @@ export interface ReadDemand {
   readonly isOver: boolean;
 }
 
-export const demandKey = (demand: Demand): string =>
+export const sharedEffectKey = (demand: SharedEffect): string =>
   `${demand.slot} ${demand.clock} ${demand.spends} ${demand.campaigns} ${demand.stepDowns} ${demand.inFlight}` +
   (demand.read === undefined ? "" : ` ${Object.values(demand.read).join()}`);
 
@@ -94,7 +105,7 @@ export const environmentKey = (environment: Environment): string => {
     : `${key} ${clientsKey(environment.clients, left)}`;
 };
 
-const clientsKey = ({ committed, floors, stale }: Clients, left: Left): string =>
+const clientsKey = ({ committed, floors, stale }: ClientReadState, left: RemainingBudget): string =>
   `${readSpendings.map((name) => left[name]).join()} ${committed} ${floors.join()} ` +
   (stale === null ? "" : Object.values(stale).join());
 
@@ -102,7 +113,7 @@ const clientsKey = ({ committed, floors, stale }: Clients, left: Left): string =
 export function initialEnvironment(
   up: readonly boolean[],
   budgets: Budgets,
-  regime: Regime,
+  regime: SearchConfig,
   committed = noIndex,
 ): Environment {
   const hasClients = (budgets.reads ?? 0) > 0;
@@ -117,10 +128,10 @@ export function initialEnvironment(
 }
 
 /** The environment after a step with this demand, or the first bound that refuses it. */
-export function guard(
+export function applySharedEffect(
   environment: Environment,
-  demand: Demand,
-  regime: Regime,
+  demand: SharedEffect,
+  regime: SearchConfig,
 ): { shared: Environment; marks: number; refusedBy: null } | { shared: null; refusedBy: string } {
   const { spends } = demand;
   const { clients } = environment;
@@ -161,17 +172,17 @@ export function guard(
       ...(clients && { clients: clientsAfter(clients, demand) }),
     },
     marks:
-      (clocks.timePasses ? marks.time : 0) |
-      (spends !== null && faults.includes(spends) ? marks.fault : 0),
+      (clocks.timePasses ? edgeLabelBits.time : 0) |
+      (spends !== null && faults.includes(spends) ? edgeLabelBits.fault : 0),
     refusedBy: null,
   };
 }
 
 /** No client waits for an answer, and none will ask: no answer can be stale any more. */
-const isOver = ({ floors }: Clients, { reads }: Left): boolean =>
+const isOver = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 
-function clientsAfter(clients: Clients, { slot, read }: Demand): Clients {
+function clientsAfter(clients: ClientReadState, { slot, read }: SharedEffect): ClientReadState {
   if (read === undefined) return clients;
   const { isAsked, answer, isOver } = read;
   const floor = isAsked ? clients.committed : (clients.floors[slot] ?? noIndex);
@@ -183,7 +194,11 @@ function clientsAfter(clients: Clients, { slot, read }: Demand): Clients {
 }
 
 /** In lock step a member ticks only after those before it. */
-const isInTurn = ({ clocks }: Environment, { slot, clock }: Demand, { network }: Regime): boolean =>
+const isInTurn = (
+  { clocks }: Environment,
+  { slot, clock }: SharedEffect,
+  { network }: SearchConfig,
+): boolean =>
   network.delay !== "lockstep" ||
   clock !== "ticks" ||
   clocks.slice(0, slot).every((at) => at !== 0);
@@ -197,8 +212,8 @@ interface Clocks {
 /** The clocks after a step, or null if they would drift too far apart. */
 function clocksAfter(
   clocks: readonly number[],
-  { slot, clock }: Demand,
-  { network: { skew } }: Regime,
+  { slot, clock }: SharedEffect,
+  { network: { skew } }: SearchConfig,
 ): Clocks | null {
   if (clock === null) return { relative: clocks, timePasses: false };
   const after = clocks.with(slot, clockAfter(clocks[slot] ?? 0, clock));
@@ -210,7 +225,7 @@ function clocksAfter(
   return { relative, timePasses: clock === "ticks" && slowest > 0 };
 }
 
-function clockAfter(at: number, clock: NonNullable<Demand["clock"]>): number {
+function clockAfter(at: number, clock: NonNullable<SharedEffect["clock"]>): number {
   switch (clock) {
     case "waits":
       return at;
@@ -224,7 +239,7 @@ function clockAfter(at: number, clock: NonNullable<Demand["clock"]>): number {
 }
 
 /** The environment with what belongs to members in new slots. */
-export function renamedEnvironment(
+export function permuteEnvironment(
   environment: Environment,
   slots: readonly number[],
 ): Environment {
@@ -245,7 +260,7 @@ export function renamedEnvironment(
   };
 }
 
-export const observeEnvironment = (environment: Environment): SeenEnvironment => {
+export const observeEnvironment = (environment: Environment): EnvironmentObservation => {
   const { campaigns, stepDowns, clients, left } = environment;
   if (clients === undefined) return { campaigns, stepDowns };
   const hasRead = left.reads === 0 || clients.floors.some((floor) => floor > noIndex);
@@ -281,37 +296,37 @@ export type Action =
       readonly kind: "tick";
       readonly member: NodeId;
       readonly fires: boolean;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     }
   /** "duplicate" delivers a message and leaves a copy in the channel. */
   | {
       readonly kind: "deliver" | "duplicate";
       readonly member: NodeId;
       readonly message: Message;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     }
   | { readonly kind: "lose"; readonly member: NodeId; readonly message: Message }
-  | { readonly kind: "propose"; readonly member: NodeId; readonly draws: Draws }
+  | { readonly kind: "propose"; readonly member: NodeId; readonly draws: TimeoutDraws }
   /** A client asks this member to read; or the member has waited too long for its leader, and asks again. */
   | {
       readonly kind: "read" | "readAgain";
       readonly member: NodeId;
       /** The request's id. */
       readonly context: string;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     }
   | {
       readonly kind: "transfer";
       readonly member: NodeId;
       readonly to: NodeId;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     }
   /** An operator's change of the membership. */
   | {
       readonly kind: "change";
       readonly member: NodeId;
-      readonly change: Change;
-      readonly draws: Draws;
+      readonly change: ConfChange;
+      readonly draws: TimeoutDraws;
     }
   | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
   /** Of one link, or of all links of the member. */
@@ -326,19 +341,19 @@ export type Action =
       readonly kind: "restart";
       readonly member: NodeId;
       readonly advance: number;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     }
   /** One of the ticks that a restarted server makes up at once; no time passes. */
   | {
       readonly kind: "advance";
       readonly member: NodeId;
       readonly fires: boolean;
-      readonly draws: Draws;
+      readonly draws: TimeoutDraws;
     };
 
 /* Marks: bits on the edges of an explored cluster, from which progress is computed. */
 
-export const marks = {
+export const edgeLabelBits = {
   /** A member increased its own term to stand for election. */
   campaign: 1,
   /** A member became leader. */
@@ -354,15 +369,15 @@ export const marks = {
 /** The sender of the message that deposed a leader, in the bits above the flags; 0: no message. */
 const senderShift = 5;
 
-export const senderMark = (sender: NodeId): number => sender << senderShift;
-export const senderOf = (edgeMarks: number): number => edgeMarks >> senderShift;
+export const encodeSenderLabel = (sender: NodeId): number => sender << senderShift;
+export const decodeSenderLabel = (edgeMarks: number): number => edgeMarks >> senderShift;
 
 /* What a property may see of the environment. */
 
-export interface SeenEnvironment {
+export interface EnvironmentObservation {
   /** Since the initial state; counted up to one beyond the bound. */
   readonly campaigns: number;
   readonly stepDowns: number;
   /** Where clients read: has one, and the last answer, if it is stale. */
-  readonly reads?: { readonly hasRead: boolean; readonly stale: Clients["stale"] };
+  readonly reads?: { readonly hasRead: boolean; readonly stale: ClientReadState["stale"] };
 }

@@ -19,32 +19,32 @@
  *    Then these answers stay.
  */
 
-import { atLeast } from "../raft/election.ts";
+import { timeoutOfAtLeast } from "../raft/election.ts";
 import { noTerm } from "../raft/node.ts";
 import type { NodeState } from "../raft/node.ts";
 import type { Message } from "../raft/message.ts";
 import type { Rules } from "../raft/rules.ts";
-import { memoizedByObject } from "../memoize.ts";
-import type { Spending } from "./environment.ts";
+import { memoizeByObject } from "../memoize.ts";
+import type { BudgetKind } from "./environment.ts";
 import { nodeKey } from "./member.ts";
 import type { Member } from "./member.ts";
-import type { Steps } from "./transitions.ts";
+import type { StepCache } from "./transitions.ts";
 
 /** A tick that something comes of. */
-export interface FreeTick {
+export interface TimerExpiry {
   readonly member: Member;
   /**
    * Does a timeout expire? A leader then finds that it has heard from no quorum. Otherwise it sends
    * heartbeats.
    */
   readonly fires: boolean;
-  readonly spends: Spending;
+  readonly spends: BudgetKind;
 }
 
-export function freeTicks(
+export function listTimerExpiries(
   member: Member,
   { checkQuorum, electionTick }: Rules,
-): readonly FreeTick[] {
+): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: false }));
@@ -56,15 +56,15 @@ export function freeTicks(
 }
 
 /** Answers that may count later, though they change nothing now. */
-export type LastingAnswers = "none" | "ofReads" | "all";
+export type RetainedResponses = "none" | "ofReads" | "all";
 
 /** Members with the timers that stand for all others, and without messages that can do nothing. */
-export function withFreeTimers(
+export function createFreeTimerNormalizer(
   rules: Rules,
-  steps: Steps,
-  lasting: LastingAnswers,
+  steps: StepCache,
+  lasting: RetainedResponses,
 ): (member: Member) => Member {
-  const timeless = memoizedByObject((node: NodeState): NodeState => {
+  const timeless = memoizeByObject((node: NodeState): NodeState => {
     const timed = { ...node, ...timersOf(node, rules) };
     return nodeKey(timed) === nodeKey(node) ? node : timed;
   });
@@ -82,7 +82,7 @@ export function withFreeTimers(
       sent.length === 0 && readStates === undefined && nodeKey(timeless(after)) === nodeKey(node)
     );
   };
-  return memoizedByObject((member) => {
+  return memoizeByObject((member) => {
     if (!member.up) return member;
     const node = timeless(member.node);
     const waiting = member.reading?.waiting ?? [];
@@ -95,7 +95,7 @@ export function withFreeTimers(
 const answers: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];
 
 const timersOf = ({ role, progress }: NodeState, rules: Rules): Partial<NodeState> => ({
-  ...atLeast(rules.electionTick, rules),
+  ...timeoutOfAtLeast(rules.electionTick, rules),
   // A leader's own lease always holds.
   electionElapsed: role === "leader" ? 0 : rules.electionTick,
   heartbeatElapsed: 0,

@@ -3,38 +3,41 @@
 import { maxDelayTicks } from "./config.ts";
 import type { Message } from "../raft/message.ts";
 import type {
-  Ballot,
-  Base,
+  ReceivedVote,
+  CompactionPoint,
   Index,
   Log,
   Membership,
   NodeId,
   NodeState,
   Progress,
-  Reads,
+  ReadOnlyState,
   Role,
   EntryRun,
   Term,
 } from "../raft/node.ts";
-import { memoizedByObject } from "../memoize.ts";
+import { memoizeByObject } from "../memoize.ts";
 import { noNode } from "../raft/node.ts";
-import type { Regime } from "./config.ts";
+import type { SearchConfig } from "./config.ts";
 
 /*
  * Numbers for nodes and messages, equal exactly where their keys are. They count up from 0 as they are
- * asked for, so only users of the same `Names` can compare them.
+ * asked for, so only users of the same `StateInterners` can compare them.
  */
 
-export interface Names {
+export interface StateInterners {
   readonly node: (node: NodeState) => number;
   readonly message: (message: Message) => number;
 }
 
-export const newNames = (): Names => ({ node: numbered(nodeKey), message: numbered(messageKey) });
+export const createStateInterners = (): StateInterners => ({
+  node: numbered(nodeKey),
+  message: numbered(messageKey),
+});
 
 function numbered<Noun extends object>(keyOf: (noun: Noun) => string): (noun: Noun) => number {
   const numbers = new Map<string, number>();
-  return memoizedByObject((noun) => {
+  return memoizeByObject((noun) => {
     const key = keyOf(noun);
     const number = numbers.get(key) ?? numbers.size;
     numbers.set(key, number);
@@ -73,11 +76,11 @@ const membershipKey = ({ voters, learners }: Membership): string =>
 const runKey = ({ term, last, change }: EntryRun): string =>
   `${term}.${last}${change === undefined ? "" : `${change.kind}${change.member}`}`;
 const runsKey = (runs: readonly EntryRun[]): string => runs.map(runKey).join();
-const baseKey = ({ term, last, membership }: Base): string =>
+const baseKey = ({ term, last, membership }: CompactionPoint): string =>
   `${term}.${last}${membership === undefined ? "" : `:${membershipKey(membership)}`}`;
 const logKey = ({ base, runs }: Log): string => `${baseKey(base)}/${runsKey(runs)}`;
 
-const ballotKey = ({ from, granted }: Ballot): string => `${from}${granted ? "+" : "-"}`;
+const ballotKey = ({ from, granted }: ReceivedVote): string => `${from}${granted ? "+" : "-"}`;
 
 const progressFieldsKey = keyOf<Progress>({
   id: String,
@@ -94,7 +97,7 @@ const progressFieldsKey = keyOf<Progress>({
 const progressKey = (progress: Progress): string =>
   progressFieldsKey(progress).replaceAll(" ", ":");
 
-const readsKey = ({ pending, postponed, count }: Reads): string => {
+const readsKey = ({ pending, postponed, count }: ReadOnlyState): string => {
   const asked = pending.map(
     ({ context, from, index, acks, number }) =>
       `${context}:${from}:${index}:${acks.join(".")}:${number}`,
@@ -102,7 +105,7 @@ const readsKey = ({ pending, postponed, count }: Reads): string => {
   return `reads ${asked.join()};${postponed.map(({ context, from }) => `${context}:${from}`).join()};${count}`;
 };
 
-export const nodeKey: (node: NodeState) => string = memoizedByObject(
+export const nodeKey: (node: NodeState) => string = memoizeByObject(
   keyOf<NodeState>({
     id: String,
     term: String,
@@ -124,7 +127,7 @@ export const nodeKey: (node: NodeState) => string = memoizedByObject(
   }),
 );
 
-export const messageKey: (message: Message) => string = memoizedByObject(
+export const messageKey: (message: Message) => string = memoizeByObject(
   keyOf<Message>({
     type: String,
     from: String,
@@ -141,7 +144,7 @@ export const messageKey: (message: Message) => string = memoizedByObject(
   }),
 );
 
-export interface Envelope {
+export interface InFlightMessage {
   readonly message: Message;
   /** Ticks of the receiver since it was sent; stays 0 where the regime sets no delay. */
   readonly age: number;
@@ -169,12 +172,12 @@ export interface Member {
   readonly waitedTicks: number;
   readonly panic: string | null;
   /** What its server knows of its clients' reads; absent: there has been none. */
-  readonly reading?: Reading | undefined;
+  readonly reading?: ServerReadState | undefined;
   /** By ascending sender; then in the order sent (fifo), or by age and key (any). */
-  readonly inbox: readonly Envelope[];
+  readonly inbox: readonly InFlightMessage[];
 }
 
-export interface Reading {
+export interface ServerReadState {
   /** How many requests it has sent to its leader: each has an id of its own. */
   readonly count: number;
   /** The ids of those that would answer the read for which it waits; none: it does not wait. */
@@ -202,14 +205,17 @@ const memberTextOf = (
 
 export const memberKey: (member: Member) => string = memberTextOf(nodeKey, messageKey);
 
-/** A short text, for users of the same `Names`. */
-export const memberNameOf = ({ node, message }: Names): ((member: Member) => string) =>
+/** A short text, for users of the same `StateInterners`. */
+export const createCompactMemberKey = ({
+  node,
+  message,
+}: StateInterners): ((member: Member) => string) =>
   memberTextOf(
     (of) => String(node(of)),
     (of) => String(message(of)),
   );
 
-export const memberOf = (node: NodeState): Member => ({
+export const createMember = (node: NodeState): Member => ({
   node,
   up: true,
   cut: false,
@@ -221,41 +227,41 @@ export const memberOf = (node: NodeState): Member => ({
 });
 
 /** Does a message from one member reach another, as far as this member's links show? */
-export const carries = ({ node, cut, broken = [] }: Member, from: NodeId, to: NodeId): boolean =>
+export const isLinkUp = ({ node, cut, broken = [] }: Member, from: NodeId, to: NodeId): boolean =>
   !cut &&
   !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
 
 /** The member with one of its links broken or healed. */
-export function withLink(member: Member, link: BrokenLink, isBroken: boolean): Member {
+export function withLinkState(member: Member, link: BrokenLink, isBroken: boolean): Member {
   const { broken = [], ...others } = member;
   const rest = broken.filter(({ to }) => to !== link.to);
   const links = isBroken ? [...rest, link].sort((a, b) => a.to - b.to) : rest;
   return links.length === 0 ? others : { ...others, broken: links };
 }
 
-export const hasRoomFrom = (member: Member, from: NodeId, regime: Regime): boolean =>
+export const hasChannelCapacity = (member: Member, from: NodeId, regime: SearchConfig): boolean =>
   member.inbox.filter(({ message }) => message.from === from).length < regime.bounds.capacity;
 
 /** The member with one more message in its inbox. */
-export function withMessage(member: Member, message: Message, regime: Regime): Member {
-  return { ...member, inbox: ordered([...member.inbox, { message, age: 0 }], regime) };
+export function enqueueMessage(member: Member, message: Message, regime: SearchConfig): Member {
+  return { ...member, inbox: sortInbox([...member.inbox, { message, age: 0 }], regime) };
 }
 
-export const withoutMessage = (member: Member, position: number): Member => ({
+export const dequeueMessage = (member: Member, position: number): Member => ({
   ...member,
   inbox: member.inbox.toSpliced(position, 1),
 });
 
 /** One tick older; ages count only where the regime bounds the delay. */
-export function aged(member: Member, regime: Regime): Member {
+export function ageInbox(member: Member, regime: SearchConfig): Member {
   if (regime.network.delay === "async") return member;
   const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
   const inbox = member.inbox.map(({ message, age }) => ({ message, age: age + 1 }));
-  return { ...member, waitedTicks, inbox: ordered(inbox, regime) };
+  return { ...member, waitedTicks, inbox: sortInbox(inbox, regime) };
 }
 
 /** May it tick now, or must a message arrive or its peers connect first? */
-export function mayTick(member: Member, { network }: Regime): boolean {
+export function mayTick(member: Member, { network }: SearchConfig): boolean {
   const delay = maxDelayTicks(network);
   if (delay === null) return true;
   const isOverdue = member.owedTicks > 0 && !member.cut && member.waitedTicks >= delay;
@@ -266,9 +272,9 @@ export function mayTick(member: Member, { network }: Regime): boolean {
  * Positions in the inbox whose message may be delivered next: the first of each channel, or each distinct
  * one.
  */
-export function deliverable(
+export function findDeliverableIndexes(
   { inbox }: Member,
-  { network: { order, delay } }: Regime,
+  { network: { order, delay } }: SearchConfig,
 ): readonly number[] {
   const byGroup = order === "fifo" ? bySender : bySenderAndText;
   const positions: number[] = [];
@@ -282,15 +288,16 @@ export function deliverable(
 }
 
 /** As a channel keeps them; without order, equal contents give equal lists. */
-export const ordered = (
-  inbox: readonly Envelope[],
-  { network: { order } }: Regime,
-): readonly Envelope[] => inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
+export const sortInbox = (
+  inbox: readonly InFlightMessage[],
+  { network: { order } }: SearchConfig,
+): readonly InFlightMessage[] => inbox.toSorted(order === "fifo" ? bySender : bySenderAndText);
 
-const bySender = (a: Envelope, b: Envelope): number => a.message.from - b.message.from;
+const bySender = (a: InFlightMessage, b: InFlightMessage): number =>
+  a.message.from - b.message.from;
 
 /** Then in the order of `age:key` as a text. */
-function bySenderAndText(a: Envelope, b: Envelope): number {
+function bySenderAndText(a: InFlightMessage, b: InFlightMessage): number {
   if (a.message.from !== b.message.from) return bySender(a, b);
   if (a.age !== b.age) return compare(`${a.age}:`, `${b.age}:`);
   return a.message === b.message ? 0 : compare(messageKey(a.message), messageKey(b.message));
@@ -299,7 +306,7 @@ function bySenderAndText(a: Envelope, b: Envelope): number {
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** What a property may see of a member. */
-export interface SeenMember {
+export interface MemberObservation {
   readonly id: NodeId;
   readonly up: boolean;
   readonly role: Role;
@@ -311,7 +318,7 @@ export interface SeenMember {
   readonly panic: string | null;
 }
 
-export const observeMember = ({ node, up, panic }: Member): SeenMember => ({
+export const observeMember = ({ node, up, panic }: Member): MemberObservation => ({
   id: node.id,
   up,
   role: node.role,

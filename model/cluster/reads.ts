@@ -11,27 +11,27 @@
  * otherwise; and it waits for an answer until it knows a new leader, not for 7 seconds at most.
  */
 
-import type { ReadDemand } from "./environment.ts";
-import { noDemand } from "./effect.ts";
-import type { MemberMove } from "./effect.ts";
+import type { ReadEffect } from "./environment.ts";
+import { emptySharedEffect } from "./effect.ts";
+import type { MemberTransition } from "./effect.ts";
 import { hasLead } from "./member.ts";
-import type { Member, Reading } from "./member.ts";
-import type { MemberMoves } from "./transitions.ts";
+import type { Member, ServerReadState } from "./member.ts";
+import type { MemberTransitions } from "./transitions.ts";
 import { noNode } from "../raft/node.ts";
 import type { Index } from "../raft/node.ts";
 import type { Rules } from "../raft/rules.ts";
 
 /** A request that a server may send to its leader now, and the member that has sent it. */
-export interface Asking {
+export interface ServerReadRequest {
   readonly kind: "read" | "readAgain";
   readonly context: string;
   readonly member: Member;
 }
 
-const noReading: Reading = { count: 0, waiting: [] };
+const noReading: ServerReadState = { count: 0, waiting: [] };
 
 /** The next request of this member's server; null: it has none. One read at a time waits for its leader. */
-export function nextRequest(member: Member, { repeatedRead }: Rules): Asking | null {
+export function nextReadRequest(member: Member, { repeatedRead }: Rules): ServerReadRequest | null {
   const { node, reading = noReading } = member;
   const { count, waiting } = reading;
   const [first] = waiting;
@@ -51,16 +51,16 @@ export function nextRequest(member: Member, { repeatedRead }: Rules): Asking | n
  * The moves of a member, with what its server and its clients learn of each. `isAlwaysTold`: the
  * environment must allow each move, even if clients learn nothing.
  */
-export const withAnswers = (
-  found: MemberMoves,
+export const withReadEffects = (
+  found: MemberTransitions,
   before: Member,
   isAlwaysTold: boolean,
-): MemberMoves => ({
+): MemberTransitions => ({
   ...found,
   moves: found.moves.map((move) => answered(move, before, isAlwaysTold)),
 });
 
-function answered(move: MemberMove, before: Member, isAlwaysTold: boolean): MemberMove {
+function answered(move: MemberTransition, before: Member, isAlwaysTold: boolean): MemberTransition {
   const { part, kind, readStates = [] } = move;
   const { reading = noReading, node } = part;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
@@ -76,12 +76,12 @@ function answered(move: MemberMove, before: Member, isAlwaysTold: boolean): Memb
   return {
     ...move,
     part: next,
-    demand: { ...(move.demand ?? noDemand(before.node.id - 1)), read },
+    demand: { ...(move.demand ?? emptySharedEffect(before.node.id - 1)), read },
   };
 }
 
 /** Does the environment have to know of this? */
-function changesClients({ committed, isAsked, isOver }: ReadDemand, before: Member): boolean {
+function changesClients({ committed, isAsked, isOver }: ReadEffect, before: Member): boolean {
   const { node, reading = noReading } = before;
   const wasWaiting = reading.waiting.length > 0;
   return committed > node.commit || isAsked || (wasWaiting && isOver);

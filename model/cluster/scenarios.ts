@@ -2,10 +2,10 @@
 
 import { initialEnvironment } from "./environment.ts";
 import type { Environment } from "./environment.ts";
-import { freshNode } from "../raft/restart.ts";
-import { index, noIndex, noNode, noTerm, nodeId, term } from "../raft/node.ts";
+import { createNode } from "../raft/restart.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/node.ts";
 import type {
-  Change,
+  ConfChange,
   Index,
   Log,
   Membership,
@@ -14,19 +14,19 @@ import type {
   Progress,
   Term,
 } from "../raft/node.ts";
-import { memberOf, withLink } from "./member.ts";
+import { createMember, withLinkState } from "./member.ts";
 import type { BrokenLink, Member } from "./member.ts";
 import { noFaults } from "./config.ts";
-import type { Budgets, OperatorStep, Regime } from "./config.ts";
-import type { OwnRules, Rules, Settings } from "../raft/rules.ts";
-import { crashed } from "./effect.ts";
+import type { Budgets, ReplacementStep, SearchConfig } from "./config.ts";
+import type { MemberRuleOverrides, Rules, ClusterSettings } from "../raft/rules.ts";
+import { crashMember } from "./effect.ts";
 import * as peers from "../raft/progress.ts";
-import type { Disk } from "../raft/restart.ts";
+import type { PersistentState } from "../raft/restart.ts";
 import { lastIndex } from "../raft/log.ts";
-import { compacted, membershipOf } from "../raft/membership.ts";
+import { compactLog, membershipOf } from "../raft/membership.ts";
 
 /** A member's small number, its name, and its id as etcd prints it. */
-export interface Identity {
+export interface MemberIdentity {
   readonly node: NodeId;
   readonly name: string;
   /** hex, not padded */
@@ -39,7 +39,7 @@ export interface Link extends BrokenLink {
 }
 
 /** What may break besides all links of a member. Each field is absent where nothing does. */
-export interface Breakages {
+export interface FaultConfig {
   /** Links that are broken from the start, and stay so unless they are `loose`. */
   readonly broken?: readonly Link[];
   /** Links that the environment breaks and heals one by one, within the budgets. */
@@ -50,7 +50,7 @@ export interface Breakages {
   readonly unlimitedFaults?: true;
 }
 
-export interface Scenario extends Breakages {
+export interface Scenario extends FaultConfig {
   readonly name: ScenarioName;
   readonly description: string;
   /** 3 or 5; from 2 to 7 where a new member replaces another. */
@@ -65,13 +65,13 @@ export interface Scenario extends Breakages {
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
   /** Rules and settings in which single members differ, by number. */
-  readonly memberOverrides?: Readonly<Record<number, OwnRules>>;
+  readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** Absent: the membership never changes. */
-  readonly steps?: readonly OperatorStep[];
+  readonly steps?: readonly ReplacementStep[];
   /** The name of a user's own scenario, which changes the one called `name`. */
   readonly own?: string;
   /** Every member of a user's own scenario, if it does not start like the one called `name`. */
-  readonly cluster?: readonly StartingMember[];
+  readonly cluster?: readonly InitialMemberSpec[];
   /**
    * The voters at the start of the logs, by number; the other members are learners. Absent: all vote, and
    * that never changes.
@@ -80,7 +80,7 @@ export interface Scenario extends Breakages {
 }
 
 /** The name of a scenario: a user's own, or the built-in one. */
-export const titleOf = ({ own, name }: Scenario): string => own ?? name;
+export const scenarioTitle = ({ own, name }: Scenario): string => own ?? name;
 
 export const scenarioNames = [
   "rejoin",
@@ -188,61 +188,71 @@ export const scenarios: readonly Scenario[] = [
   },
 ];
 
-const incidentMembers: readonly Identity[] = [
-  { node: nodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
-  { node: nodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
-  { node: nodeId(3), name: "sn-2", id: "60d080439b99d9ca" },
-  { node: nodeId(4), name: "mn-3", id: "a4d61e0b7f3c2915" },
-  { node: nodeId(5), name: "sn-4", id: "c93f52d81a6e074b" },
-  { node: nodeId(6), name: "mn-5", id: "2d8b70c6f4a19e53" },
-  { node: nodeId(7), name: "sn-6", id: "f1a5c83e7290b6d4" },
+const incidentMembers: readonly MemberIdentity[] = [
+  { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
+  { node: asNodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
+  { node: asNodeId(3), name: "sn-2", id: "60d080439b99d9ca" },
+  { node: asNodeId(4), name: "mn-3", id: "a4d61e0b7f3c2915" },
+  { node: asNodeId(5), name: "sn-4", id: "c93f52d81a6e074b" },
+  { node: asNodeId(6), name: "mn-5", id: "2d8b70c6f4a19e53" },
+  { node: asNodeId(7), name: "sn-6", id: "f1a5c83e7290b6d4" },
 ];
 
 /** Those of the incident first. */
-export const identities = (members: number): readonly Identity[] =>
+export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
 
 /** Returns the members of a scenario. One derived from logs has the real names and ids. */
-export const scenarioIdentities = ({ members, cluster }: Scenario): readonly Identity[] =>
-  identities(members).map((standard, i) => {
+export const scenarioIdentities = ({ members, cluster }: Scenario): readonly MemberIdentity[] =>
+  defaultMemberIdentities(members).map((standard, i) => {
     const given = cluster?.[i];
     return given?.id === undefined
       ? standard
       : { node: standard.node, name: given.name, id: given.id };
   });
 
-export const settingsOf = (scenario: Scenario): Settings => ({
-  members: identities(scenario.members).map(({ node }) => node),
+export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
+  members: defaultMemberIdentities(scenario.members).map(({ node }) => node),
   electionTick: scenario.electionTick,
   heartbeatTick: 1,
   maxInflight: 256,
   oneEntryPerAppend: scenario.oneEntryPerAppend,
 });
 
-export interface Start {
+export interface InitialClusterState {
   readonly parts: readonly Member[];
   readonly shared: Environment;
 }
 
 /** The rules of each member, by slot. */
-export const rulesBySlot = (rules: Rules, { memberOverrides = {} }: Scenario): readonly Rules[] =>
+export const resolveMemberRules = (
+  rules: Rules,
+  { memberOverrides = {} }: Scenario,
+): readonly Rules[] =>
   rules.members.map((id) =>
     memberOverrides[id] === undefined ? rules : { ...rules, ...memberOverrides[id] },
   );
 
-export function initialState(rules: Rules, scenario: Scenario, regime: Regime): Start {
-  const bySlot = rulesBySlot(rules, scenario);
+export function createInitialState(
+  rules: Rules,
+  scenario: Scenario,
+  regime: SearchConfig,
+): InitialClusterState {
+  const bySlot = resolveMemberRules(rules, scenario);
   const parts = initialMembers(bySlot, rules, scenario).map((member) => {
     const own = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
-    return own.reduce((reached, { to, oneWay }) => withLink(reached, { to, oneWay }, true), member);
+    return own.reduce(
+      (reached, { to, oneWay }) => withLinkState(reached, { to, oneWay }, true),
+      member,
+    );
   });
   const up = parts.map((member) => member.up);
-  const committed = index(Math.max(...parts.map(({ node }) => node.commit)));
+  const committed = asIndex(Math.max(...parts.map(({ node }) => node.commit)));
   return { parts, shared: initialEnvironment(up, scenario.budgets, regime, committed) };
 }
 
 /** A member at the start, as plain data; its position in the list is its number. */
-type Given = Omit<StartingMember, "name">;
+type Given = Omit<InitialMemberSpec, "name">;
 
 function initialMembers(
   bySlot: readonly Rules[],
@@ -270,8 +280,8 @@ const staleIndex = 2602517;
 const freshIndex = 2603551;
 
 /** Where a leader is there from the start, it is the third member, as in the incident. */
-const leaderId = nodeId(3);
-const rejoinerId = nodeId(2);
+const leaderId = asNodeId(3);
+const rejoinerId = asNodeId(2);
 
 function memberOfScenario(id: NodeId, { name, term: at }: Scenario, rules: Rules): Given {
   const healthy = { ...following(leaderId, at, freshIndex, id), compacted: staleIndex };
@@ -335,7 +345,7 @@ const neverRun: Given = {
  * Raft Figure 8 (c), with S1 as the first member and S5 as the last. Terms of entries: 1, 2, 4 at the
  * leader of term 4; 1, 3 at the rival; 1 at the others.
  */
-function memberOfFigure8(id: NodeId, { members }: Settings): Given {
+function memberOfFigure8(id: NodeId, { members }: ClusterSettings): Given {
   const [first = noNode] = members;
   const other: Given = {
     ...neverRun,
@@ -358,20 +368,25 @@ const justElected = (member: Member): Member => {
   const unheard = (peer: Progress): Progress =>
     peer.id === id
       ? peer
-      : { ...replicating(peer.id, noIndex, true), next: index(2), state: "probe" };
+      : { ...createReplicatingProgress(peer.id, noIndex, true), next: asIndex(2), state: "probe" };
   return { ...member, node: { ...member.node, progress: progress.map(unheard) } };
 };
 
 /** The last member is new; the leader is before it, and before the leader the one to be replaced. */
-function replacedIn({ members }: Settings): Readonly<Record<"old" | "leader" | "fresh", NodeId>> {
+function replacedIn({
+  members,
+}: ClusterSettings): Readonly<Record<"old" | "leader" | "fresh", NodeId>> {
   const [fresh = noNode, leader = noNode, old = leader] = members.toReversed();
   return { old, leader, fresh };
 }
 
 /** The membership changes of an operator's steps. */
-export function changesOf({ steps = [] }: Scenario, settings: Settings): readonly Change[] {
+export function planMembershipChanges(
+  { steps = [] }: Scenario,
+  settings: ClusterSettings,
+): readonly ConfChange[] {
   const { old, fresh } = replacedIn(settings);
-  const changes: { readonly [Step in OperatorStep]: Change } = {
+  const changes: { readonly [Step in ReplacementStep]: ConfChange } = {
     add: { kind: "addVoter", member: fresh },
     learner: { kind: "addLearner", member: fresh },
     promote: { kind: "addVoter", member: fresh },
@@ -383,7 +398,7 @@ export function changesOf({ steps = [] }: Scenario, settings: Settings): readonl
 /* Members as a scenario starts them. */
 
 /** A member of a user's own scenario, as plain data, in the order of their numbers. */
-export interface StartingMember {
+export interface InitialMemberSpec {
   readonly name: string;
   /** "isolated": up, but no message reaches or leaves it; "restarted": it has just restarted. */
   readonly condition: "up" | "down" | "isolated" | "restarted";
@@ -397,7 +412,7 @@ export interface StartingMember {
   readonly log: readonly {
     readonly term: number;
     readonly last: number;
-    readonly change?: Change;
+    readonly change?: ConfChange;
   }[];
   /** The log is compacted up to this index. */
   readonly compacted?: number;
@@ -417,22 +432,25 @@ function startingMembers(
     const own = given[slot] ?? neverRun;
     const { base, runs } = logOf(own);
     const log = { base: membership === undefined ? base : { ...base, membership }, runs };
-    const disk: Disk = {
-      term: term(own.term),
-      vote: nodeId(own.vote),
-      commit: index(own.commit),
-      log: own.compacted === undefined ? log : compacted(log, index(own.compacted)),
+    const disk: PersistentState = {
+      term: asTerm(own.term),
+      vote: asNodeId(own.vote),
+      commit: asIndex(own.commit),
+      log: own.compacted === undefined ? log : compactLog(log, asIndex(own.compacted)),
     };
-    const id = nodeId(slot + 1);
+    const id = asNodeId(slot + 1);
     if (own.condition === "restarted") return justRestarted(id, disk, rules);
     const progress = (peer: NodeId): Progress => progressOf(own, given, peer, id, rules);
     const node =
       own.role === "leader"
-        ? leading(id, disk.term, disk.log, disk.commit, progress, rules)
-        : { ...freshNode(id, disk, rules, "open"), lead: nodeId(own.lead) };
+        ? createLeaderNode(id, disk.term, disk.log, disk.commit, progress, rules)
+        : { ...createNode(id, disk, rules, "open"), lead: asNodeId(own.lead) };
     const { electionElapsed = 0 } = own;
-    const member = { ...memberOf({ ...node, electionElapsed }), cut: own.condition === "isolated" };
-    return own.condition === "down" ? crashed(member) : member;
+    const member = {
+      ...createMember({ ...node, electionElapsed }),
+      cut: own.condition === "isolated",
+    };
+    return own.condition === "down" ? crashMember(member) : member;
   });
 }
 
@@ -440,7 +458,7 @@ const emptyBase = { term: noTerm, last: noIndex };
 
 const logOf = ({ log }: Given): Log => ({
   base: emptyBase,
-  runs: log.map((run) => ({ ...run, term: term(run.term), last: index(run.last) })),
+  runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asIndex(run.last) })),
 });
 
 function progressOf(
@@ -457,7 +475,7 @@ function progressOf(
   const match = agreedUpTo(own, log);
   const isCurrent = match === lastIndex(own) && match === lastIndex(log);
   return isCurrent && other.condition === "up"
-    ? replicating(peer, match, true)
+    ? createReplicatingProgress(peer, match, true)
     : probing(peer, match);
 }
 
@@ -467,25 +485,25 @@ function agreedUpTo(one: Log, other: Log): Index {
   for (const [at, run] of one.runs.entries()) {
     const same = other.runs[at];
     if (same === undefined || same.term !== run.term) break;
-    agreed = index(Math.min(run.last, same.last));
+    agreed = asIndex(Math.min(run.last, same.last));
     if (run.last !== same.last) break;
   }
   return agreed;
 }
 
 /** A member just restarted from its disk, with the ticks that its server adds. */
-function justRestarted(id: NodeId, disk: Disk, rules: Rules): Member {
+function justRestarted(id: NodeId, disk: PersistentState, rules: Rules): Member {
   const { restartTicks, electionTick } = rules;
   const isAtOnce = restartTicks === "electionTickLess1AtOnce";
   const isLate = restartTicks === "electionTickLess2OncePeersConnect";
   const node = {
-    ...freshNode(id, disk, rules, "open"),
+    ...createNode(id, disk, rules, "open"),
     electionElapsed: isAtOnce ? electionTick - 1 : 0,
   };
-  return { ...memberOf(node), owedTicks: isLate ? electionTick - 2 : 0 };
+  return { ...createMember(node), owedTicks: isLate ? electionTick - 2 : 0 };
 }
 
-export function follower(
+export function createFollowerNode(
   id: NodeId,
   at: Term,
   lead: NodeId,
@@ -493,11 +511,11 @@ export function follower(
   commit: Index,
   rules: Rules,
 ): NodeState {
-  return { ...freshNode(id, { term: at, vote: lead, commit, log }, rules, "open"), lead };
+  return { ...createNode(id, { term: at, vote: lead, commit, log }, rules, "open"), lead };
 }
 
 /** A leader whose progress is given, for those that its log makes members. */
-export function leading(
+export function createLeaderNode(
   id: NodeId,
   at: Term,
   log: Log,
@@ -505,24 +523,27 @@ export function leading(
   progress: (peer: NodeId) => Progress,
   rules: Rules,
 ): NodeState {
-  const node = freshNode(id, { term: at, vote: id, commit, log }, rules, "open");
+  const node = createNode(id, { term: at, vote: id, commit, log }, rules, "open");
   const { voters, learners } = membershipOf(node, rules);
   const known = rules.members.filter((peer) => voters.includes(peer) || learners.includes(peer));
   return { ...node, role: "leader", lead: id, progress: known.map(progress) };
 }
 
-export const replicating = (peer: NodeId, match: Index, recentActive: boolean): Progress =>
-  peers.replicating({ ...peers.freshProgress(peer, match, match), recentActive });
+export const createReplicatingProgress = (
+  peer: NodeId,
+  match: Index,
+  recentActive: boolean,
+): Progress => peers.becomeReplicate({ ...peers.createProgress(peer, match, match), recentActive });
 
 /** A member that could not be reached: an append was sent, and no answer came. */
 const probing = (peer: NodeId, match: Index): Progress => ({
-  ...replicating(peer, match, false),
+  ...createReplicatingProgress(peer, match, false),
   state: "probe",
   paused: true,
 });
 
 /** 3.1 leaves a leader's own progress in the state "probe"; no rule reads that. */
 const ownProgress = (id: NodeId, match: Index, rules: Rules): Progress => ({
-  ...replicating(id, match, false),
+  ...createReplicatingProgress(id, match, false),
   state: rules.newLeader === "3.1" ? "probe" : "replicate",
 });

@@ -1,52 +1,60 @@
 /** The shape of a cluster as a system to explore. */
 
-import type { guard, Demand, Environment, SeenEnvironment } from "./environment.ts";
-import type { Member, SeenMember, carries } from "./member.ts";
-import type { hasHeard } from "../raft/election.ts";
+import type {
+  applySharedEffect,
+  SharedEffect,
+  Environment,
+  EnvironmentObservation,
+} from "./environment.ts";
+import type { Member, MemberObservation, isLinkUp } from "./member.ts";
+import type { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import type { MemberMoves, Steps } from "./transitions.ts";
-import type { Regime } from "./config.ts";
-import type { Identity } from "./scenarios.ts";
+import type { MemberTransitions, StepCache } from "./transitions.ts";
+import type { SearchConfig } from "./config.ts";
+import type { MemberIdentity } from "./scenarios.ts";
 import type { Rules } from "../raft/rules.ts";
 
 /** A cluster under rules, in a scenario and a regime, in the shape of the explorer's `System`. */
 export interface Cluster {
   readonly name: string;
   readonly slots: number;
-  readonly members: readonly Identity[];
+  readonly members: readonly MemberIdentity[];
   readonly initial: readonly [{ readonly parts: readonly Member[]; readonly shared: Environment }];
   readonly partKey: (member: Member) => string;
   readonly partName: (member: Member) => string;
   readonly sharedKey: (environment: Environment) => string;
   readonly messageKey: (message: Message) => string;
-  readonly demandKey: (demand: Demand) => string;
-  readonly moves: (slot: number, member: Member) => MemberMoves;
-  readonly guard: (environment: Environment, demand: Demand) => ReturnType<typeof guard>;
+  readonly demandKey: (demand: SharedEffect) => string;
+  readonly moves: (slot: number, member: Member) => MemberTransitions;
+  readonly guard: (
+    environment: Environment,
+    demand: SharedEffect,
+  ) => ReturnType<typeof applySharedEffect>;
   readonly view: (environment: Environment) => number;
-  readonly receive: (slot: number, member: Member, message: Message) => Received;
+  readonly receive: (slot: number, member: Member, message: Message) => MemberReceiveResult;
   /** null where the regime asks for no such reduction, or a planted bug rules it out. */
-  readonly canonical: MemberCanonical | null;
-  readonly observe: (slot: number, member: Member) => SeenMember;
-  readonly observeShared: (environment: Environment) => SeenEnvironment;
+  readonly canonical: ClusterCanonicalizer | null;
+  readonly observe: (slot: number, member: Member) => MemberObservation;
+  readonly observeShared: (environment: Environment) => EnvironmentObservation;
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
-  readonly steps: Steps;
+  readonly steps: StepCache;
   /** Does a message from one member reach another, as far as this member's links show? */
-  readonly carries: typeof carries;
-  readonly hasHeard: typeof hasHeard;
+  readonly carries: typeof isLinkUp;
+  readonly hasHeard: typeof hasHeardLeaderOrCandidate;
   readonly rules: Rules;
   /** Those of each member, which may have some of its own. */
   readonly bySlot: readonly Rules[];
   /** As in the regime, or "none" where that reduction is not sound. */
-  readonly abstraction: NonNullable<Regime["reductions"]["abstraction"]>;
+  readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /** This cluster without `atRest`, for traces; absent: `atRest` changes nothing. */
   readonly unreduced?: Cluster;
   /** Applied to each member that a step changes (idle-members.ts). */
   readonly atRest: (slot: number, member: Member) => Member;
 }
 
-export interface Received {
-  readonly outcomes: readonly { readonly part: Member; readonly demand: Demand | null }[];
+export interface MemberReceiveResult {
+  readonly outcomes: readonly { readonly part: Member; readonly demand: SharedEffect | null }[];
   readonly refusedBy: string | null;
 }
 
@@ -62,7 +70,7 @@ export interface MemberRelabelling {
   readonly applyShared?: (environment: Environment) => Environment;
 }
 
-export interface MemberCanonical {
+export interface ClusterCanonicalizer {
   readonly signature: (slot: number, member: Member) => string;
   readonly relabelling: (signatures: readonly string[]) => MemberRelabelling | null;
   /** Every renaming under which states count as one, without the identity. */

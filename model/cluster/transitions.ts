@@ -1,65 +1,76 @@
 /** Which moves a member can make, by its own state alone, and what each one does. */
 
-import { marks } from "./environment.ts";
-import type { Action, Demand, Spending } from "./environment.ts";
+import { edgeLabelBits } from "./environment.ts";
+import type { Action, SharedEffect, BudgetKind } from "./environment.ts";
 import {
-  effectOf,
-  crashed,
-  noDemand,
+  createMemberTransition,
+  crashMember,
+  emptySharedEffect,
   noSideEffects,
-  resultOf,
-  spending,
-  environmentMove,
+  summarizeStep,
+  spendBudgetEffect,
+  createEnvironmentTransition,
 } from "./effect.ts";
-import type { SideEffects, MemberMove, Result } from "./effect.ts";
-import { freeTicks } from "./free-timers.ts";
-import { aged, deliverable, hasLead, mayTick, withLink, withoutMessage } from "./member.ts";
-import type { Member, Names } from "./member.ts";
-import type { Draws, Input, Step } from "../raft/inputs.ts";
+import type { SideEffects, MemberTransition, StepSummary } from "./effect.ts";
+import { listTimerExpiries } from "./free-timers.ts";
+import {
+  ageInbox,
+  findDeliverableIndexes,
+  hasLead,
+  mayTick,
+  withLinkState,
+  dequeueMessage,
+} from "./member.ts";
+import type { Member, StateInterners } from "./member.ts";
+import type { TimeoutDraws, Input, Step } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { nextRequest } from "./reads.ts";
-import type { Regime } from "./config.ts";
+import { nextReadRequest } from "./reads.ts";
+import type { SearchConfig } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
-import type { Breakages } from "./scenarios.ts";
-import { hasHeard, longestTimeout } from "../raft/election.ts";
+import type { FaultConfig } from "./scenarios.ts";
+import { hasHeardLeaderOrCandidate, maxElectionTimeout } from "../raft/election.ts";
 import { lastIndex } from "../raft/log.ts";
-import { mayChange } from "../raft/leader.ts";
+import { canProposeConfChange } from "../raft/leader.ts";
 import { membershipOf } from "../raft/membership.ts";
 import { noIndex } from "../raft/node.ts";
-import type { Change, NodeState } from "../raft/node.ts";
+import type { ConfChange, NodeState } from "../raft/node.ts";
 import { step } from "../raft/step.ts";
 
-export interface Context {
+export interface TransitionContext {
   readonly bySlot: readonly Rules[];
-  readonly regime: Regime;
-  readonly steps: Steps;
-  readonly ampleOf: AmpleOf;
+  readonly regime: SearchConfig;
+  readonly steps: StepCache;
+  readonly ampleOf: AmpleSelector;
   /** May the environment crash, cut or restart this slot? */
   readonly isTarget: (slot: number) => boolean;
   /** Was there a budget for this from the start? If not, the move is not offered, and counts as no hit. */
-  readonly isPossible: (spending: Spending) => boolean;
-  readonly breakages: Breakages;
+  readonly isPossible: (spending: BudgetKind) => boolean;
+  readonly breakages: FaultConfig;
   /** The membership changes that an operator makes, in this order. */
-  readonly changes: readonly Change[];
+  readonly changes: readonly ConfChange[];
 }
 
 /** Which of these moves may come before all others (reductions/ample.ts); null: none. */
-export type AmpleOf = (
+export type AmpleSelector = (
   slot: number,
   member: Member,
-  moves: readonly MemberMove[],
-  context: Context,
+  moves: readonly MemberTransition[],
+  context: TransitionContext,
 ) => number | null;
 
-export interface MemberMoves {
-  readonly moves: readonly MemberMove[];
+export interface MemberTransitions {
+  readonly moves: readonly MemberTransition[];
   /** The one move that may come before all others (see partial-order.ts), or null. */
   readonly ample: number | null;
   readonly refused: readonly string[];
 }
 
 /** Every move that can begin at this slot, in an order that depends on the member alone. */
-export function movesOf(slot: number, member: Member, context: Context): MemberMoves {
+export function listMemberTransitions(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): MemberTransitions {
   if (!member.up) return { moves: restarts(slot, member, context), ample: null, refused: [] };
   if (member.advancing) {
     const moves = advances(slot, member, context);
@@ -85,19 +96,25 @@ export function movesOf(slot: number, member: Member, context: Context): MemberM
 function movesOfStep(
   slot: number,
   member: Member,
-  input: OpenInput,
+  input: InputWithoutDraws,
   effects: SideEffects,
-  { steps }: Context,
+  { steps }: TransitionContext,
   action: Undrawn<Action>,
-): readonly MemberMove[] {
+): readonly MemberTransition[] {
   return steps
     .outcomes(member.node, input)
-    .map((one) => effectOf({ ...action, draws: one.draws } as Action, slot, member, one, effects));
+    .map((one) =>
+      createMemberTransition({ ...action, draws: one.draws } as Action, slot, member, one, effects),
+    );
 }
 
-function ticks(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function ticks(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   if (context.regime.network.timers === "free") return ticksAtAnyTime(slot, member, context);
-  const older = aged(member, context.regime);
+  const older = ageInbox(member, context.regime);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
   const ticked = expiries(member, context).flatMap((fires) =>
     movesOfStep(slot, older, { kind: "tick", fires }, effects, context, {
@@ -110,8 +127,12 @@ function ticks(slot: number, member: Member, context: Context): readonly MemberM
   return isCounted ? ticked.map(spendingSolo) : ticked;
 }
 
-function ticksAtAnyTime(slot: number, member: Member, context: Context): readonly MemberMove[] {
-  const all = freeTicks(member, rulesAt(context.bySlot, slot));
+function ticksAtAnyTime(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
+  const all = listTimerExpiries(member, rulesForMember(context.bySlot, slot));
   return all
     .filter(({ spends }) => context.isPossible(spends))
     .flatMap(({ member: ready, fires, spends }) =>
@@ -124,14 +145,18 @@ function ticksAtAnyTime(slot: number, member: Member, context: Context): readonl
 }
 
 /** A campaign of a member that is cut off spends budget; a pre-vote does not. */
-function spendingSolo(move: MemberMove): MemberMove {
+function spendingSolo(move: MemberTransition): MemberTransition {
   const { demand } = move;
   if (demand === null || demand.campaigns === 0) return move;
   return { ...move, demand: { ...demand, spends: "soloCampaigns" } };
 }
 
 /** The ticks that a restarted server makes up at once, before anything else happens to it. */
-function advances(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function advances(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const owedTicks = member.owedTicks - 1;
   const next = { ...member, owedTicks, advancing: owedTicks > 0 };
   return expiries(member, context).flatMap((fires) =>
@@ -144,18 +169,25 @@ function advances(slot: number, member: Member, context: Context): readonly Memb
 }
 
 /** Both values of `fires` where an open timeout may expire or not; otherwise the rules decide. */
-function expiries({ node }: Member, { bySlot }: Context): readonly boolean[] {
-  const longest = longestTimeout(rulesAt(bySlot, node.id - 1), hasHeard(node));
+function expiries({ node }: Member, { bySlot }: TransitionContext): readonly boolean[] {
+  const longest = maxElectionTimeout(
+    rulesForMember(bySlot, node.id - 1),
+    hasHeardLeaderOrCandidate(node),
+  );
   const reached = node.role !== "leader" && node.electionElapsed + 1 >= node.timeout;
   const mayWait = node.timeout < longest;
   return reached && node.timeoutOpen && mayWait ? [false, true] : [false];
 }
 
-function deliveries(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function deliveries(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const isTwice = context.isPossible("dups");
   const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
-    deliverable(member, context.regime).flatMap((position) =>
+    findDeliverableIndexes(member, context.regime).flatMap((position) =>
       delivery(slot, member, position, kind, context),
     ),
   );
@@ -166,11 +198,11 @@ function delivery(
   member: Member,
   position: number,
   kind: "deliver" | "duplicate",
-  context: Context,
-): readonly MemberMove[] {
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const message = messageAt(member, position);
   const isKept = kind === "duplicate";
-  const rest = isKept ? member : withoutMessage(member, position);
+  const rest = isKept ? member : dequeueMessage(member, position);
   const effects = {
     clock: null,
     spends: isKept ? ("dups" as const) : null,
@@ -181,25 +213,33 @@ function delivery(
   return movesOfStep(slot, rest, { kind: "deliver", message }, effects, context, action);
 }
 
-function losses(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function losses(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   if (!context.isPossible("losses")) return [];
-  const demand = spending(slot, "losses", 1);
-  return deliverable(member, context.regime).map((position) => {
+  const demand = spendBudgetEffect(slot, "losses", 1);
+  return findDeliverableIndexes(member, context.regime).map((position) => {
     const message = messageAt(member, position);
     const action = { kind: "lose", member: member.node.id, message } as const;
-    return environmentMove(action, withoutMessage(member, position), demand);
+    return createEnvironmentTransition(action, dequeueMessage(member, position), demand);
   });
 }
 
 /** Proposals at a member that knows a leader, and transfers at a leader. */
-function requests(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function requests(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const { node } = member;
   const mayPropose = context.isPossible("proposals") && hasLead(node);
   const mayTransfer = context.isPossible("transfers") && node.role === "leader";
-  const targets = rulesAt(context.bySlot, slot).members.filter(
+  const targets = rulesForMember(context.bySlot, slot).members.filter(
     (to) => mayTransfer && to !== node.id,
   );
-  const request = (input: OpenInput, spends: Spending, action: Undrawn<Action>) =>
+  const request = (input: InputWithoutDraws, spends: BudgetKind, action: Undrawn<Action>) =>
     movesOfStep(slot, member, input, { ...noSideEffects, spends }, context, action);
   const proposed = mayPropose
     ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
@@ -217,14 +257,18 @@ function requests(slot: number, member: Member, context: Context): readonly Memb
           change,
         });
   // Like a fault it comes from outside: a cluster that would bear none can still be stable.
-  const disturbing = changed.map((move) => ({ ...move, marks: move.marks | marks.fault }));
+  const disturbing = changed.map((move) => ({ ...move, marks: move.marks | edgeLabelBits.fault }));
   return [...proposed, ...transferred, ...disturbing, ...readRequests(slot, member, context)];
 }
 
 /** Reads of clients, and a server that asks its leader again. */
-function readRequests(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function readRequests(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   if (!context.isPossible("reads")) return [];
-  const asking = nextRequest(member, rulesAt(context.bySlot, slot));
+  const asking = nextReadRequest(member, rulesForMember(context.bySlot, slot));
   const spends = asking?.kind === "readAgain" ? "readRetries" : "reads";
   if (asking === null || !context.isPossible(spends)) return [];
   const { kind, context: id, member: after } = asking;
@@ -243,13 +287,13 @@ const afterMessages = { ...noSideEffects, clock: "waits" } as const;
  * The first of the operator's changes that this leader has not applied, if it would accept one now. As in
  * etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
  */
-function nextChange(node: NodeState, { changes, bySlot }: Context): Change | null {
+function nextChange(node: NodeState, { changes, bySlot }: TransitionContext): ConfChange | null {
   const { role, progress, log } = node;
   if (changes.length === 0 || role !== "leader") return null;
-  const rules = rulesAt(bySlot, node.id - 1);
-  if (!mayChange(node, rules)) return null;
+  const rules = rulesForMember(bySlot, node.id - 1);
+  if (!canProposeConfChange(node, rules)) return null;
   const { voters, learners } = membershipOf(node, rules);
-  const isDone = ({ kind, member }: Change): boolean =>
+  const isDone = ({ kind, member }: ConfChange): boolean =>
     kind === "remove"
       ? ![...voters, ...learners].includes(member)
       : voters.includes(member) || (kind === "addLearner" && learners.includes(member));
@@ -262,47 +306,56 @@ function nextChange(node: NodeState, { changes, bySlot }: Context): Change | nul
   return isReady || next.kind === "remove" ? next : null;
 }
 
-function faults(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function faults(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const fault = (
     kind: "crash" | "isolate" | "heal" | "peersConnect",
     part: Member,
-    demand: Demand | null,
-  ): MemberMove => environmentMove({ kind, member: member.node.id }, part, demand);
+    demand: SharedEffect | null,
+  ): MemberTransition =>
+    createEnvironmentTransition({ kind, member: member.node.id }, part, demand);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
-  const isAllowed = (spends: Spending): boolean =>
+  const isAllowed = (spends: BudgetKind): boolean =>
     context.isTarget(slot) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
-  const breaking = (spends: "partitions" | "heals", taken: number): Demand => ({
-    ...spending(slot, spends, taken),
+  const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
+    ...spendBudgetEffect(slot, spends, taken),
     spends: unlimitedFaults === true ? null : spends,
   });
   const mayConnect = member.owedTicks > 0 && !member.cut;
   const mayCut = mayBreak && !member.cut && isAllowed("partitions");
   const mayHeal = mayBreak && member.cut && isAllowed("heals");
   const waiting = member.inbox.length;
-  const stops: Demand = { ...spending(slot, "crashes", waiting), clock: "stops" };
+  const stops: SharedEffect = { ...spendBudgetEffect(slot, "crashes", waiting), clock: "stops" };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
   const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
-  const missing: Demand = { ...breaking("partitions", 0), clock: "ticks" };
+  const missing: SharedEffect = { ...breaking("partitions", 0), clock: "ticks" };
   return [
     ...(mayConnect
       ? [fault("peersConnect", { ...member, advancing: true, waitedTicks: 0 }, null)]
       : []),
-    ...(isAllowed("crashes") ? [fault("crash", crashed(member), stops)] : []),
+    ...(isAllowed("crashes") ? [fault("crash", crashMember(member), stops)] : []),
     ...(mayCut && pauseTicks === undefined
       ? [fault("isolate", cutOff, breaking("partitions", waiting))]
       : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
-      ? [environmentMove({ kind: "stall", member: member.node.id }, stalled, missing)]
+      ? [createEnvironmentTransition({ kind: "stall", member: member.node.id }, stalled, missing)]
       : []),
     ...linkFaults(slot, member, context),
   ];
 }
 
 /** Loose links of this member break or heal. Messages already in flight on them still arrive. */
-function linkFaults(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function linkFaults(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   const { flappingLinks = [], unlimitedFaults } = context.breakages;
   const own = flappingLinks.filter(({ from }) => from === member.node.id);
   return own.flatMap(({ to, oneWay }) => {
@@ -312,13 +365,13 @@ function linkFaults(slot: number, member: Member, context: Context): readonly Me
       ? (["heal", "heals"] as const)
       : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
-    const demand: Demand = {
-      ...noDemand(slot),
+    const demand: SharedEffect = {
+      ...emptySharedEffect(slot),
       clock: "waits",
       spends: unlimitedFaults === true ? null : spends,
     };
     const action = { kind, member: member.node.id, link } as const;
-    return [environmentMove(action, withLink(member, link, !isBroken), demand)];
+    return [createEnvironmentTransition(action, withLinkState(member, link, !isBroken), demand)];
   });
 }
 
@@ -326,21 +379,29 @@ function linkFaults(slot: number, member: Member, context: Context): readonly Me
  * A stalled member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
  * the messages that came meanwhile.
  */
-function stalledMoves(slot: number, member: Member, ticks: number): MemberMoves {
+function stalledMoves(slot: number, member: Member, ticks: number): MemberTransitions {
   const resumed = { ...member, stalled: undefined };
-  const [kind, part, demand]: [MemberMove["kind"], Member, Demand] =
+  const [kind, part, demand]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
-      ? ["stall", { ...member, stalled: ticks - 1 }, { ...noDemand(slot), clock: "ticks" }]
-      : ["resume", resumed, { ...noDemand(slot), inFlight: member.inbox.length }];
-  const move = environmentMove({ kind, member: member.node.id } as Action, part, demand);
+      ? ["stall", { ...member, stalled: ticks - 1 }, { ...emptySharedEffect(slot), clock: "ticks" }]
+      : ["resume", resumed, { ...emptySharedEffect(slot), inFlight: member.inbox.length }];
+  const move = createEnvironmentTransition(
+    { kind, member: member.node.id } as Action,
+    part,
+    demand,
+  );
   return { moves: [move], ample: null, refused: [] };
 }
 
-function restarts(slot: number, member: Member, context: Context): readonly MemberMove[] {
+function restarts(
+  slot: number,
+  member: Member,
+  context: TransitionContext,
+): readonly MemberTransition[] {
   // A member that has never run may start at any time.
   const isNew = member.node.applied === noIndex;
   if (!isNew && !(context.isTarget(slot) && context.isPossible("restarts"))) return [];
-  const { restartTicks, electionTick } = rulesAt(context.bySlot, slot);
+  const { restartTicks, electionTick } = rulesForMember(context.bySlot, slot);
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   const owedTicks = restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
   const up = { ...member, up: true, panic: null, owedTicks };
@@ -359,27 +420,31 @@ function messageAt(member: Member, position: number): Message {
 /* Runs the rules once for each distinct node and input, with every way to draw the timeouts. */
 
 /** An input, or an action, whose draws are still to be chosen. */
-type Undrawn<Made> = Made extends { readonly draws: Draws } ? Omit<Made, "draws"> : never;
-export type OpenInput = Undrawn<Input>;
+type Undrawn<Made> = Made extends { readonly draws: TimeoutDraws } ? Omit<Made, "draws"> : never;
+export type InputWithoutDraws = Undrawn<Input>;
 
-export interface Outcome {
-  readonly draws: Draws;
+export interface StepOutcome {
+  readonly draws: TimeoutDraws;
   readonly step: Step;
-  readonly result: Result;
+  readonly result: StepSummary;
 }
 
-export interface Steps {
-  readonly outcomes: (node: NodeState, input: OpenInput) => readonly Outcome[];
+export interface StepCache {
+  readonly outcomes: (node: NodeState, input: InputWithoutDraws) => readonly StepOutcome[];
   /** How often the rules ran. */
   readonly runs: () => number;
 }
 
 /** The rules by slot, with their results memoized; `timeouts` as in the regime. */
-export function stepsOf(bySlot: readonly Rules[], timeouts: "lazy" | "eager", names: Names): Steps {
+export function createStepCache(
+  bySlot: readonly Rules[],
+  timeouts: "lazy" | "eager",
+  names: StateInterners,
+): StepCache {
   /** By the node's number, then by its input. */
-  const known: Map<number | string, readonly Outcome[]>[] = [];
+  const known: Map<number | string, readonly StepOutcome[]>[] = [];
   let runs = 0;
-  const rulesOf = ({ id }: NodeState): Rules => rulesAt(bySlot, id - 1);
+  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(bySlot, id - 1);
   const run: RunStep = (node, input, draws) => {
     runs += 1;
     return step(node, { ...input, draws } as Input, rulesOf(node));
@@ -393,7 +458,7 @@ export function stepsOf(bySlot: readonly Rules[], timeouts: "lazy" | "eager", na
       const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
       const computed = choices.map((draws) => {
         const made = run(node, input, draws);
-        return { draws, step: made, result: resultOf(node, made) };
+        return { draws, step: made, result: summarizeStep(node, made) };
       });
       ofNode.set(name, computed);
       return computed;
@@ -402,25 +467,25 @@ export function stepsOf(bySlot: readonly Rules[], timeouts: "lazy" | "eager", na
   };
 }
 
-export function rulesAt(bySlot: readonly Rules[], slot: number): Rules {
+export function rulesForMember(bySlot: readonly Rules[], slot: number): Rules {
   const rules = bySlot[slot];
   if (rules === undefined) throw new Error(`there is no slot ${slot}`);
   return rules;
 }
 
-type RunStep = (node: NodeState, input: OpenInput, draws: Draws) => Step;
+type RunStep = (node: NodeState, input: InputWithoutDraws, draws: TimeoutDraws) => Step;
 
-const openDraws: readonly Draws[] = ["open"];
+const openDraws: readonly TimeoutDraws[] = ["open"];
 
 /** No step draws more than this: a transfer request that deposes, then a sole member's election. */
 const mostDraws = 4;
 
 function everyDraw(
   node: NodeState,
-  input: OpenInput,
+  input: InputWithoutDraws,
   rules: Rules,
   run: RunStep,
-): readonly Draws[] {
+): readonly TimeoutDraws[] {
   const first = rules.electionTick;
   const { drawn } = run(
     node,
@@ -436,7 +501,7 @@ function everyDraw(
 }
 
 /** The key of an input that is no message. */
-function inputKey(input: Exclude<OpenInput, { readonly kind: "deliver" }>): string {
+function inputKey(input: Exclude<InputWithoutDraws, { readonly kind: "deliver" }>): string {
   switch (input.kind) {
     case "tick":
       return `tick ${input.fires}`;

@@ -1,12 +1,12 @@
 /** The variants: each version of etcd and each single fix, as data. */
 
-import type { Bug, VersionRules } from "../raft/rules.ts";
+import type { MutationName, VersionRules } from "../raft/rules.ts";
 import type { ScenarioName } from "./scenarios.ts";
 
 /* The versions of etcd whose library was recorded, as their servers set it up. */
 
 /** 3.1.4: its server always checks the quorum and never asks for pre-votes. */
-export const etcd314: VersionRules = {
+export const etcd314Rules: VersionRules = {
   checkQuorum: true,
   preVote: false,
   higherTermLead: "sender",
@@ -26,7 +26,7 @@ export const etcd314: VersionRules = {
 };
 
 /** 3.4.23 with its defaults. */
-export const etcd34: VersionRules = {
+export const etcd34Rules: VersionRules = {
   checkQuorum: true,
   preVote: false,
   higherTermLead: "leadersOnly",
@@ -44,8 +44,8 @@ export const etcd34: VersionRules = {
 };
 
 /** 3.5.33 with its defaults; its rules are the same from 3.5.0 on. */
-export const etcd35: VersionRules = {
-  ...etcd34,
+export const etcd35Rules: VersionRules = {
+  ...etcd34Rules,
   preVote: true,
   refusalHint: "byTerm",
   timeoutNow: "asTimeout",
@@ -54,8 +54,8 @@ export const etcd35: VersionRules = {
 };
 
 /** 3.6, whose library is go.etcd.io/raft 3.6.0. */
-export const etcd36: VersionRules = {
-  ...etcd35,
+export const etcd36Rules: VersionRules = {
+  ...etcd35Rules,
   newLeader: "3.6",
   ownVote: "afterRequests",
   commitNews: "ifItMoves",
@@ -72,7 +72,7 @@ export const etcd36: VersionRules = {
  * answer may reach a member that no longer waits for it.
  */
 const hashicorp13: VersionRules = {
-  ...etcd34,
+  ...etcd34Rules,
   answersOldLeader: "always",
   voteNeeds: "noVote",
   restartTicks: "none",
@@ -102,70 +102,70 @@ const variant = (name: string, description: string, rules: VersionRules): Varian
 });
 
 export const variants: readonly Variant[] = [
-  variant("etcd-3.1.4", "The incident's version: check-quorum, no pre-vote.", etcd314),
+  variant("etcd-3.1.4", "The incident's version: check-quorum, no pre-vote.", etcd314Rules),
   variant(
     "etcd-3.1.4+lead-fix",
     "Only messages that leaders send can name a leader (58b98c6a1, first in 3.3.0).",
-    { ...etcd314, higherTermLead: "leadersOnly" },
+    { ...etcd314Rules, higherTermLead: "leadersOnly" },
   ),
   variant(
     "etcd-3.1.4+no-tick-advance",
     "The election timer of a restarted member is not advanced.",
     {
-      ...etcd314,
+      ...etcd314Rules,
       restartTicks: "none",
     },
   ),
   variant(
     "etcd-3.1.4+late-tick-advance",
     "A restarted member's timer is advanced only once its peers connect (9680b8a15).",
-    { ...etcd314, restartTicks: "electionTickLess2OncePeersConnect" },
+    { ...etcd314Rules, restartTicks: "electionTickLess2OncePeersConnect" },
   ),
   variant("etcd-3.1.4+no-check-quorum", "No check-quorum, so no lease either.", {
-    ...etcd314,
+    ...etcd314Rules,
     checkQuorum: false,
   }),
   variant(
     "etcd-3.1.4+prevote",
     "Pre-vote as the library of 3.1.4 had it; its server never set it.",
     {
-      ...etcd314,
+      ...etcd314Rules,
       preVote: true,
     },
   ),
   variant(
     "etcd-3.4",
     "Its defaults: check-quorum, no pre-vote. Version 3.4.23 was recorded.",
-    etcd34,
+    etcd34Rules,
   ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
-    ...etcd34,
+    ...etcd34Rules,
     preVote: true,
   }),
   variant("etcd-3.4+no-tick-advance", "With --initial-election-tick-advance=false.", {
-    ...etcd34,
+    ...etcd34Rules,
     restartTicks: "none",
   }),
   variant(
     "etcd-3.4+prevote+no-tick-advance",
     "With --pre-vote and --initial-election-tick-advance=false.",
-    { ...etcd34, preVote: true, restartTicks: "none" },
+    { ...etcd34Rules, preVote: true, restartTicks: "none" },
   ),
   ...withOptions(
     "etcd-3.5",
     "Its defaults: check-quorum and pre-vote. Version 3.5.33 was recorded.",
-    etcd35,
+    etcd35Rules,
   ),
   ...withOptions(
     "etcd-3.6",
     "Its defaults, as in 3.5. Version 3.6.0 of the library was recorded.",
-    etcd36,
+    etcd36Rules,
   ),
   variant(
     "raft-basic",
     "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.",
     {
-      ...etcd34,
+      ...etcd34Rules,
       checkQuorum: false,
       preVote: false,
       answersOldLeader: "always",
@@ -175,7 +175,7 @@ export const variants: readonly Variant[] = [
 ];
 
 /** Of other programs than etcd: a question is about them only if it names them. */
-export const otherPrograms: readonly Variant[] = [
+export const nonEtcdVariants: readonly Variant[] = [
   variant(
     "hashicorp-raft-1.3",
     "The library of Consul, Nomad and Vault before pre-vote.",
@@ -253,7 +253,7 @@ const releases: Readonly<
  * The variant of a release, such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance"; null: its
  * version is not modelled.
  */
-export function releaseNamed(name: string): Variant | null {
+export function findReleaseVariant(name: string): Variant | null {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
@@ -270,12 +270,12 @@ export function releaseNamed(name: string): Variant | null {
   };
 }
 
-export const leaseReads = "+lease-reads";
+export const leaseReadsSuffix = "+lease-reads";
 
 /** The same, but a leader answers reads by its lease; etcd's own server does not. */
 export const withLeaseReads = <One extends Variant>(variant: One): One => ({
   ...variant,
-  name: `${variant.name}${leaseReads}`,
+  name: `${variant.name}${leaseReadsSuffix}`,
   rules: { ...variant.rules, readOnly: "leaseBased" },
 });
 
@@ -288,10 +288,10 @@ export interface Mutant extends Variant {
 }
 
 /** The paper's Raft, so that only the planted bug differs. */
-const basic: VersionRules = { ...etcd34, checkQuorum: false, restartTicks: "none" };
+const basic: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
 
 function mutant(
-  bug: Bug,
+  bug: MutationName,
   description: string,
   caughtBy: string,
   scenario: ScenarioName,
@@ -328,7 +328,7 @@ export const mutants: readonly Mutant[] = [
     "A vote is granted to a candidate with a stale log.",
     "LeaderCompleteness",
     "rejoin",
-    etcd314,
+    etcd314Rules,
   ),
   mutant(
     "minorityQuorum",
@@ -356,7 +356,7 @@ export const mutants: readonly Mutant[] = [
     "A follower truncates its log at every append, and one entry too early.",
     "CommittedEntriesSurvive",
     "rejoin",
-    etcd314,
+    etcd314Rules,
   ),
   /**
    * No safety property sees a term that rises without votes, as it endangers no entry. But it defeats
@@ -367,7 +367,7 @@ export const mutants: readonly Mutant[] = [
     "A pre-candidate enters the next term before it has asked anyone.",
     "StepDowns:0",
     "partition",
-    { ...etcd34, preVote: true },
+    { ...etcd34Rules, preVote: true },
   ),
   mutant(
     "leaderOverwritesItsLog",

@@ -1,6 +1,6 @@
 /** What a step has done, as data: one event for each log line of etcd, with what the line says. */
 
-import type { Change, Index, NodeId, Progress, Role, Term } from "./node.ts";
+import type { ConfChange, Index, NodeId, Progress, Role, Term } from "./node.ts";
 import type { MessageType } from "./message.ts";
 
 /** The fields of all events. Each event has `node`, the member that prints the line, and some others. */
@@ -37,7 +37,7 @@ interface Fields {
   readonly peers: readonly NodeId[];
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
-  readonly change: Change;
+  readonly change: ConfChange;
   /** Changes that are committed and not applied. */
   readonly count: number;
   readonly peer: NodeId;
@@ -49,11 +49,11 @@ type VoteRequest = About<"MsgVote" | "MsgPreVote">;
 type VoteAnswer = About<"MsgVoteResp" | "MsgPreVoteResp">;
 
 /** A vote request in the voter's log line. */
-export type VoteLine = VoteRequest &
+export type VoteLogFields = VoteRequest &
   With<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
 
 /** What a leader knows of a peer, as its log lines show it. */
-export interface ProgressLine extends With<"peer"> {
+export interface ProgressLogFields extends With<"peer"> {
   readonly match: Index;
   readonly next: Index;
   readonly state: Progress["state"];
@@ -85,8 +85,8 @@ type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate"
   Record<"receivedVote" | "receivedVoteRejection", VoteAnswer & With<"from" | "term">> &
   Record<"tally", VoteAnswer & With<"quorum" | "granted" | "rejected">> &
   Record<"higherTerm" | "lowerTerm", About<MessageType> & With<"term" | "from" | "messageTerm">> &
-  Record<"castVote" | "rejectedVote", VoteLine> &
-  Record<"leaseNotExpired", VoteLine & With<"remaining">> &
+  Record<"castVote" | "rejectedVote", VoteLogFields> &
+  Record<"leaseNotExpired", VoteLogFields & With<"remaining">> &
   Record<"startedElectionForTransfer", With<"term" | "from">> &
   Record<"ignoredTimeoutNow", With<"term" | "role" | "from">> &
   Record<"foundConflict", With<"index" | "existingTerm" | "conflictingTerm">> &
@@ -94,9 +94,9 @@ type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate"
   Record<"rejectedAppend", With<"logTerm" | "messageLogTerm" | "index" | "from">> &
   /** The answer's hint: a position, and from 3.5 on the term there. */
   Record<"receivedAppendRejection", With<"lastIndex" | "logTerm" | "from" | "index">> &
-  Record<"decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot", ProgressLine> &
-  Record<"snapshotFailed" | "snapshotSucceeded", ProgressLine> &
-  Record<"sentSnapshot", ProgressLine & SnapshotLine & With<"firstIndex">> &
+  Record<"decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot", ProgressLogFields> &
+  Record<"snapshotFailed" | "snapshotSucceeded", ProgressLogFields> &
+  Record<"sentSnapshot", ProgressLogFields & SnapshotLine & With<"firstIndex">> &
   Record<"heldBackSnapshot" | "sentTimeoutNowAtOnce" | "sentTimeoutNow", With<"to">> &
   Record<"ignoredSnapshot" | "tookSnapshot", SnapshotLine> &
   Record<"restoredSnapshot" | "fastForwarded" | "restoringSnapshot", RestoringLine> &
@@ -111,5 +111,7 @@ type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate"
   Record<"electedLeader" | "lostLeader", With<"lead" | "term">> &
   Record<"changedLeader", With<"from" | "lead" | "term">>;
 
-export type EventKind = keyof Events;
-export type Event = { [Kind in EventKind]: { readonly kind: Kind } & Events[Kind] }[EventKind];
+export type RaftEventKind = keyof Events;
+export type RaftEvent = {
+  [Kind in RaftEventKind]: { readonly kind: Kind } & Events[Kind];
+}[RaftEventKind];

@@ -1,9 +1,16 @@
 /** What the rules read from a member's log, and how they change it. */
 
-import { entriesBetween, indexAfter, minIndex, nextIndex, noTerm, previousIndex } from "./node.ts";
-import type { Base, Change, Index, Log, EntryRun, Term } from "./node.ts";
+import {
+  countEntriesBetween,
+  indexAfter,
+  minIndex,
+  nextIndex,
+  noTerm,
+  previousIndex,
+} from "./node.ts";
+import type { CompactionPoint, ConfChange, Index, Log, EntryRun, Term } from "./node.ts";
 
-const lastRun = (log: Log): Base => log.runs[log.runs.length - 1] ?? log.base;
+const lastRun = (log: Log): CompactionPoint => log.runs[log.runs.length - 1] ?? log.base;
 
 export const lastIndex = (log: Log): Index => lastRun(log).last;
 export const lastTerm = (log: Log): Term => lastRun(log).term;
@@ -16,7 +23,7 @@ export function termAt(log: Log, at: Index): Term {
 }
 
 /** Does the log hold an entry of this term at this index (log.go `matchTerm`)? */
-export const matches = (log: Log, at: Index, term: Term): boolean => termAt(log, at) === term;
+export const matchTerm = (log: Log, at: Index, term: Term): boolean => termAt(log, at) === term;
 
 /** Is a log with this last entry at least as up to date as this one (Raft §5.4.1; log.go `isUpToDate`)? */
 export function isUpToDate(log: Log, endTerm: Term, endIndex: Index): boolean {
@@ -30,7 +37,7 @@ export const entriesAfter = (log: Log, after: Index): readonly EntryRun[] =>
   log.runs.filter(({ last }) => last > after);
 
 /** The first entry, if any, of those that begin after an index. */
-export const firstOf = (entries: readonly EntryRun[], after: Index): readonly EntryRun[] =>
+export const takeFirstEntry = (entries: readonly EntryRun[], after: Index): readonly EntryRun[] =>
   entries.slice(0, 1).map((run) => upTo(run, nextIndex(after)));
 
 /** The run, cut off after an index. */
@@ -38,7 +45,7 @@ const upTo = (run: EntryRun, to: Index): EntryRun =>
   run.last <= to ? run : { term: run.term, last: to };
 
 /** The last index of entries that begin after an index. */
-export const endOf = (entries: readonly EntryRun[], after: Index): Index =>
+export const lastIndexOfEntries = (entries: readonly EntryRun[], after: Index): Index =>
   entries[entries.length - 1]?.last ?? after;
 
 /** The log up to and including an index; its base stays. */
@@ -51,11 +58,11 @@ export function truncate(log: Log, to: Index): Log {
 /** The log with these entries appended. */
 export const append = (log: Log, entries: readonly EntryRun[]): Log => ({
   base: log.base,
-  runs: joined([...log.runs, ...entries]),
+  runs: mergeEntryRuns([...log.runs, ...entries]),
 });
 
 /** Runs, with neighbours of one term merged; `termOf` gives the terms to compare. */
-export function joined(
+export function mergeEntryRuns(
   runs: readonly EntryRun[],
   termOf = ({ term }: EntryRun): Term => term,
 ): readonly EntryRun[] {
@@ -64,7 +71,7 @@ export function joined(
 }
 
 /** The log with one more entry. */
-export function appendOne(log: Log, term: Term, change?: Change): Log {
+export function appendOne(log: Log, term: Term, change?: ConfChange): Log {
   const entry = { term, last: nextIndex(lastIndex(log)) };
   return append(log, [change === undefined ? entry : { ...entry, change }]);
 }
@@ -73,15 +80,11 @@ export function appendOne(log: Log, term: Term, change?: Change): Log {
  * The first index at which this log and these entries (which begin after `after`) differ; null if it
  * holds them all (log.go `findConflict`).
  */
-export function firstDifference(
-  log: Log,
-  after: Index,
-  entries: readonly EntryRun[],
-): Index | null {
+export function findConflict(log: Log, after: Index, entries: readonly EntryRun[]): Index | null {
   let at = nextIndex(after);
   for (const { term, last } of entries) {
     while (at <= last) {
-      if (!matches(log, at, term)) return at;
+      if (!matchTerm(log, at, term)) return at;
       at = nextIndex(minIndex(last, runEnd(log, at)));
     }
   }
@@ -92,7 +95,7 @@ export function firstDifference(
  * The last index, from `at` down, whose term is no later than `term`: the logs cannot agree at those it
  * skips (log.go `findConflictByTerm`).
  */
-export function lastUpToTerm(log: Log, at: Index, term: Term): Index {
+export function findConflictByTerm(log: Log, at: Index, term: Term): Index {
   let reached = at;
   while (termAt(log, reached) > term) reached = runStart(log, reached);
   return reached;
@@ -108,8 +111,8 @@ function runStart({ base, runs }: Log, at: Index): Index {
 const runEnd = (log: Log, at: Index): Index => log.runs.find(({ last }) => at <= last)?.last ?? at;
 
 /** The term of each entry; they begin after index `after`. */
-export function termsOf(entries: readonly EntryRun[], after: Index): readonly Term[] {
-  const count = entriesBetween(after, endOf(entries, after));
+export function expandEntryTerms(entries: readonly EntryRun[], after: Index): readonly Term[] {
+  const count = countEntriesBetween(after, lastIndexOfEntries(entries, after));
   return Array.from({ length: count }, (_, offset) => {
     const at = indexAfter(after, offset + 1);
     return entries.find(({ last }) => at <= last)?.term ?? noTerm;

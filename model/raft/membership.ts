@@ -3,13 +3,13 @@
  * tracker). In the dissertation a change counts as soon as it is in the log.
  */
 
-import { quorumOf } from "./node.ts";
-import type { Change, Index, Log, Membership, NodeId } from "./node.ts";
+import { quorumSize } from "./node.ts";
+import type { ConfChange, Index, Log, Membership, NodeId } from "./node.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
 import type { NodeState } from "./node.ts";
-import type { Rules, Settings, VersionRules } from "./rules.ts";
+import type { Rules, ClusterSettings, VersionRules } from "./rules.ts";
 
-type Counting = Settings & Pick<VersionRules, "changeCounts">;
+type Counting = ClusterSettings & Pick<VersionRules, "changeCounts">;
 
 export function membershipOf(
   { log, applied }: NodeState,
@@ -30,15 +30,15 @@ export const votersOf = (node: NodeState, settings: Counting): readonly NodeId[]
   membershipOf(node, settings).voters;
 
 /** A majority of the voters elects and commits (Raft §5.2, §5.3). */
-export const quorum = (node: NodeState, rules: Rules): number =>
-  quorumOf(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
+export const voterQuorumSize = (node: NodeState, rules: Rules): number =>
+  quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
 
 /** Only voters campaign (raft.go `promotable`). */
-export const mayCampaign = (node: NodeState, settings: Counting): boolean =>
+export const isPromotable = (node: NodeState, settings: Counting): boolean =>
   node.applied === undefined || votersOf(node, settings).includes(node.id);
 
 interface ChangeAt {
-  readonly change: Change;
+  readonly change: ConfChange;
   readonly at: Index;
 }
 
@@ -53,7 +53,7 @@ export const unappliedChanges = ({ log, applied, commit }: NodeState): readonly 
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
 /** Adding a voter as a learner demotes it; etcd's server never asks for that. */
-function changed({ voters, learners }: Membership, { kind, member }: Change): Membership {
+function changed({ voters, learners }: Membership, { kind, member }: ConfChange): Membership {
   const without = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((id) => id !== member);
   const withIt = (ids: readonly NodeId[]): readonly NodeId[] =>
     [...without(ids), member].sort((a, b) => a - b);
@@ -68,7 +68,7 @@ function changed({ voters, learners }: Membership, { kind, member }: Change): Me
 }
 
 /** The log, compacted up to and including an index. */
-export function compacted(log: Log, to: Index): Log {
+export function compactLog(log: Log, to: Index): Log {
   const membership = membershipAt(log, to);
   const base = { term: termAt(log, to), last: to };
   return {

@@ -1,6 +1,14 @@
 /** What members send each other, as in raftpb. */
 
-import type { Base, Index, Membership, NodeId, NodeState, EntryRun, Term } from "./node.ts";
+import type {
+  CompactionPoint,
+  Index,
+  Membership,
+  NodeId,
+  NodeState,
+  EntryRun,
+  Term,
+} from "./node.ts";
 import { noIndex, noTerm } from "./node.ts";
 
 export const messageTypes = [
@@ -47,14 +55,18 @@ export interface Message {
 }
 
 /** The fields of a MsgSnap for a log that begins at this base. */
-export const snapshotOf = ({ term, last, membership }: Base): Partial<Message> => ({
+export const snapshotMessageFields = ({
+  term,
+  last,
+  membership,
+}: CompactionPoint): Partial<Message> => ({
   logTerm: term,
   index: last,
   ...(membership === undefined ? {} : { membership }),
 });
 
 /** A message of a member at its present term (raft.go `send`), unless a field says otherwise. */
-export const messageTo = (
+export const createMessage = (
   to: NodeId,
   type: MessageType,
   sender: NodeState,

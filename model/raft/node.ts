@@ -19,7 +19,7 @@ export interface Progress {
   readonly pendingSnapshot?: Index;
 }
 
-export interface Ballot {
+export interface ReceivedVote {
   readonly from: NodeId;
   readonly granted: boolean;
 }
@@ -40,7 +40,7 @@ export interface NodeState {
   readonly timeout: number;
   readonly timeoutOpen: boolean;
   /** The answers to the present campaign, by ascending member. */
-  readonly votes: readonly Ballot[];
+  readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;
   /** 3.4 only; 0 under 3.1, whose `pendingConf` is always false here. */
   readonly pendingConfIndex: Index;
@@ -51,11 +51,11 @@ export interface NodeState {
   /** Every member by ascending id, itself included, while it leads; otherwise empty. */
   readonly progress: readonly Progress[];
   /** Reads that it has to answer; absent: none. */
-  readonly reads?: Reads;
+  readonly reads?: ReadOnlyState;
 }
 
 /** What read_only.go holds of reads, and raft.go in `pendingReadIndexMessages`. */
-export interface Reads {
+export interface ReadOnlyState {
   /** A quorum has still to confirm that this member leads; oldest first. */
   readonly pending: readonly PendingRead[];
   /** They wait until it has committed an entry of its own term. */
@@ -87,11 +87,11 @@ export interface EntryRun {
   readonly term: Term;
   readonly last: Index;
   /** The membership change in its last entry. An entry that changes the membership always ends a run. */
-  readonly change?: Change;
+  readonly change?: ConfChange;
 }
 
 /** One member at a time (Raft dissertation §4.1). A learner that is added as a voter is promoted. */
-export interface Change {
+export interface ConfChange {
   readonly kind: "addVoter" | "addLearner" | "remove";
   readonly member: NodeId;
 }
@@ -102,7 +102,7 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
-export interface Base {
+export interface CompactionPoint {
   readonly term: Term;
   readonly last: Index;
   /** Absent: all are voters, and the membership cannot change. */
@@ -111,7 +111,7 @@ export interface Base {
 
 /** `base` is the position just before the first entry (etcd's compaction point). */
 export interface Log {
-  readonly base: Base;
+  readonly base: CompactionPoint;
   /**
    * Ascending by `last` and by term; two runs have the same term only if a change ends the first. None
    * is empty.
@@ -126,26 +126,26 @@ export type Index = number & { readonly __brand: "Index" };
 /** A member's small number, from 1; `noNode` (0) means "none", as in etcd. */
 export type NodeId = number & { readonly __brand: "NodeId" };
 
-export const term = (value: number): Term => value as Term;
-export const index = (value: number): Index => value as Index;
-export const nodeId = (value: number): NodeId => value as NodeId;
+export const asTerm = (value: number): Term => value as Term;
+export const asIndex = (value: number): Index => value as Index;
+export const asNodeId = (value: number): NodeId => value as NodeId;
 
-export const noNode = nodeId(0);
+export const noNode = asNodeId(0);
 /** The term of a local message: one from the member's own server (raft.go `Step`). */
-export const noTerm = term(0);
-export const noIndex = index(0);
+export const noTerm = asTerm(0);
+export const noIndex = asIndex(0);
 
-export const nextTerm = (value: Term): Term => term(value + 1);
-export const nextIndex = (value: Index): Index => index(value + 1);
-export const previousIndex = (value: Index): Index => index(value - 1);
-export const indexAfter = (value: Index, count: number): Index => index(value + count);
-export const entriesBetween = (before: Index, last: Index): number => last - before;
+export const nextTerm = (value: Term): Term => asTerm(value + 1);
+export const nextIndex = (value: Index): Index => asIndex(value + 1);
+export const previousIndex = (value: Index): Index => asIndex(value - 1);
+export const indexAfter = (value: Index, count: number): Index => asIndex(value + count);
+export const countEntriesBetween = (before: Index, last: Index): number => last - before;
 export const minIndex = (a: Index, b: Index): Index => (a < b ? a : b);
 export const maxIndex = (a: Index, b: Index): Index => (a > b ? a : b);
 
 /** The size of a majority of `members` members. */
-export const quorumOf = (members: number): number => Math.floor(members / 2) + 1;
+export const quorumSize = (members: number): number => Math.floor(members / 2) + 1;
 
-export function unreachable(value: never): never {
+export function assertNever(value: never): never {
   throw new Error(`unhandled case: ${JSON.stringify(value)}`);
 }

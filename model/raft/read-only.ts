@@ -3,16 +3,16 @@
  * heartbeat carries the read that came last, and its answer confirms that one and all before it.
  */
 
-import { quorumOf } from "./node.ts";
-import type { NodeId, NodeState, PendingRead, ReadRequest, Reads } from "./node.ts";
+import { quorumSize } from "./node.ts";
+import type { NodeId, NodeState, PendingRead, ReadRequest, ReadOnlyState } from "./node.ts";
 import { votersOf } from "./membership.ts";
 import type { Rules } from "./rules.ts";
 
 type Reader = { -readonly [Field in keyof NodeState]: NodeState[Field] };
 
-const none: Reads = { pending: [], postponed: [], count: 0 };
+const none: ReadOnlyState = { pending: [], postponed: [], count: 0 };
 
-function change(node: Reader, changed: Partial<Reads>): void {
+function change(node: Reader, changed: Partial<ReadOnlyState>): void {
   const reads = { ...none, ...node.reads, ...changed };
   if (reads.pending.length + reads.postponed.length + reads.count > 0) node.reads = reads;
   else delete node.reads;
@@ -20,9 +20,13 @@ function change(node: Reader, changed: Partial<Reads>): void {
 
 /**
  * Notes a read, with the commit index at which it was asked, and returns the context of its heartbeats. A
- * request with a known id is not noted again: it counts as the one before (`addRequest`).
+ * request with a known id is not noted again: it counts as the one before (`addReadRequest`).
  */
-export function addRequest(node: Reader, read: ReadRequest, { heartbeatContext }: Rules): string {
+export function addReadRequest(
+  node: Reader,
+  read: ReadRequest,
+  { heartbeatContext }: Rules,
+): string {
   const { pending, count } = node.reads ?? none;
   const isNumbered = heartbeatContext === "number";
   const isKnown = !isNumbered && pending.some(({ context }) => context === read.context);
@@ -33,7 +37,7 @@ export function addRequest(node: Reader, read: ReadRequest, { heartbeatContext }
 }
 
 /** The context of periodic heartbeats (`lastPendingRequestCtx`); "": no read waits. */
-export function lastContext({ reads }: NodeState): string {
+export function lastPendingReadContext({ reads }: NodeState): string {
   const last = reads?.pending.at(-1);
   if (last === undefined) return "";
   return last.number > 0 ? String(last.number) : last.context;
@@ -43,7 +47,7 @@ export function lastContext({ reads }: NodeState): string {
  * A member has answered a heartbeat with this context (`recvAck`). Returns the reads that a quorum has now
  * confirmed, which are no longer pending (`advance`).
  */
-export function acknowledged(
+export function receiveReadAck(
   node: Reader,
   from: NodeId,
   context: string,
@@ -55,7 +59,7 @@ export function acknowledged(
     isNumbered ? read.number <= Number(context) : read.context === context;
   const voters = votersOf(node, rules);
   const isConfirmed = ({ acks }: PendingRead): boolean =>
-    acks.filter((id) => voters.includes(id)).length >= quorumOf(voters.length);
+    acks.filter((id) => voters.includes(id)).length >= quorumSize(voters.length);
   const after = pending.map((read) =>
     isMeant(read) && !read.acks.includes(from)
       ? { ...read, acks: [...read.acks, from].sort((a, b) => a - b) }
@@ -66,17 +70,17 @@ export function acknowledged(
   return after.slice(0, last + 1);
 }
 
-export const postpone = (node: Reader, read: ReadRequest): void =>
+export const postponeRead = (node: Reader, read: ReadRequest): void =>
   change(node, { postponed: [...(node.reads ?? none).postponed, read] });
 
 /** The postponed reads, which wait no longer. */
-export function takePostponed(node: Reader): readonly ReadRequest[] {
+export function takePostponedReads(node: Reader): readonly ReadRequest[] {
   const { postponed } = node.reads ?? none;
   change(node, { postponed: [] });
   return postponed;
 }
 
 /** In another role or term nothing is pending any more; what is postponed stays (raft.go `reset`). */
-export function forgetPending(node: Reader): void {
+export function clearPendingReads(node: Reader): void {
   if (node.reads !== undefined) change(node, { pending: [], count: 0 });
 }

@@ -5,7 +5,7 @@
 
 import type { NodeId } from "./node.ts";
 
-export interface Rule<Value extends string | boolean = string | boolean> {
+export interface RuleDefinition<Value extends string | boolean = string | boolean> {
   readonly description: string;
   readonly values: readonly Value[];
 }
@@ -13,13 +13,13 @@ export interface Rule<Value extends string | boolean = string | boolean> {
 const rule = <const Value extends string | boolean>(
   description: string,
   ...values: Value[]
-): Rule<Value> => ({
+): RuleDefinition<Value> => ({
   description,
   values,
 });
 
 /** What differs between etcd 3.1 and 3.4, and etcd's options. Every variant says what it has. */
-export const versionRules = {
+export const requiredRuleDefinitions = {
   checkQuorum: rule(
     "Does a leader step down without a quorum, and do voters that hear it refuse others?",
     true,
@@ -84,7 +84,7 @@ export const versionRules = {
 };
 
 /** What changed after 3.4. The first value of each rule is that of 3.4, and the default. */
-export const laterRules = {
+export const post34RuleDefinitions = {
   refusalHint: rule(
     "3.5: what a refused append hints at: the last index, or the last at which the logs may agree, a term at a time.",
     "lastIndex",
@@ -133,7 +133,7 @@ export const laterRules = {
 };
 
 /** How reads are answered. The first value of each rule is that of the latest releases, and the default. */
-export const readRules = {
+export const readRuleDefinitions = {
   readOnly: rule(
     "Why a leader may answer: a quorum confirms that it leads, or it believes so (before etcd 0.4 always).",
     "safe",
@@ -162,7 +162,7 @@ export const readRules = {
  * Rules of other implementations, for the museum (`checker/known-bugs/catalog.ts`), which names the
  * sources. The first value of each rule is etcd's, and the default.
  */
-export const otherLibrariesRules = {
+export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(
     "When a pre-vote is granted: for a later term; if the present vote is free; or while no leader is known, whatever the logs.",
     "laterTerm",
@@ -253,20 +253,26 @@ export const otherLibrariesRules = {
 };
 
 /** Those that a variant may leave out. */
-export const optionalRules = { ...laterRules, ...readRules, ...otherLibrariesRules };
+export const optionalRuleDefinitions = {
+  ...post34RuleDefinitions,
+  ...readRuleDefinitions,
+  ...nonEtcdRuleDefinitions,
+};
 
-type ValuesOf<Rules extends Readonly<Record<string, Rule>>> = {
+type ValuesOf<Rules extends Readonly<Record<string, RuleDefinition>>> = {
   readonly [Name in keyof Rules]: Rules[Name]["values"][number];
 };
 
 export interface VersionRules
-  extends ValuesOf<typeof versionRules>, Partial<ValuesOf<typeof optionalRules>> {
+  extends
+    ValuesOf<typeof requiredRuleDefinitions>,
+    Partial<ValuesOf<typeof optionalRuleDefinitions>> {
   /** A planted bug, by name; null in every real version. */
-  readonly bug: Bug | null;
+  readonly bug: MutationName | null;
 }
 
 /** Planted bugs (mutants), each one guard or assignment left out or changed. */
-export const bugs = [
+export const mutationNames = [
   "voteNotKeptOverRestart",
   "termNotKeptOverRestart",
   "twoVotesInOneTerm",
@@ -282,10 +288,10 @@ export const bugs = [
   "leaderOverwritesItsLog",
   "commitTakenFromMessage",
 ] as const;
-export type Bug = (typeof bugs)[number];
+export type MutationName = (typeof mutationNames)[number];
 
 /** A cluster's settings. */
-export interface Settings {
+export interface ClusterSettings {
   /** Everyone who may ever be a member, ascending. */
   readonly members: readonly NodeId[];
   /** ticks */
@@ -298,11 +304,11 @@ export interface Settings {
   readonly oneEntryPerAppend: boolean;
 }
 
-export type Rules = VersionRules & Settings;
+export type Rules = VersionRules & ClusterSettings;
 
 /** Where a member's rules or settings differ from the others', as in the middle of an upgrade. */
-export type OwnRules = Partial<VersionRules & Pick<Settings, "electionTick">>;
+export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "electionTick">>;
 
 /** The error of a dropped proposal, from 3.4 on; 3.1 only prints. */
-export const droppedError = ({ wording }: Rules): string | null =>
+export const proposalDroppedError = ({ wording }: Rules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";

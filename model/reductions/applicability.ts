@@ -3,12 +3,12 @@
  * listed here by itself, and a new rule, fault or option does not compile until it is listed.
  */
 
-import type { Budgets, Regime } from "../cluster/config.ts";
+import type { Budgets, SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Rules, VersionRules } from "../raft/rules.ts";
 
 /** "numbers": canonical.ts. "names": symmetry.ts. "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts. */
-export type Reduction = "numbers" | "names" | "ample" | "timers";
+export type ReductionName = "numbers" | "names" | "ample" | "timers";
 
 type Known<Of> = { readonly [Field in keyof Required<Of>]: readonly Required<Of>[Field][] };
 
@@ -107,7 +107,7 @@ const unnumbered = [
   "appendWithoutConsistencyCheck",
 ] as const;
 
-const rulesKnown: Readonly<Record<Reduction, Known<VersionRules>>> = {
+const rulesKnown: Readonly<Record<ReductionName, Known<VersionRules>>> = {
   numbers: everyones,
   names: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
   ample: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
@@ -115,7 +115,7 @@ const rulesKnown: Readonly<Record<Reduction, Known<VersionRules>>> = {
 };
 
 /** By fault or option that a question may have: the reductions that know it. */
-type KnownBy<Names extends string> = Readonly<Record<Names, readonly Reduction[]>>;
+type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionName[]>>;
 
 /** Every reduction knows these. */
 type StartFields =
@@ -160,24 +160,24 @@ const budgetsKnownBy: KnownBy<keyof Budgets> = {
 /** Every reduction knows these, or looks at them itself. */
 type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
-const regimeKnownBy: KnownBy<Exclude<keyof Regime["network"], NetworkFields> | "lockStep"> = {
+const regimeKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> = {
   // Members then tick in the order of their names.
   lockStep: ["numbers"],
   timers: ["numbers", "names"],
 };
 
 /** Does the argument of this reduction cover the rules of all members, the scenario and the regime? */
-export function covers(
-  reduction: Reduction,
+export function isReductionApplicable(
+  reduction: ReductionName,
   bySlot: readonly Rules[],
   scenario: Scenario,
-  regime: Regime,
+  regime: SearchConfig,
 ): boolean {
   const knows = (given: object, knownBy: KnownBy<string>): boolean =>
     Object.entries(given).every(
       ([name, value]) => !value || knownBy[name]?.includes(reduction) !== false,
     );
-  const knowsRules = bySlot.every((rules) => ruleUnknownTo(reduction, rules) === null);
+  const knowsRules = bySlot.every((rules) => findUnsupportedRule(reduction, rules) === null);
   const { budgets } = scenario;
   return (
     knowsRules &&
@@ -188,7 +188,7 @@ export function covers(
 }
 
 /** The first rule whose value the argument of this reduction does not cover, or null. */
-export function ruleUnknownTo(reduction: Reduction, rules: VersionRules): string | null {
+export function findUnsupportedRule(reduction: ReductionName, rules: VersionRules): string | null {
   const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];
   const isUnknown = ([name, value]: readonly [string, unknown]): boolean =>
     value !== undefined && known[name]?.includes(value) === false;

@@ -22,41 +22,60 @@
  * below `farGap`, which counts as a hit of the bound "farGap", so that a verdict says if it rests on this.
  */
 
-import { renamedEnvironment } from "../cluster/environment.ts";
+import { permuteEnvironment } from "../cluster/environment.ts";
 import type { Environment } from "../cluster/environment.ts";
-import { index, noIndex, term } from "../raft/node.ts";
-import type { Index, Log, NodeState, Progress, Reads, EntryRun, Term } from "../raft/node.ts";
-import { joined } from "../raft/log.ts";
-import { ordered } from "../cluster/member.ts";
+import { asIndex, noIndex, asTerm } from "../raft/node.ts";
+import type {
+  Index,
+  Log,
+  NodeState,
+  Progress,
+  ReadOnlyState,
+  EntryRun,
+  Term,
+} from "../raft/node.ts";
+import { mergeEntryRuns } from "../raft/log.ts";
+import { sortInbox } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
-import { noSignature, numberingOf, readsCommit, signing } from "./numbering.ts";
-import type { Numbering } from "./numbering.ts";
-import type { Regime } from "../cluster/config.ts";
-import type { MemberCanonical, MemberRelabelling } from "../cluster/system.ts";
-import { memoizedByObject, memoizedByText } from "../memoize.ts";
-import { sortKeyOf, permutationsOf, renaming, sorting, withoutElapsed } from "./symmetry.ts";
-import type { Classes, SortKey, Permutation } from "./symmetry.ts";
+import {
+  emptySignature,
+  computeRenumbering,
+  committedEntryInCurrentTerm,
+  createSignatureFunction,
+} from "./numbering.ts";
+import type { TermIndexRenumbering } from "./numbering.ts";
+import type { SearchConfig } from "../cluster/config.ts";
+import type { ClusterCanonicalizer, MemberRelabelling } from "../cluster/system.ts";
+import { memoizeByObject, memoizeByString } from "../memoize.ts";
+import {
+  computeMemberSortKey,
+  listSymmetryPermutations,
+  createMemberPermuter,
+  findSortingPermutation,
+  sortKeyWithoutTimer,
+} from "./symmetry.ts";
+import type { SymmetryClasses, MemberSortKey, Permutation } from "./symmetry.ts";
 import type { Rules } from "../raft/rules.ts";
 import {
-  isOrderly,
-  isPunctual,
-  outdatedOf,
-  rejectsOutdated,
-  standingOf,
-  withoutOutdated,
+  isLosslessFifo,
+  deliversBeforeNextTick,
+  findStaleMembers,
+  rejectsStalePreVotes,
+  summarizeStaleness,
+  dropStalePreVotes,
 } from "./idle-members.ts";
-import type { Standing } from "./idle-members.ts";
-import type { Settling } from "./stable-leader.ts";
+import type { StalenessSummary } from "./idle-members.ts";
+import type { StableLeaderReduction } from "./stable-leader.ts";
 
 /** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
-export interface Reductions {
+export interface CanonicalizerOptions {
   readonly numbers: boolean;
   /** Members that may be exchanged for each other; none: no symmetry. */
-  readonly classes: Classes;
-  readonly regime: Regime;
+  readonly classes: SymmetryClasses;
+  readonly regime: SearchConfig;
   /** null: settled clusters are not treated specially. */
-  readonly settling: Settling | null;
+  readonly settling: StableLeaderReduction | null;
   /** May a member campaign alone for ever, so that its term leaves the others' behind? */
   readonly areTermsFar: boolean;
   /** Does a member that is down stay down? Then a search of progress need not number it. */
@@ -66,12 +85,19 @@ export interface Reductions {
 }
 
 /** null: every state is canonical. */
-export function canonicalForm(members: number, reductions: Reductions): MemberCanonical | null {
+export function createCanonicalizer(
+  members: number,
+  reductions: CanonicalizerOptions,
+): ClusterCanonicalizer | null {
   const { numbers, classes, regime, settling, areTermsFar, isDownForGood, hasClients } = reductions;
   const forgetsTerms = numbers && settling !== null;
   if (forgetsTerms && regime.reductions.abstraction === "progress")
     return progressForm(settling, reductions);
-  const signatureOf = signing(forgetsTerms ? "terms" : "nothing", true, areTermsFar);
+  const signatureOf = createSignatureFunction(
+    forgetsTerms ? "terms" : "nothing",
+    true,
+    areTermsFar,
+  );
   const numbered = (_slot: number, member: Member): string => signatureOf(member);
   if (classes.length > 0) return symmetricForm(members, numbers ? numbered : () => "", reductions);
   if (!numbers) return null;
@@ -81,10 +107,10 @@ export function canonicalForm(members: number, reductions: Reductions): MemberCa
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
   return {
-    signature: (_slot, member) => (isIgnored(member) ? noSignature : signatureOf(member)),
+    signature: (_slot, member) => (isIgnored(member) ? emptySignature : signatureOf(member)),
     relabelling: (signatures) => {
       const found = relabellingOf(
-        numberingOf(signatures, forgetsTerms, areTermsFar, false, hasClients),
+        computeRenumbering(signatures, forgetsTerms, areTermsFar, false, hasClients),
         null,
         regime,
       );
@@ -99,13 +125,16 @@ export function canonicalForm(members: number, reductions: Reductions): MemberCa
 }
 
 /** Settled clusters become one state for each leader; of other states only what progress reads is kept. */
-function progressForm(settling: Settling, { regime, rules }: Reductions): MemberCanonical {
+function progressForm(
+  settling: StableLeaderReduction,
+  { regime, rules }: CanonicalizerOptions,
+): ClusterCanonicalizer {
   // A leader of 3.6 reads its followers' commit indexes to decide what to send.
   const commitsAreRead = rules.commitNews === "ifItMoves";
   const forgetsCommits =
     !commitsAreRead && regime.network.order === "fifo" && regime.network.loss === 0;
-  const signatureOf = signing(forgetsCommits ? "termsAndCommits" : "terms");
-  const read = memoizedByText((signature) => JSON.parse(signature) as readonly [string, string]);
+  const signatureOf = createSignatureFunction(forgetsCommits ? "termsAndCommits" : "terms");
+  const read = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
   const known = new Map<string, MemberRelabelling | null>();
   return {
     signature: (_slot, member) => JSON.stringify([signatureOf(member), settling.localView(member)]),
@@ -121,7 +150,7 @@ function progressForm(settling: Settling, { regime, rules }: Reductions): Member
       const key = texts.join(" ");
       const before = known.get(key);
       if (before !== undefined) return before;
-      const relabelling = relabellingOf(numberingOf(texts, true), null, regime);
+      const relabelling = relabellingOf(computeRenumbering(texts, true), null, regime);
       known.set(key, relabelling);
       return relabelling;
     },
@@ -133,29 +162,31 @@ function signatureRead(signature: string, numberOf: (text: string) => number) {
   const [text = "", sortKey = "", localView = "", settled = "", standing = ""] =
     signature.split(separator);
   const numbered = { number: numberOf(text), settled: numberOf(settled) };
-  const standings = standing === "" ? [] : [JSON.parse(standing) as Standing];
-  return { ...numbered, localView, standings, sortKey: JSON.parse(sortKey) as SortKey };
+  const standings = standing === "" ? [] : [JSON.parse(standing) as StalenessSummary];
+  return { ...numbered, localView, standings, sortKey: JSON.parse(sortKey) as MemberSortKey };
 }
 
 /** The same numberings recur with different sort keys, so both are memoized apart. */
 function symmetricForm(
   members: number,
-  numbered: MemberCanonical["signature"],
-  { numbers, classes, regime, settling, areTermsFar, rules, hasClients }: Reductions,
-): MemberCanonical {
-  const seeksOutdated = settling !== null && isPunctual(regime) && rejectsOutdated(rules);
+  numbered: ClusterCanonicalizer["signature"],
+  { numbers, classes, regime, settling, areTermsFar, rules, hasClients }: CanonicalizerOptions,
+): ClusterCanonicalizer {
+  const seeksOutdated =
+    settling !== null && deliversBeforeNextTick(regime) && rejectsStalePreVotes(rules);
   const texts: string[] = [];
-  const numberOf = memoizedByText((text) => texts.push(text) - 1);
-  const read = memoizedByText((signature) => signatureRead(signature, numberOf));
+  const numberOf = memoizeByString((text) => texts.push(text) - 1);
+  const read = memoizeByString((signature) => signatureRead(signature, numberOf));
   // In a settled cluster nobody appends a new entry, so distances between logs stay as they are.
-  const settledSignature = numbers && settling !== null ? signing("terms", false) : () => "";
+  const settledSignature =
+    numbers && settling !== null ? createSignatureFunction("terms", false) : () => "";
   const known = new Map<string, MemberRelabelling | null>();
   return {
     signature: (slot, member) => {
-      const sortKey = JSON.stringify(sortKeyOf(member, settling !== null || hasClients));
+      const sortKey = JSON.stringify(computeMemberSortKey(member, settling !== null || hasClients));
       const localView = settling?.localView(member) ?? "";
       const settled = localView === "" ? "" : settledSignature(member);
-      const standing = seeksOutdated ? JSON.stringify(standingOf(member)) : "";
+      const standing = seeksOutdated ? JSON.stringify(summarizeStaleness(member)) : "";
       return [numbered(slot, member), sortKey, localView, settled, standing].join(separator);
     },
     relabelling: (signatures) => {
@@ -163,13 +194,13 @@ function symmetricForm(
       const leader = settling?.leaderOf(found.map((one) => one.localView)) ?? null;
       const timers = settling === null || leader === null ? null : settling.withoutTimers;
       const sortKeys = found.map((one) =>
-        timers === null ? one.sortKey : withoutElapsed(one.sortKey),
+        timers === null ? one.sortKey : sortKeyWithoutTimer(one.sortKey),
       );
-      const permutation = sorting(sortKeys, classes);
+      const permutation = findSortingPermutation(sortKeys, classes);
       // A numbering depends on all members together, whatever their order.
       const numbersOf = found.map(({ number, settled }) => (timers === null ? number : settled));
       const ordered = numbersOf.sort((a, b) => a - b);
-      const outdated = outdatedOf(found.flatMap(({ standings }) => standings));
+      const outdated = findStaleMembers(found.flatMap(({ standings }) => standings));
       const key = `${ordered.join()} ${permutation?.join() ?? ""} ${timers === null} ${outdated.join()}`;
       const before = known.get(key);
       if (before !== undefined) return before;
@@ -177,19 +208,19 @@ function symmetricForm(
       const relabelling = ofEitherGap(
         (isNear) =>
           numbers
-            ? numberingOf(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
+            ? computeRenumbering(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
             : null,
         (numbering) => {
           const plain = relabellingOf(numbering, permutation, regime);
           const timed = outdated.length === 0 ? plain : afterOutdated(plain, outdated, rules);
-          return timers === null ? timed : followedBy(timed, timers, isOrderly(regime));
+          return timers === null ? timed : followedBy(timed, timers, isLosslessFifo(regime));
         },
         settling !== null,
       );
       known.set(key, relabelling);
       return relabelling;
     },
-    symmetries: permutationsOf(members, classes).flatMap(
+    symmetries: listSymmetryPermutations(members, classes).flatMap(
       (permutation) => relabellingOf(null, permutation, regime) ?? [],
     ),
   };
@@ -224,7 +255,7 @@ const afterOutdated = (
   key: `${plain?.key ?? ""} without ${outdated.join()}`,
   hit: plain?.hit ?? null,
   apply: (slot, member) => {
-    const rest = withoutOutdated(slot, member, outdated, rules);
+    const rest = dropStalePreVotes(slot, member, outdated, rules);
     return plain?.apply(slot, rest) ?? rest;
   },
 });
@@ -237,8 +268,8 @@ const separator = " ";
  * on with both. If only one of them violates a property, the second search, among whole states, decides.
  */
 function ofEitherGap(
-  numberingIf: (isNear: boolean) => Numbering | null,
-  relabellingBy: (numbering: Numbering | null) => MemberRelabelling | null,
+  numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
+  relabellingBy: (numbering: TermIndexRenumbering | null) => MemberRelabelling | null,
   isSafety: boolean,
 ): MemberRelabelling | null {
   const numbering = numberingIf(false);
@@ -249,9 +280,9 @@ function ofEitherGap(
 
 /** First the numbers, then the names: neither depends on the other. */
 function relabellingOf(
-  numbering: Numbering | null,
+  numbering: TermIndexRenumbering | null,
   permutation: Permutation | null,
-  regime: Regime,
+  regime: SearchConfig,
 ): MemberRelabelling | null {
   if (numbering === null && permutation === null) return null;
   const numbered = numbering === null ? (member: Member) => member : renumbering(numbering, regime);
@@ -264,12 +295,12 @@ function relabellingOf(
   if (permutation === null) {
     return { ...common, apply: (_slot, member) => numbered(member), applyShared: positioned };
   }
-  const renamed = renaming(permutation, regime);
+  const renamed = createMemberPermuter(permutation, regime);
   return {
     ...common,
     apply: (_slot, member) => renamed(numbered(member)),
     slots: permutation,
-    applyShared: (environment) => renamedEnvironment(positioned(environment), permutation),
+    applyShared: (environment) => permuteEnvironment(positioned(environment), permutation),
   };
 }
 
@@ -279,16 +310,16 @@ function relabellingOf(
  */
 function renumberedClients(
   environment: Environment,
-  { indexOf, ceilingOf }: Numbering,
+  { indexOf, ceilingOf }: TermIndexRenumbering,
 ): Environment {
   const { clients } = environment;
   if (clients === undefined) return environment;
-  const ceiling = (at: Index): Index => (at === noIndex ? at : index(ceilingOf(at)));
+  const ceiling = (at: Index): Index => (at === noIndex ? at : asIndex(ceilingOf(at)));
   const { committed, floors, stale } = clients;
   return {
     ...environment,
     clients: {
-      committed: index(indexOf(committed)),
+      committed: asIndex(indexOf(committed)),
       floors: floors.map(ceiling),
       stale: stale && { ...stale, index: noIndex, floor: ceiling(stale.floor) },
     },
@@ -296,24 +327,29 @@ function renumberedClients(
 }
 
 /** Without an order of messages an inbox is sorted by text, in which numbers have now changed. */
-function renumbering(numbering: Numbering, regime: Regime): (member: Member) => Member {
-  const nodeOf = memoizedByObject((node: NodeState) => renumberedNode(node, numbering));
-  const messageOf = memoizedByObject((message: Message) => renumberedMessage(message, numbering));
+function renumbering(
+  numbering: TermIndexRenumbering,
+  regime: SearchConfig,
+): (member: Member) => Member {
+  const nodeOf = memoizeByObject((node: NodeState) => renumberedNode(node, numbering));
+  const messageOf = memoizeByObject((message: Message) => renumberedMessage(message, numbering));
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
     return {
       ...member,
       node: nodeOf(member.node),
-      inbox: regime.network.order === "any" ? ordered(inbox, regime) : inbox,
+      inbox: regime.network.order === "any" ? sortInbox(inbox, regime) : inbox,
     };
   };
 }
 
-function renumberedNode(node: NodeState, numbering: Numbering): NodeState {
+function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeState {
   return {
     ...node,
     term: termIn(numbering, node.term),
-    commit: readsCommit(node) ? indexIn(numbering, node.commit) : commitIn(numbering, node.commit),
+    commit: committedEntryInCurrentTerm(node)
+      ? indexIn(numbering, node.commit)
+      : commitIn(numbering, node.commit),
     ...(node.applied === undefined
       ? {}
       : {
@@ -326,12 +362,12 @@ function renumberedNode(node: NodeState, numbering: Numbering): NodeState {
   };
 }
 
-const renumberedReads = (reads: Reads, numbering: Numbering): Reads => ({
+const renumberedReads = (reads: ReadOnlyState, numbering: TermIndexRenumbering): ReadOnlyState => ({
   ...reads,
   pending: reads.pending.map((read) => ({ ...read, index: indexIn(numbering, read.index) })),
 });
 
-const renumberedProgress = (progress: Progress, numbering: Numbering): Progress => ({
+const renumberedProgress = (progress: Progress, numbering: TermIndexRenumbering): Progress => ({
   ...progress,
   match: indexIn(numbering, progress.match),
   next: indexIn(numbering, progress.next),
@@ -344,7 +380,7 @@ const renumberedProgress = (progress: Progress, numbering: Numbering): Progress 
     : { pendingSnapshot: indexIn(numbering, progress.pendingSnapshot) }),
 });
 
-const renumberedMessage = (message: Message, numbering: Numbering): Message => ({
+const renumberedMessage = (message: Message, numbering: TermIndexRenumbering): Message => ({
   ...message,
   term: termIn(numbering, message.term),
   logTerm: entryTermIn(numbering, message.logTerm),
@@ -354,7 +390,7 @@ const renumberedMessage = (message: Message, numbering: Numbering): Message => (
   entries: renumberedRuns(message.entries, numbering),
 });
 
-function renumberedLog({ base, runs }: Log, numbering: Numbering): Log {
+function renumberedLog({ base, runs }: Log, numbering: TermIndexRenumbering): Log {
   return {
     base: { ...base, term: entryTermIn(numbering, base.term), last: indexIn(numbering, base.last) },
     runs: renumberedRuns(runs, numbering),
@@ -362,14 +398,21 @@ function renumberedLog({ base, runs }: Log, numbering: Numbering): Log {
 }
 
 /** Neighbours that now have the same term are merged, unless a membership change ends the first. */
-const renumberedRuns = (runs: readonly EntryRun[], numbering: Numbering): readonly EntryRun[] =>
-  joined(runs, (run) => entryTermIn(numbering, run.term)).map((run) => ({
+const renumberedRuns = (
+  runs: readonly EntryRun[],
+  numbering: TermIndexRenumbering,
+): readonly EntryRun[] =>
+  mergeEntryRuns(runs, (run) => entryTermIn(numbering, run.term)).map((run) => ({
     ...run,
     term: entryTermIn(numbering, run.term),
     last: indexIn(numbering, run.last),
   }));
 
-const termIn = (numbering: Numbering, value: Term): Term => term(numbering.termOf(value));
-const entryTermIn = (numbering: Numbering, value: Term): Term => term(numbering.entryTermOf(value));
-const commitIn = (numbering: Numbering, value: Index): Index => index(numbering.commitOf(value));
-const indexIn = (numbering: Numbering, value: Index): Index => index(numbering.indexOf(value));
+const termIn = (numbering: TermIndexRenumbering, value: Term): Term =>
+  asTerm(numbering.termOf(value));
+const entryTermIn = (numbering: TermIndexRenumbering, value: Term): Term =>
+  asTerm(numbering.entryTermOf(value));
+const commitIn = (numbering: TermIndexRenumbering, value: Index): Index =>
+  asIndex(numbering.commitOf(value));
+const indexIn = (numbering: TermIndexRenumbering, value: Index): Index =>
+  asIndex(numbering.indexOf(value));

@@ -1,33 +1,38 @@
 /** Puts the reductions together: each is on where the regime asks for it and its argument covers it. */
 
 import { overrideConfig } from "../cluster/config.ts";
-import { wholeCluster } from "../cluster/cluster.ts";
-import { withFreeTimers } from "../cluster/free-timers.ts";
-import type { LastingAnswers } from "../cluster/free-timers.ts";
+import { createUnreducedCluster } from "../cluster/cluster.ts";
+import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
+import type { RetainedResponses } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Regime } from "../cluster/config.ts";
-import { changesOf, rulesBySlot } from "../cluster/scenarios.ts";
+import type { SearchConfig } from "../cluster/config.ts";
+import { planMembershipChanges, resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Cluster } from "../cluster/system.ts";
 import type { Rules } from "../raft/rules.ts";
-import { ampleOf } from "./partial-order.ts";
+import { findAmpleTransition } from "./partial-order.ts";
 import {
-  deliveringFirst,
-  isOrderly,
-  isPunctual,
+  prioritizeFirstDelivery,
+  isLosslessFifo,
+  deliversBeforeNextTick,
   withAmpleDeliveries,
-  withIdleTimer,
-  withoutDeadTimer,
+  normalizeIdleTimer,
+  clearIrrelevantTimer,
 } from "./idle-members.ts";
-import { canonicalForm } from "./canonical.ts";
-import { covers } from "./applicability.ts";
-import type { Reduction } from "./applicability.ts";
-import { withLossesKnown } from "./losses.ts";
-import { settlingOf } from "./stable-leader.ts";
-import { classesOf } from "./symmetry.ts";
+import { createCanonicalizer } from "./canonical.ts";
+import { isReductionApplicable } from "./applicability.ts";
+import type { ReductionName } from "./applicability.ts";
+import { specializeByRemainingLosses } from "./losses.ts";
+import { createStableLeaderReduction } from "./stable-leader.ts";
+import { computeSymmetryClasses } from "./symmetry.ts";
 
 /** A cluster in which states that no question tells apart are one, as far as the regime asks for it. */
-export function cluster(name: string, rules: Rules, scenario: Scenario, regime: Regime): Cluster {
+export function createReducedCluster(
+  name: string,
+  rules: Rules,
+  scenario: Scenario,
+  regime: SearchConfig,
+): Cluster {
   const withLoss = (left: number): Cluster =>
     clusterIn(name, rules, scenario, overrideConfig(regime, { loss: left }), regime.network.loss);
   const whole = withLoss(regime.network.loss);
@@ -37,7 +42,11 @@ export function cluster(name: string, rules: Rules, scenario: Scenario, regime: 
   const byLeft = [...Array.from({ length: loss }, (_, left) => withLoss(left)), whole];
   const isReduced = byLeft.some((one) => one.abstraction === abstraction);
   if (!isReduced) return whole;
-  return { ...withLossesKnown(byLeft, whole), unreduced: whole.unreduced ?? whole, abstraction };
+  return {
+    ...specializeByRemainingLosses(byLeft, whole),
+    unreduced: whole.unreduced ?? whole,
+    abstraction,
+  };
 }
 
 /** `lossMax`: how many messages might be lost from the start; `regime.network.loss`: how many are left. */
@@ -45,27 +54,36 @@ function clusterIn(
   name: string,
   rules: Rules,
   scenario: Scenario,
-  regime: Regime,
+  regime: SearchConfig,
   lossMax: number,
 ): Cluster {
-  const bySlot = rulesBySlot(rules, scenario);
-  const isCovered = (reduction: Reduction): boolean => covers(reduction, bySlot, scenario, regime);
+  const bySlot = resolveMemberRules(rules, scenario);
+  const isCovered = (reduction: ReductionName): boolean =>
+    isReductionApplicable(reduction, bySlot, scenario, regime);
   const mayDeliverFirst = regime.reductions.por && isCovered("ample");
-  const plain = wholeCluster(name, rules, scenario, regime, mayDeliverFirst ? ampleOf : undefined);
+  const plain = createUnreducedCluster(
+    name,
+    rules,
+    scenario,
+    regime,
+    mayDeliverFirst ? findAmpleTransition : undefined,
+  );
   const hasClients = plain.initial[0].shared.clients !== undefined;
-  const hasChanges = changesOf(scenario, rules).length > 0;
+  const hasChanges = planMembershipChanges(scenario, rules).length > 0;
   const { abstraction = "none" } = regime.reductions;
   const areTermsFar = hasBreakages(scenario) || hasChanges || mayFallBehind(rules, scenario);
   const mayForget =
     (abstraction === "progress" || abstraction === "safety") && !areTermsFar && isCovered("timers");
-  const settling = mayForget ? settlingOf(rules, regime, scenario.budgets, lossMax) : null;
+  const settling = mayForget
+    ? createStableLeaderReduction(rules, regime, scenario.budgets, lossMax)
+    : null;
   const whole: Cluster = {
     ...plain,
-    canonical: canonicalForm(rules.members.length, {
+    canonical: createCanonicalizer(rules.members.length, {
       numbers: regime.reductions.termNormalization && isCovered("numbers"),
       classes:
         regime.reductions.symmetry === true && isCovered("names")
-          ? classesOf(rules.members.length, scenario)
+          ? computeSymmetryClasses(rules.members.length, scenario)
           : [],
       regime,
       settling,
@@ -101,14 +119,14 @@ const staysDown = ({ budgets }: Scenario): boolean =>
 function lastingAnswers(
   rules: Rules,
   { budgets, steps }: Scenario,
-  { network: { dup } }: Regime,
-): LastingAnswers {
+  { network: { dup } }: SearchConfig,
+): RetainedResponses {
   if (budgets.proposals > 0 || dup > 0 || steps !== undefined) return "all";
   return rules.repeatedRead === "sameId" ? "ofReads" : "none";
 }
 
-function withTimersFree(whole: Cluster, lasting: LastingAnswers): Cluster {
-  const rested = withFreeTimers(whole.rules, whole.steps, lasting);
+function withTimersFree(whole: Cluster, lasting: RetainedResponses): Cluster {
+  const rested = createFreeTimerNormalizer(whole.rules, whole.steps, lasting);
   const atRest = (_slot: number, member: Member): Member => rested(member);
   const [{ parts, shared }] = whole.initial;
   const initial = [{ parts: parts.map((part) => rested(part)), shared }] as const;
@@ -116,27 +134,28 @@ function withTimersFree(whole: Cluster, lasting: LastingAnswers): Cluster {
 }
 
 /** A prompt network counts its messages, so there a delivery stays a step of its own. */
-function withMembersAtRest(whole: Cluster, regime: Regime): Cluster {
+function withMembersAtRest(whole: Cluster, regime: SearchConfig): Cluster {
   const delivered = withAmpleDeliveries(whole.moves, whole.partName);
   const atRest = (slot: number, member: Member): Member =>
-    withIdleTimer(
+    normalizeIdleTimer(
       regime.network.delay === "sync" ? member : delivered(slot, member),
       whole.rules,
       regime,
     );
   const delivering: Cluster = {
     ...whole,
-    moves: (slot, member) => deliveringFirst(whole.moves(slot, member), member, whole.rules),
+    moves: (slot, member) =>
+      prioritizeFirstDelivery(whole.moves(slot, member), member, whole.rules),
   };
-  return withRested(isOrderly(regime) ? delivering : whole, atRest);
+  return withRested(isLosslessFifo(regime) ? delivering : whole, atRest);
 }
 
 /** For progress: ample steps are taken at once, and a timer that a message will reset is cleared. */
-function withDeliveriesMade(whole: Cluster, regime: Regime): Cluster {
+function withDeliveriesMade(whole: Cluster, regime: SearchConfig): Cluster {
   const delivered = withAmpleDeliveries(whole.moves, whole.partName);
   return withRested(whole, (slot, member) => {
     const next = delivered(slot, member);
-    return isPunctual(regime) ? withoutDeadTimer(next, whole.rules) : next;
+    return deliversBeforeNextTick(regime) ? clearIrrelevantTimer(next, whole.rules) : next;
   });
 }
 

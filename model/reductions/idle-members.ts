@@ -4,7 +4,7 @@
  *
  *  1. An ample delivery (partial-order.ts) is made at once, as part of the step that makes it possible. A state in
  *     which one waits has only that step, and no property sees a difference. A search of progress does so
- *     too; for the rest it has an exact form of 3 alone (`withoutDeadTimer`).
+ *     too; for the rest it has an exact form of 3 alone (`clearIrrelevantTimer`).
  *  2. A random timeout may be any number of ticks from electionTick on; etcd's are below twice that. So all
  *     executions with etcd's timeouts are included. No safety property reads a timer. A violation that
  *     needs a longer timeout does not count: the second search uses etcd's own.
@@ -26,24 +26,24 @@
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
-import { atLeast } from "../raft/election.ts";
-import { messageTo } from "../raft/message.ts";
+import { timeoutOfAtLeast } from "../raft/election.ts";
+import { createMessage } from "../raft/message.ts";
 import type { Message } from "../raft/message.ts";
 import { lastIndex, lastTerm, termAt } from "../raft/log.ts";
 import type { Log } from "../raft/node.ts";
-import { quorum } from "../raft/membership.ts";
-import { index, noIndex, noNode, noTerm, term } from "../raft/node.ts";
-import { freshNode } from "../raft/restart.ts";
+import { voterQuorumSize } from "../raft/membership.ts";
+import { asIndex, noIndex, noNode, noTerm, asTerm } from "../raft/node.ts";
+import { createNode } from "../raft/restart.ts";
 import type { Rules } from "../raft/rules.ts";
 import { step } from "../raft/step.ts";
 import type { Member } from "../cluster/member.ts";
-import type { MemberMoves } from "../cluster/transitions.ts";
-import type { Regime } from "../cluster/config.ts";
-import { isSettled } from "./stable-leader.ts";
+import type { MemberTransitions } from "../cluster/transitions.ts";
+import type { SearchConfig } from "../cluster/config.ts";
+import { isInStableCluster } from "./stable-leader.ts";
 
 /** Makes ample deliveries until none is left. `nameOf`: equal for equal members. */
 export function withAmpleDeliveries(
-  movesOf: (slot: number, member: Member) => MemberMoves,
+  movesOf: (slot: number, member: Member) => MemberTransitions,
   nameOf: (member: Member) => string,
 ): (slot: number, member: Member) => Member {
   const known = new Map<string, Member>();
@@ -69,20 +69,26 @@ export function withAmpleDeliveries(
 }
 
 /** Does every message arrive before its receiver ticks? */
-export const isPunctual = ({ network }: Regime): boolean =>
+export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
   maxDelayTicks(network) === 0 && network.loss === 0;
 
 /** Forgets which timeout was drawn, and resets a timer that a message will reset. */
-export function withIdleTimer(member: Member, rules: Rules, regime: Regime): Member {
+export function normalizeIdleTimer(member: Member, rules: Rules, regime: SearchConfig): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
-  if (!up || node.role === "leader" || owedTicks > 0 || advancing || isSettled(member, rules))
+  if (
+    !up ||
+    node.role === "leader" ||
+    owedTicks > 0 ||
+    advancing ||
+    isInStableCluster(member, rules)
+  )
     return member;
   const resetsTimer =
-    isPunctual(regime) &&
+    deliversBeforeNextTick(regime) &&
     node.lead === noNode &&
     inbox.some((one) => resetsTimerOf(one.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
-  const { timeout, timeoutOpen } = atLeast(rules.electionTick, rules);
+  const { timeout, timeoutOpen } = timeoutOfAtLeast(rules.electionTick, rules);
   const isSame =
     node.electionElapsed === electionElapsed &&
     node.timeout === timeout &&
@@ -103,7 +109,7 @@ function resetsTimerOf({ type, term }: Message, own: number): boolean {
  * they stay once it does not. A vote request raises no term during a lease, so it counts only if none can
  * begin before.
  */
-export function withoutDeadTimer(member: Member, rules: Rules): Member {
+export function clearIrrelevantTimer(member: Member, rules: Rules): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
   const isLeaseOver = node.lead !== noNode && node.electionElapsed >= rules.electionTick;
   const isRead = !up || node.role === "leader" || owedTicks > 0 || advancing || isLeaseOver;
@@ -121,17 +127,21 @@ export function withoutDeadTimer(member: Member, rules: Rules): Member {
   const isDrawnAnew =
     (isHeard && isCampaigning) || inbox.some(({ message }) => raisesTerm(message));
   if (!isHeard && !isDrawnAnew) return member;
-  const timer = isDrawnAnew ? atLeast(rules.electionTick, rules) : {};
+  const timer = isDrawnAnew ? timeoutOfAtLeast(rules.electionTick, rules) : {};
   return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
 }
 
 /** May the messages of a settled cluster be delivered in one order? */
-export const isOrderly = ({ network: { loss, order } }: Regime): boolean =>
+export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
   loss === 0 && order === "fifo";
 
 /** In a settled cluster the first delivery comes before all other moves. */
-export function deliveringFirst(found: MemberMoves, member: Member, rules: Rules): MemberMoves {
-  if (found.ample !== null || !isSettled(member, rules)) return found;
+export function prioritizeFirstDelivery(
+  found: MemberTransitions,
+  member: Member,
+  rules: Rules,
+): MemberTransitions {
+  if (found.ample !== null || !isInStableCluster(member, rules)) return found;
   const first = found.moves.findIndex(({ kind }) => kind === "deliver");
   return first === -1 ? found : { ...found, ample: first };
 }
@@ -140,26 +150,29 @@ export function deliveringFirst(found: MemberMoves, member: Member, rules: Rules
  * Do these rules reject a pre-vote for a shorter log, and does a campaign need other votes? Found by running
  * them.
  */
-export function rejectsOutdated(rules: Rules): boolean {
+export function rejectsStalePreVotes(rules: Rules): boolean {
   const [voter, asker] = rules.members;
   if (voter === undefined || asker === undefined || !rules.preVote) return false;
-  const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: term(1), last: index(2) }] };
-  const node = freshNode(
+  const log = {
+    base: { term: noTerm, last: noIndex },
+    runs: [{ term: asTerm(1), last: asIndex(2) }],
+  };
+  const node = createNode(
     voter,
-    { term: term(1), vote: noNode, commit: noIndex, log },
+    { term: asTerm(1), vote: noNode, commit: noIndex, log },
     rules,
     "open",
   );
-  if (quorum(node, rules) < 2) return false;
-  const asked = { term: term(2), logTerm: term(1), index: index(1) };
-  const message = messageTo(voter, "MsgPreVote", { ...node, id: asker }, asked);
+  if (voterQuorumSize(node, rules) < 2) return false;
+  const asked = { term: asTerm(2), logTerm: asTerm(1), index: asIndex(1) };
+  const message = createMessage(voter, "MsgPreVote", { ...node, id: asker }, asked);
   return step(node, { kind: "deliver", message, draws: "open" }, rules).sent.every(
     ({ reject }) => reject,
   );
 }
 
 /** What decides whether a member is outdated. */
-export interface Standing {
+export interface StalenessSummary {
   readonly log: Log;
   readonly term: number;
   /** Does it know no leader, not lead, and have no pre-vote but its own? */
@@ -168,7 +181,7 @@ export interface Standing {
   readonly appendsAfter: number | null;
 }
 
-export function standingOf({ node, up, cut, owedTicks, inbox }: Member): Standing {
+export function summarizeStaleness({ node, up, cut, owedTicks, inbox }: Member): StalenessSummary {
   const isGranted =
     node.votes.some(({ from, granted }) => granted && from !== node.id) ||
     inbox.some(({ message }) => message.type === "MsgPreVoteResp" && !message.reject);
@@ -185,13 +198,13 @@ export function standingOf({ node, up, cut, owedTicks, inbox }: Member): Standin
 }
 
 /** The slots of all outdated members. */
-export const outdatedOf = (standings: readonly Standing[]): readonly number[] =>
+export const findStaleMembers = (standings: readonly StalenessSummary[]): readonly number[] =>
   standings.flatMap((own, slot) => {
     const others = standings.filter((other) => other !== own);
     return own.isAlone && others.every((other) => isBehind(own, other)) ? [slot] : [];
   });
 
-function isBehind({ log, term }: Standing, other: Standing): boolean {
+function isBehind({ log, term }: StalenessSummary, other: StalenessSummary): boolean {
   const last = lastIndex(log);
   const isHeld = lastIndex(other.log) > last && termAt(other.log, last) === lastTerm(log);
   const staysHeld = other.appendsAfter === null || other.appendsAfter >= last;
@@ -199,7 +212,7 @@ function isBehind({ log, term }: Standing, other: Standing): boolean {
 }
 
 /** A member of a cluster with these outdated members, without their pre-votes. */
-export function withoutOutdated(
+export function dropStalePreVotes(
   slot: number,
   member: Member,
   outdated: readonly number[],
@@ -215,7 +228,7 @@ export function withoutOutdated(
     role: "follower",
     electionElapsed: 0,
     votes: [],
-    ...atLeast(rules.electionTick, rules),
+    ...timeoutOfAtLeast(rules.electionTick, rules),
   } as const;
   const node = isOutdated ? { ...member.node, ...idle } : member.node;
   return { ...member, node, inbox };

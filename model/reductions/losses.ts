@@ -6,9 +6,9 @@
  * changes it at the others.
  */
 
-import type { Cluster, MemberCanonical, MemberRelabelling } from "../cluster/system.ts";
+import type { Cluster, ClusterCanonicalizer, MemberRelabelling } from "../cluster/system.ts";
 import type { Member } from "../cluster/member.ts";
-import { memoizedByText } from "../memoize.ts";
+import { memoizeByString } from "../memoize.ts";
 
 /** Absent: no message has been lost yet. */
 interface Counting extends Member {
@@ -19,7 +19,7 @@ interface Counting extends Member {
 type Signature = readonly [left: number, own: string, next: string];
 
 /** `byLeft`: the cluster with 0, 1, 2 … losses left; the last one is the whole. */
-export function withLossesKnown(byLeft: readonly Cluster[], whole: Cluster): Cluster {
+export function specializeByRemainingLosses(byLeft: readonly Cluster[], whole: Cluster): Cluster {
   const leftOf = ({ lossesLeft = byLeft.length - 1 }: Counting): number => lossesLeft;
   const clusterWith = (left: number): Cluster => byLeft[left] ?? whole;
   const withLeft = (member: Counting, lossesLeft: number): Counting =>
@@ -59,11 +59,11 @@ export function withLossesKnown(byLeft: readonly Cluster[], whole: Cluster): Clu
 
 /** The canonical form with the least number of losses left that any member has recorded. */
 function canonicalWithLosses(
-  byLeft: readonly (MemberCanonical | null)[],
+  byLeft: readonly (ClusterCanonicalizer | null)[],
   leftOf: (member: Member) => number,
   afterLoss: (slot: number, member: Member, left: number) => Member,
-): MemberCanonical {
-  const read = memoizedByText((text) => JSON.parse(text) as Signature);
+): ClusterCanonicalizer {
+  const read = memoizeByString((text) => JSON.parse(text) as Signature);
   const signatureWith = (left: number, slot: number, member: Member): string =>
     byLeft[left]?.signature(slot, member) ?? "";
   return {

@@ -4,21 +4,21 @@ import { noTerm } from "../raft/node.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState, EntryRun } from "../raft/node.ts";
-import { memoizedByObject, memoizedByText } from "../memoize.ts";
+import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import { termAt } from "../raft/log.ts";
 
 /** The positions `first` to `last`, which hold entries of one term. */
-export interface Extent {
+export interface TermIndexRange {
   readonly term: number;
   readonly first: number;
   readonly last: number;
 }
 
 /** All that the numbering depends on in one member and its inbox. */
-export interface Signature {
+export interface NumberingSignature {
   /** All of them if the search forgets how far apart terms are; otherwise only the lowest. */
   readonly liveTerms: readonly number[];
-  readonly extents: readonly Extent[];
+  readonly extents: readonly TermIndexRange[];
   /** Where one run of entries ends and the next begins. */
   readonly boundaries: readonly {
     readonly at: number;
@@ -35,9 +35,9 @@ export interface Signature {
 }
 
 /** Of a member that does not affect the numbering. */
-export const noSignature = JSON.stringify([[], [], [], [], [], [], []]);
+export const emptySignature = JSON.stringify([[], [], [], [], [], [], []]);
 
-export interface Numbering {
+export interface TermIndexRenumbering {
   readonly key: string;
   readonly termOf: (term: number) => number;
   readonly entryTermOf: (term: number) => number;
@@ -61,7 +61,7 @@ const shrinkMax = 2 ** 10;
 const nearTerms = 3;
 
 /** Compact, and equal for members that affect the numbering in the same way. */
-export function signatureText(signature: Signature, areTermsFar = false): string {
+export function serializeSignature(signature: NumberingSignature, areTermsFar = false): string {
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
   const live = areTermsFar ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
   const byTerm = [...new Set(extents.map(({ term }) => term))].sort(ascending).map((term) => {
@@ -78,7 +78,7 @@ export function signatureText(signature: Signature, areTermsFar = false): string
 const leastOf = (numbers: readonly number[]): readonly number[] =>
   numbers.length === 0 ? [] : [Math.min(...numbers)];
 
-function signatureFrom(text: string): Signature {
+function signatureFrom(text: string): NumberingSignature {
   const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
     text,
   ) as [
@@ -106,13 +106,13 @@ function signatureFrom(text: string): Signature {
  * that nobody reads, as the end of this file explains. `isNear`: see `mayBeNear`. `hasClients`: the
  * environment holds positions too, so there is always a numbering.
  */
-export function numberingOf(
+export function computeRenumbering(
   signatures: readonly string[],
   forgets = false,
   areTermsFar = false,
   isNear = false,
   hasClients = false,
-): Numbering | null {
+): TermIndexRenumbering | null {
   const read = signatures.map(signatureFrom);
   const liveTerms = read.flatMap((signature) => signature.liveTerms);
   const deadBelow = Math.min(
@@ -164,7 +164,7 @@ export function numberingOf(
 }
 
 /** Terms from the lowest live one on, with each far gap of the same length. */
-function liveNumbers(liveTerms: readonly number[], extents: readonly Extent[]): Gapped {
+function liveNumbers(liveTerms: readonly number[], extents: readonly TermIndexRange[]): Gapped {
   const least = Math.min(...liveTerms);
   const terms = [...liveTerms, ...extents.map(({ term }) => term)].filter((term) => term > least);
   return gapped(least, terms, nearTerms);
@@ -176,7 +176,7 @@ const changeNothing = (numbers: ReadonlyMap<number, number>): boolean =>
 /** Numbers for dead terms, from 1; live terms follow, shifted. */
 function termNumbers(
   liveTerms: readonly number[],
-  extents: readonly Extent[],
+  extents: readonly TermIndexRange[],
   deadBelow: number,
 ): { readonly shift: number; readonly dead: ReadonlyMap<number, number> } {
   const least = Math.min(...liveTerms);
@@ -231,24 +231,27 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
  * Signatures as text, memoized by node, by message, and by what they contribute together. `growsLogs`: may
  * a member still be elected, or take a proposal? `areTermsFar`: may terms drift apart without end?
  */
-export function signing(
-  forgets: Forgotten = "nothing",
+export function createSignatureFunction(
+  forgets: AbstractedLogDetail = "nothing",
   growsLogs = true,
   areTermsFar = false,
 ): (member: Member) => string {
   const forgetsCommits = forgets === "termsAndCommits";
-  const added: Signature[] = [];
-  const numberOfText = memoizedByText((text) => added.push(JSON.parse(text) as Signature) - 1);
-  const numberOf = (signature: Signature): number => numberOfText(JSON.stringify(signature));
-  const ofNode = memoizedByObject((node: NodeState) =>
+  const added: NumberingSignature[] = [];
+  const numberOfText = memoizeByString(
+    (text) => added.push(JSON.parse(text) as NumberingSignature) - 1,
+  );
+  const numberOf = (signature: NumberingSignature): number =>
+    numberOfText(JSON.stringify(signature));
+  const ofNode = memoizeByObject((node: NodeState) =>
     numberOf(signatureOfNode(node, forgetsCommits, growsLogs)),
   );
-  const ofMessage = memoizedByObject((message: Message) =>
+  const ofMessage = memoizeByObject((message: Message) =>
     numberOf(signatureOfMessage(message, forgetsCommits)),
   );
-  const textOf = memoizedByText((all) => {
+  const textOf = memoizeByString((all) => {
     const signatures = all.split(",").flatMap((number) => added[Number(number)] ?? []);
-    return signatureText(
+    return serializeSignature(
       {
         liveTerms: signatures.flatMap(({ liveTerms }) => liveTerms),
         extents: signatures.flatMap(({ extents }) => extents),
@@ -265,8 +268,12 @@ export function signing(
     textOf([ofNode(node), ...inbox.map(({ message }) => ofMessage(message))].join());
 }
 
-function signatureOfNode(node: NodeState, forgetsCommits: boolean, growsLogs: boolean): Signature {
-  const isForgotten = forgetsCommits && !readsCommit(node);
+function signatureOfNode(
+  node: NodeState,
+  forgetsCommits: boolean,
+  growsLogs: boolean,
+): NumberingSignature {
+  const isForgotten = forgetsCommits && !committedEntryInCurrentTerm(node);
   const sendsNext = node.progress.filter(({ id }) => id !== node.id).map(({ next }) => next - 1);
   return {
     liveTerms: [node.term],
@@ -279,7 +286,7 @@ function signatureOfNode(node: NodeState, forgetsCommits: boolean, growsLogs: bo
   };
 }
 
-function signatureOfMessage(message: Message, forgetsCommits: boolean): Signature {
+function signatureOfMessage(message: Message, forgetsCommits: boolean): NumberingSignature {
   const { term: sentAt, logTerm, index: at, entries } = message;
   const end = { term: logTerm, first: at, last: at };
   return {
@@ -293,11 +300,11 @@ function signatureOfMessage(message: Message, forgetsCommits: boolean): Signatur
   };
 }
 
-const ofKnownTerms = (extents: readonly Extent[]): readonly Extent[] =>
+const ofKnownTerms = (extents: readonly TermIndexRange[]): readonly TermIndexRange[] =>
   extents.filter((extent) => extent.term !== noTerm);
 
 /** The extent of each run; of the base only its last index is known. */
-function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly Extent[] {
+function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly TermIndexRange[] {
   const starts = [base, ...runs].map(({ last }) => last + 1);
   return [
     { term: base.term, first: base.last, last: base.last },
@@ -305,7 +312,7 @@ function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly Extent
   ];
 }
 
-const boundariesOf = (runs: readonly EntryRun[]): Signature["boundaries"] =>
+const boundariesOf = (runs: readonly EntryRun[]): NumberingSignature["boundaries"] =>
   runs.slice(1).map((next, at) => {
     const before = runs[at] ?? next;
     return { at: before.last, before: before.term, after: next.term };
@@ -364,14 +371,14 @@ const withNext = (at: number): readonly number[] => [at, at + 1];
  *  2. A commit index is read when an append arrives that begins below it. If no append that is in flight or
  *     comes next begins below any commit index, none is read. A leader also compares its own with what a
  *     quorum holds, but commits only entries of its own term: the first of those is above all commit
- *     indexes, and from then on this leader's index is kept (`readsCommit`). What may differ is the index
+ *     indexes, and from then on this leader's index is kept (`committedEntryInCurrentTerm`). What may differ is the index
  *     of a repeated acceptance, which has no effect after the first. So this needs ordered channels, no
  *     loss, and a leader that ignores its followers' commit indexes, which that of 3.6 does not
  *     (`progressForm` in canonical.ts).
  */
 
-export type Forgotten = "nothing" | "terms" | "termsAndCommits";
+export type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 
 /** Has this leader committed an entry of its own? */
-export const readsCommit = ({ role, log, commit, term }: NodeState): boolean =>
+export const committedEntryInCurrentTerm = ({ role, log, commit, term }: NodeState): boolean =>
   role === "leader" && termAt(log, commit) === term;

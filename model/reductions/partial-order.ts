@@ -28,10 +28,10 @@ import { produce } from "immer";
 import { maxDelayTicks } from "../cluster/config.ts";
 import type { Step } from "../raft/inputs.ts";
 import type { Message, MessageType } from "../raft/message.ts";
-import type { MemberMove } from "../cluster/effect.ts";
+import type { MemberTransition } from "../cluster/effect.ts";
 import { nodeKey } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Context } from "../cluster/transitions.ts";
+import type { TransitionContext } from "../cluster/transitions.ts";
 import type { NodeState } from "../raft/node.ts";
 
 const answers: readonly MessageType[] = [
@@ -42,18 +42,18 @@ const answers: readonly MessageType[] = [
 ];
 
 /** Which conditions of kinds 2 and 3 hold in the regime and the scenario. */
-export interface AmpleWhere {
+export interface AmpleConditions {
   readonly hasQuietAnswers: boolean;
   readonly ticksWait: boolean;
   readonly mayLose: boolean;
 }
 
 /** The first ample move. */
-export function ampleOf(
+export function findAmpleTransition(
   slot: number,
   member: Member,
-  moves: readonly MemberMove[],
-  { regime, isPossible, isTarget, steps, changes }: Context,
+  moves: readonly MemberTransition[],
+  { regime, isPossible, isTarget, steps, changes }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member that makes up its ticks, so one that does nothing is ample.
   if (member.advancing) {
@@ -74,7 +74,7 @@ export function ampleOf(
       message: action.message,
     });
     if (outcome === undefined || others.length > 0) return false;
-    return isAmple(member.node, action.message, outcome.step, {
+    return isAmpleDelivery(member.node, action.message, outcome.step, {
       hasQuietAnswers,
       ticksWait,
       mayLose,
@@ -83,11 +83,11 @@ export function ampleOf(
   return found === -1 ? null : found;
 }
 
-export function isAmple(
+export function isAmpleDelivery(
   node: NodeState,
   message: Message,
   step: Step,
-  { hasQuietAnswers, ticksWait, mayLose }: AmpleWhere,
+  { hasQuietAnswers, ticksWait, mayLose }: AmpleConditions,
 ): boolean {
   if (step.sent.length > 0 || step.panic !== null) return false;
   const isLocal = message.term === 0;

@@ -19,17 +19,21 @@
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
-import { index, noIndex, noNode, noTerm, nodeId, quorumOf, term } from "../raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, quorumSize, asTerm } from "../raft/node.ts";
 import { isUpToDate } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type { Rules } from "../raft/rules.ts";
-import { memberOf } from "../cluster/member.ts";
-import type { Envelope, Member } from "../cluster/member.ts";
-import type { Budgets, Regime } from "../cluster/config.ts";
-import { memoizedByText } from "../memoize.ts";
-import { follower, leading, replicating } from "../cluster/scenarios.ts";
+import { createMember } from "../cluster/member.ts";
+import type { InFlightMessage, Member } from "../cluster/member.ts";
+import type { Budgets, SearchConfig } from "../cluster/config.ts";
+import { memoizeByString } from "../memoize.ts";
+import {
+  createFollowerNode,
+  createLeaderNode,
+  createReplicatingProgress,
+} from "../cluster/scenarios.ts";
 
-export interface Settling {
+export interface StableLeaderReduction {
   /** What one member's state says about whether the cluster is settled; "": it is not. */
   readonly localView: (member: Member) => string;
   /** The leader, if the members' views show that the cluster is settled; otherwise null. */
@@ -65,12 +69,12 @@ interface Network extends Waits {
 }
 
 /** `lossMax`: how many messages might be lost from the start. null: this regime has no settled clusters. */
-export function settlingOf(
+export function createStableLeaderReduction(
   rules: Rules,
-  regime: Regime,
+  regime: SearchConfig,
   budgets: Budgets,
   lossMax = regime.network.loss,
-): Settling | null {
+): StableLeaderReduction | null {
   const { skew, loss, dup } = regime.network;
   const delay = maxDelayTicks(regime.network);
   const isQuiet = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
@@ -81,7 +85,7 @@ export function settlingOf(
   };
   const network = { ...waitsWith(loss), delay, loss, sinceLast: waitsWith(lossMax) };
   if (network.silence >= rules.electionTick || network.roundTrip > rules.electionTick) return null;
-  const read = memoizedByText((text) => JSON.parse(text) as LocalView);
+  const read = memoizeByString((text) => JSON.parse(text) as LocalView);
   return {
     localView: (member) => {
       const found = localViewOf(member, network, rules);
@@ -144,7 +148,7 @@ const keepsQuorum = ({ node }: Member, { roundTrip, sinceLast }: Network, rules:
   !rules.checkQuorum ||
   sinceLast.roundTrip < rules.electionTick ||
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
-    quorumOf(rules.members.length) ||
+    quorumSize(rules.members.length) ||
   rules.electionTick - node.electionElapsed - 1 >= roundTrip;
 
 /** The leader's last message began its timer. */
@@ -154,7 +158,11 @@ const followsInTime = ({ node }: Member, { silence }: Network): boolean =>
   node.electionElapsed + silence < node.timeout;
 
 /** Does the leader's message arrive before its timeout expires, and before it can win an older election? */
-function hearsInTime({ node, inbox }: Member, leaderMessage: Envelope, network: Network): boolean {
+function hearsInTime(
+  { node, inbox }: Member,
+  leaderMessage: InFlightMessage,
+  network: Network,
+): boolean {
   const leaderTerm = leaderMessage.message.term;
   const wait = network.loss > 0 ? network.silence : network.delay - leaderMessage.age;
   const mayWin =
@@ -165,8 +173,8 @@ function hearsInTime({ node, inbox }: Member, leaderMessage: Envelope, network: 
 }
 
 /** The oldest message in flight from the latest leader, which makes or keeps this member a follower. */
-function leaderMessageTo({ node, inbox }: Member): Envelope | null {
-  let found: Envelope | null = null;
+function leaderMessageTo({ node, inbox }: Member): InFlightMessage | null {
+  let found: InFlightMessage | null = null;
   for (const envelope of inbox) {
     const { type, term: at } = envelope.message;
     if ((type !== "MsgApp" && type !== "MsgHeartbeat") || at < node.term) continue;
@@ -192,7 +200,7 @@ function raisesNothing(message: Message, own: number): boolean {
 /** May it grant this pre-vote, as the present leader or its follower? */
 function mayGrant(
   { node }: Member,
-  { message, age }: Envelope,
+  { message, age }: InFlightMessage,
   { delay }: Network,
   rules: Rules,
 ): boolean {
@@ -213,12 +221,21 @@ function withoutTimers(member: Member, rules: Rules): Member {
 }
 
 /** In a search of safety: is it a member of a settled cluster? */
-export const isSettled = ({ node }: Member, { electionTick }: Rules): boolean =>
+export const isInStableCluster = ({ node }: Member, { electionTick }: Rules): boolean =>
   node.timeout === 2 * electionTick;
 
 function settledMember(slot: number, leader: number, rules: Rules): Member {
-  const [id, lead, last] = [nodeId(slot + 1), nodeId(leader), index(1)];
-  const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: term(1), last }] };
-  if (id !== lead) return memberOf(follower(id, term(1), lead, log, last, rules));
-  return memberOf(leading(id, term(1), log, last, (peer) => replicating(peer, last, true), rules));
+  const [id, lead, last] = [asNodeId(slot + 1), asNodeId(leader), asIndex(1)];
+  const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: asTerm(1), last }] };
+  if (id !== lead) return createMember(createFollowerNode(id, asTerm(1), lead, log, last, rules));
+  return createMember(
+    createLeaderNode(
+      id,
+      asTerm(1),
+      log,
+      last,
+      (peer) => createReplicatingProgress(peer, last, true),
+      rules,
+    ),
+  );
 }

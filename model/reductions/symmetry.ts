@@ -21,18 +21,18 @@
  * each is a renaming of a state that was reached.
  */
 
-import { noNode, nodeId } from "../raft/node.ts";
-import type { NodeId, NodeState, PendingRead, ReadRequest, Reads } from "../raft/node.ts";
+import { noNode, asNodeId } from "../raft/node.ts";
+import type { NodeId, NodeState, PendingRead, ReadRequest, ReadOnlyState } from "../raft/node.ts";
 import { lastIndex } from "../raft/log.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Regime } from "../cluster/config.ts";
-import { ordered } from "../cluster/member.ts";
+import type { SearchConfig } from "../cluster/config.ts";
+import { sortInbox } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Message } from "../raft/message.ts";
-import { memoizedByObject } from "../memoize.ts";
+import { memoizeByObject } from "../memoize.ts";
 
 /** Slots that may be exchanged, a list for each class of two or more. */
-export type Classes = readonly (readonly number[])[];
+export type SymmetryClasses = readonly (readonly number[])[];
 
 const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
 
@@ -40,10 +40,10 @@ type FaultsOfMembers = Pick<Scenario, "targets" | "budgets"> &
   Partial<Pick<Scenario, "flappingLinks" | "unlimitedFaults" | "memberOverrides">>;
 
 /** The classes of a scenario with this many members. */
-export function classesOf(
+export function computeSymmetryClasses(
   members: number,
   { targets, budgets, flappingLinks = [], unlimitedFaults, memberOverrides = {} }: FaultsOfMembers,
-): Classes {
+): SymmetryClasses {
   const ends = flappingLinks.flatMap(({ from, to }) => [from, to]).map(Number);
   const named = [...ends, ...Object.keys(memberOverrides).map(Number)];
   const all = Array.from({ length: members }, (_, slot) => slot);
@@ -55,7 +55,7 @@ export function classesOf(
 }
 
 /** The key by which interchangeable members are sorted. It names no member. */
-export interface SortKey {
+export interface MemberSortKey {
   readonly text: string;
   /** Compared as numbers, one by one, so that a shift of all terms or positions changes no order. */
   readonly numbers: readonly number[];
@@ -64,7 +64,10 @@ export interface SortKey {
 /**
  * `isFiner`: also by log and messages, for searches that forget timers, where more members would be equal.
  */
-export function sortKeyOf({ node, up, cut, inbox, reading }: Member, isFiner: boolean): SortKey {
+export function computeMemberSortKey(
+  { node, up, cut, inbox, reading }: Member,
+  isFiner: boolean,
+): MemberSortKey {
   const kind = (id: NodeId): string => (id === noNode ? "-" : id === node.id ? "own" : "other");
   const { role, electionElapsed, vote, lead, term, log, commit } = node;
   const messages = isFiner ? inbox.map(({ message }) => message.type).sort() : [inbox.length];
@@ -75,13 +78,16 @@ export function sortKeyOf({ node, up, cut, inbox, reading }: Member, isFiner: bo
 }
 
 /** The same key without the timer. */
-export const withoutElapsed = (key: SortKey): SortKey => ({
+export const sortKeyWithoutTimer = (key: MemberSortKey): MemberSortKey => ({
   ...key,
   numbers: key.numbers.with(0, 0),
 });
 
 /** The permutation that sorts each class; null: it is sorted. */
-export function sorting(keys: readonly SortKey[], classes: Classes): Permutation | null {
+export function findSortingPermutation(
+  keys: readonly MemberSortKey[],
+  classes: SymmetryClasses,
+): Permutation | null {
   const permutation = keys.map((_, slot) => slot);
   for (const slots of classes) {
     const sorted = [...slots].sort((a, b) => compare(keys[a], keys[b]) || a - b);
@@ -92,7 +98,7 @@ export function sorting(keys: readonly SortKey[], classes: Classes): Permutation
   return permutation.every((to, slot) => to === slot) ? null : permutation;
 }
 
-function compare(one: SortKey | undefined, other: SortKey | undefined): number {
+function compare(one: MemberSortKey | undefined, other: MemberSortKey | undefined): number {
   if (one === undefined || other === undefined) throw new Error("a slot without a sort key");
   if (one.text !== other.text) return one.text < other.text ? -1 : 1;
   const differs = one.numbers.findIndex((number, at) => number !== other.numbers[at]);
@@ -100,7 +106,10 @@ function compare(one: SortKey | undefined, other: SortKey | undefined): number {
 }
 
 /** Every permutation within the classes, without the identity. */
-export function permutationsOf(members: number, classes: Classes): readonly Permutation[] {
+export function listSymmetryPermutations(
+  members: number,
+  classes: SymmetryClasses,
+): readonly Permutation[] {
   const unchanged = Array.from({ length: members }, (_, slot) => slot);
   const all = classes.reduce<readonly Permutation[]>(
     (permutations, slots) =>
@@ -126,8 +135,8 @@ const arrangements = (slots: readonly number[]): readonly (readonly number[])[] 
 /** Slot `i` becomes slot `permutation[i]`, and member `i + 1` is renamed to match. */
 export type Permutation = readonly number[];
 
-export const renamedId = (permutation: Permutation, id: NodeId): NodeId =>
-  id === noNode ? noNode : nodeId((permutation[id - 1] ?? id - 1) + 1);
+export const permuteNodeId = (permutation: Permutation, id: NodeId): NodeId =>
+  id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
  * Every field, so that a new one does not compile until it is decided whether it names a member. The
@@ -136,9 +145,12 @@ export const renamedId = (permutation: Permutation, id: NodeId): NodeId =>
 type Written<Noun> = { readonly [Field in keyof Required<Noun>]: Noun[Field] };
 
 /** The inbox and lists by member are sorted again, as their order depends on names. */
-export function renaming(permutation: Permutation, regime: Regime): (member: Member) => Member {
-  const nodeOf = memoizedByObject((node: NodeState) => renamedNode(node, permutation));
-  const messageOf = memoizedByObject((message: Message) => renamedMessage(message, permutation));
+export function createMemberPermuter(
+  permutation: Permutation,
+  regime: SearchConfig,
+): (member: Member) => Member {
+  const nodeOf = memoizeByObject((node: NodeState) => renamedNode(node, permutation));
+  const messageOf = memoizeByObject((message: Message) => renamedMessage(message, permutation));
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
     const renamed: Written<Member> = {
@@ -156,7 +168,7 @@ export function renaming(permutation: Permutation, regime: Regime): (member: Mem
         ...member.reading,
         waiting: member.reading.waiting.map((id) => renamedContext(id, permutation)),
       },
-      inbox: ordered(inbox, regime),
+      inbox: sortInbox(inbox, regime),
     };
     return renamed;
   };
@@ -164,11 +176,11 @@ export function renaming(permutation: Permutation, regime: Regime): (member: Mem
 
 const renamedLinks = (links: Member["broken"], permutation: Permutation): Member["broken"] =>
   links
-    ?.map(({ to, oneWay }) => ({ to: renamedId(permutation, to), oneWay }))
+    ?.map(({ to, oneWay }) => ({ to: permuteNodeId(permutation, to), oneWay }))
     .sort((a, b) => a.to - b.to);
 
 function renamedNode(node: NodeState, permutation: Permutation): NodeState {
-  const named = (id: NodeId): NodeId => renamedId(permutation, id);
+  const named = (id: NodeId): NodeId => permuteNodeId(permutation, id);
   const votes = node.votes.map(({ from, granted }) => ({ from: named(from), granted }));
   const progress = node.progress.map((peer) => ({ ...peer, id: named(peer.id) }));
   const renamed: Written<Omit<NodeState, "applied" | "reads">> = {
@@ -195,16 +207,19 @@ function renamedNode(node: NodeState, permutation: Permutation): NodeState {
 
 /** Requests to read are named by the member that asks. */
 const renamedContext = (context: string, permutation: Permutation): string =>
-  context.replace(/^\d+(?=\.)/, (id) => String(renamedId(permutation, nodeId(Number(id)))));
+  context.replace(/^\d+(?=\.)/, (id) => String(permuteNodeId(permutation, asNodeId(Number(id)))));
 
-function renamedReads({ pending, postponed, count }: Reads, permutation: Permutation): Reads {
+function renamedReads(
+  { pending, postponed, count }: ReadOnlyState,
+  permutation: Permutation,
+): ReadOnlyState {
   const renamed = <Request extends ReadRequest>(request: Request): Request => ({
     ...request,
     context: renamedContext(request.context, permutation),
-    from: renamedId(permutation, request.from),
+    from: permuteNodeId(permutation, request.from),
   });
   const acksOf = ({ acks }: PendingRead): readonly NodeId[] =>
-    acks.map((id) => renamedId(permutation, id)).sort((a, b) => a - b);
+    acks.map((id) => permuteNodeId(permutation, id)).sort((a, b) => a - b);
   return {
     pending: pending.map((read) => ({ ...renamed(read), acks: acksOf(read) })),
     postponed: postponed.map(renamed),
@@ -215,8 +230,8 @@ function renamedReads({ pending, postponed, count }: Reads, permutation: Permuta
 function renamedMessage(message: Message, permutation: Permutation): Message {
   const renamed: Written<Omit<Message, "membership">> = {
     type: message.type,
-    from: renamedId(permutation, message.from),
-    to: renamedId(permutation, message.to),
+    from: permuteNodeId(permutation, message.from),
+    to: permuteNodeId(permutation, message.to),
     term: message.term,
     logTerm: message.logTerm,
     index: message.index,

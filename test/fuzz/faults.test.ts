@@ -16,8 +16,8 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { makeFolder, writeWhole } from "../../traces/schema/write.ts";
-import { readDocument } from "../../traces/schema/read.ts";
+import { makeFolder, writeFileAtomic } from "../../traces/schema/write.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
 import { root } from "../support/figures.ts";
 import { quorate } from "../checker/commands/in-process.ts";
 import { cli, quorate as ofItsOwn, running, until } from "../checker/sweep/processes.ts";
@@ -115,7 +115,7 @@ test("a pipe gets plain text, also where CI is set", () => {
 
 test("a folder where none can be made is refused at once", { skip: noProc() }, () => {
   for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
-    const written = writeWhole(place, "x.json", "{}");
+    const written = writeFileAtomic(place, "x.json", "{}");
     assert.ok(!written.ok);
     assert.match(
       written.error,
@@ -134,7 +134,7 @@ test("folders are made one below the other, and a link to nowhere is no folder",
   makeFolder(join(top, "a", "b"));
   assert.deepEqual(readdirSync(join(top, "a")), ["b"]);
   symlinkSync(join(top, "nowhere"), join(top, "link"));
-  assert.ok(!writeWhole(join(top, "link"), "x", "x").ok);
+  assert.ok(!writeFileAtomic(join(top, "link"), "x", "x").ok);
 });
 
 test("where nothing may be written, a command says so once", async (context) => {
@@ -177,7 +177,7 @@ function assertWhole(out: string): void {
   const names = documentsIn(out);
   assert.notEqual(names.length, 0);
   for (const name of names) {
-    assert.ok(readDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok, name);
+    assert.ok(parseDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok, name);
   }
 }
 

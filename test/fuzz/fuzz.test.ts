@@ -5,8 +5,8 @@ import { rmSync } from "node:fs";
 import test from "node:test";
 
 import { formatGithub } from "../../checker/report/github.ts";
-import { UsageError, terminalText } from "../../checker/usage-error.ts";
-import { invalidPart } from "../../traces/schema/parse-json.ts";
+import { UsageError, escapeControlCharacters } from "../../checker/usage-error.ts";
+import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { follower, historyOf, id, json } from "../traces/logs/reading.ts";
 import { freshFolder, runCase } from "./run.ts";
@@ -51,10 +51,16 @@ test("times, process ids, and timeouts that no etcd has are left out", async () 
 
 test("what a terminal would obey is shown by its code; JSON means the same", () => {
   const hostile = "a\u001b]0;x\u0007\u009b31m\u202e\u001b[2J\r\nb";
-  assert.equal(terminalText(hostile), "a\\u001b]0;x\\u0007\\u009b31m\\u202e\\u001b[2J\\u000d\nb");
-  assert.equal(terminalText("\u001b[31mred\u001b[39m\ttab\n"), "\u001b[31mred\u001b[39m\ttab\n");
+  assert.equal(
+    escapeControlCharacters(hostile),
+    "a\\u001b]0;x\\u0007\\u009b31m\\u202e\\u001b[2J\\u000d\nb",
+  );
+  assert.equal(
+    escapeControlCharacters("\u001b[31mred\u001b[39m\ttab\n"),
+    "\u001b[31mred\u001b[39m\ttab\n",
+  );
   const text = JSON.stringify({ a: "\u007f\u009b\u202e" });
-  assert.deepEqual(JSON.parse(terminalText(text)), JSON.parse(text));
+  assert.deepEqual(JSON.parse(escapeControlCharacters(text)), JSON.parse(text));
 });
 
 test("an error is one line, whatever it quotes", () => {
@@ -64,9 +70,9 @@ test("an error is one line, whatever it quotes", () => {
 test("JSON that nests beyond all need is refused, and says where", () => {
   const nested = (depth: number): unknown =>
     JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
-  assert.equal(invalidPart(nested(200)), null);
+  assert.equal(findUnsafeJson(nested(200)), null);
   assert.match(
-    invalidPart(nested(10_000)) ?? "",
+    findUnsafeJson(nested(10_000)) ?? "",
     /^\S+: nests more than 200 deep; make it flat\.$/,
   );
 });

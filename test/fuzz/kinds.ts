@@ -6,46 +6,46 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { conformCommand } from "../../checker/commands/conform.ts";
-import { explainLogs } from "../../checker/commands/explain.ts";
-import { exporters } from "../../checker/commands/exporters.ts";
-import { exportTrace, replayTrace, traceIn } from "../../checker/commands/export.ts";
-import { validateLogs } from "../../checker/commands/validate.ts";
-import { terminalText } from "../../checker/usage-error.ts";
-import { scenarioIn, variantIn } from "../../checker/check/user-files.ts";
-import type { Random } from "../../checker/check/simulate.ts";
-import { readPlan } from "../../checker/sweep/jobs.ts";
+import { runConformCommand } from "../../checker/commands/conform.ts";
+import { runExplainCommand } from "../../checker/commands/explain.ts";
+import { traceExporters } from "../../checker/commands/exporters.ts";
+import { exportTrace, runReplayCommand, readTraceFile } from "../../checker/commands/export.ts";
+import { runValidateCommand } from "../../checker/commands/validate.ts";
+import { escapeControlCharacters } from "../../checker/usage-error.ts";
+import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
+import type { SeededRandom } from "../../checker/check/simulate.ts";
+import { readSweepPlan } from "../../checker/sweep/jobs.ts";
 import { formatResult, formatSavedFiles } from "../../checker/report/check.ts";
 import { formatGithub } from "../../checker/report/github.ts";
 import { formatJunit } from "../../checker/report/junit.ts";
-import type { Report } from "../../traces/schema/documents.ts";
+import type { CheckReport } from "../../traces/schema/documents.ts";
 import { breachOf, endOf } from "./oracle.ts";
 import { mutatedBytes, mutatedJson, one, strangeTexts } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
 /** One case: makes its input in the folder, runs a command on it, and says what is invalid, or null. */
-export type Kind = (random: Random, folder: string) => Promise<string | null>;
+export type Kind = (random: SeededRandom, folder: string) => Promise<string | null>;
 
 export const kinds = {
-  log: (random: Random, folder: string) =>
+  log: (random: SeededRandom, folder: string) =>
     explained(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
-  "generated log": (random: Random, folder: string) =>
+  "generated log": (random: SeededRandom, folder: string) =>
     explained(put(folder, "mn-0.log", generatedLog(random)), random),
-  "compressed log": (random: Random, folder: string) =>
+  "compressed log": (random: SeededRandom, folder: string) =>
     explained(put(folder, "mn-0.log.gz", zippedLog(random)), random),
-  "validated log": (random: Random, folder: string) =>
+  "validated log": (random: SeededRandom, folder: string) =>
     validated(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
-  trace: (random: Random, folder: string) =>
+  trace: (random: SeededRandom, folder: string) =>
     traced(put(folder, "a.trace.json", mutatedDocument(one(random, seeds.traces), random)), random),
-  recording: (random: Random, folder: string) =>
+  recording: (random: SeededRandom, folder: string) =>
     conformed(put(folder, "a.jsonl", mutatedRecording(random))),
-  variant: (random: Random, folder: string) =>
+  variant: (random: SeededRandom, folder: string) =>
     variantRead(put(folder, "a.json", mutatedDocument(seeds.variant, random))),
-  scenario: (random: Random, folder: string) =>
+  scenario: (random: SeededRandom, folder: string) =>
     scenarioRead(put(folder, "a.json", mutatedDocument(seeds.scenario, random))),
-  plan: (random: Random, folder: string) =>
+  plan: (random: SeededRandom, folder: string) =>
     planRead(put(folder, "a.json", mutatedDocument(seeds.plan, random))),
-  report: (random: Random) => reported(random),
+  report: (random: SeededRandom) => reported(random),
 } as const satisfies Readonly<Record<string, Kind>>;
 
 export type KindName = keyof typeof kinds;
@@ -56,10 +56,10 @@ function put(folder: string, name: string, content: Buffer | string): string {
   return path;
 }
 
-const logOf = (random: Random): Buffer => Buffer.from(one(random, seeds.logs));
+const logOf = (random: SeededRandom): Buffer => Buffer.from(one(random, seeds.logs));
 
 /** Lines that hold what etcd's hold, and what no etcd would write. */
-function generatedLog(random: Random): string {
+function generatedLog(random: SeededRandom): string {
   const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
   return sample.join("\n");
 }
@@ -136,29 +136,29 @@ const line = fc.oneof(
 );
 const logLines = fc.array(line, { minLength: 1, maxLength: 30 });
 
-function zippedLog(random: Random): Buffer {
+function zippedLog(random: SeededRandom): Buffer {
   const zipped = gzipSync(mutatedBytes(logOf(random), random), { level: 1 });
   return random.below(2) === 0 ? zipped : mutatedBytes(zipped, random);
 }
 
-const mutatedDocument = (text: string, random: Random): Buffer | string =>
+const mutatedDocument = (text: string, random: SeededRandom): Buffer | string =>
   random.below(3) === 0 ? mutatedBytes(Buffer.from(text), random) : mutatedJson(text, random);
 
-function mutatedRecording(random: Random): Buffer | string {
+function mutatedRecording(random: SeededRandom): Buffer | string {
   if (random.below(3) === 0) return mutatedBytes(Buffer.from(seeds.recording), random);
   const lines = seeds.recording.trimEnd().split("\n");
   const at = random.below(3) === 0 ? 0 : random.below(lines.length);
   return lines.map((text, place) => (place === at ? mutatedJson(text, random) : text)).join("\n");
 }
 
-async function explained(path: string, random: Random): Promise<string | null> {
+async function explained(path: string, random: SeededRandom): Promise<string | null> {
   const format = one(random, ["text", "text", "json"] as const);
   const options = { format, member: [], model: false, quiet: true } as const;
-  const ended = await endOf((out) => explainLogs([path], options, out));
+  const ended = await endOf((out) => runExplainCommand([path], options, out));
   return breachOf(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
-async function validated(path: string, random: Random): Promise<string | null> {
+async function validated(path: string, random: SeededRandom): Promise<string | null> {
   const format = one(random, ["text", "json"] as const);
   const options = {
     variant: one(random, ["auto", "etcd-3.1.4"]),
@@ -167,39 +167,39 @@ async function validated(path: string, random: Random): Promise<string | null> {
     quiet: true,
     maxSeconds: 0.05,
   };
-  const ended = await endOf((out) => validateLogs([path], options, out));
+  const ended = await endOf((out) => runValidateCommand([path], options, out));
   return breachOf(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
-async function traced(path: string, random: Random): Promise<string | null> {
-  const exporter = exporters[random.below(exporters.length + 1)];
+async function traced(path: string, random: SeededRandom): Promise<string | null> {
+  const exporter = traceExporters[random.below(traceExporters.length + 1)];
   if (exporter === undefined) {
-    return breachOf(await endOf((out) => replayTrace(path, out)), [0, 1], "terminal");
+    return breachOf(await endOf((out) => runReplayCommand(path, out)), [0, 1], "terminal");
   }
   const { name: to } = exporter;
   const shape = to === "html" ? "html" : "file";
   return breachOf(
-    await endOf(async (out) => out(await exportTrace(traceIn(path), to, path))),
+    await endOf(async (out) => out(await exportTrace(readTraceFile(path), to, path))),
     [0],
     shape,
   );
 }
 
 async function conformed(path: string): Promise<string | null> {
-  return breachOf(await endOf((out) => conformCommand([path], out)), [0, 1], "terminal");
+  return breachOf(await endOf((out) => runConformCommand([path], out)), [0, 1], "terminal");
 }
 
 const variantRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`read ${variantIn(path).name}`)), [0], "terminal");
+  breachOf(await endOf((out) => out(`read ${readVariantFile(path).name}`)), [0], "terminal");
 
 const scenarioRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`read ${scenarioIn(path).name}`)), [0], "terminal");
+  breachOf(await endOf((out) => out(`read ${readScenarioFile(path).name}`)), [0], "terminal");
 
 const planRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`${readPlan(path).cells.length} cells`)), [0], "terminal");
+  breachOf(await endOf((out) => out(`${readSweepPlan(path).cells.length} cells`)), [0], "terminal");
 
 /** What stands in a report may be of a property of a user's own, and of files' names. */
-async function reported(random: Random): Promise<string | null> {
+async function reported(random: SeededRandom): Promise<string | null> {
   const text = (): string => one(random, strangeTexts) + one(random, strangeTexts);
   const result = {
     variant: text(),
@@ -217,16 +217,20 @@ async function reported(random: Random): Promise<string | null> {
     version: 2,
     explorations: [],
     results: [result],
-  } as unknown as Report;
+  } as unknown as CheckReport;
   const github = formatGithub(report);
   const rows = github.split(/[\r\n]/);
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0)
     return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
-  const xml = breachOf({ exit: 0, out: terminalText(formatJunit(report)), error: "" }, [0], "xml");
+  const xml = breachOf(
+    { exit: 0, out: escapeControlCharacters(formatJunit(report)), error: "" },
+    [0],
+    "xml",
+  );
   const plain = {
     exit: 0,
-    out: terminalText(
+    out: escapeControlCharacters(
       [...report.results.flatMap(formatResult), ...formatSavedFiles(report.results, text())].join(
         "\n",
       ),

@@ -1,8 +1,8 @@
 /** Changes real inputs as a stranger, a broken disk or an attacker would. */
 
-import type { Random } from "../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../checker/check/simulate.ts";
 
-export const one = <Value>(random: Random, values: readonly Value[]): Value => {
+export const one = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
   const value = values[random.below(values.length)];
   if (value === undefined) throw new Error("nothing to choose from");
   return value;
@@ -97,19 +97,19 @@ const strangeValues: readonly unknown[] = [
 ];
 
 /** A copy: later changes may be within it. */
-const strange = (random: Random): unknown => structuredClone(one(random, strangeValues));
+const strange = (random: SeededRandom): unknown => structuredClone(one(random, strangeValues));
 
-const bytesMax = 400_000;
+const maxBytes = 400_000;
 
 /** One to five changes: flipped, cut, doubled, moved, repeated, replaced bytes. */
-export function mutatedBytes(bytes: Buffer, random: Random): Buffer {
+export function mutatedBytes(bytes: Buffer, random: SeededRandom): Buffer {
   let changed = bytes;
   for (let times = 1 + random.below(5); times > 0; times -= 1)
     changed = changedOnce(changed, random);
-  return changed.subarray(0, bytesMax);
+  return changed.subarray(0, maxBytes);
 }
 
-function changedOnce(bytes: Buffer, random: Random): Buffer {
+function changedOnce(bytes: Buffer, random: SeededRandom): Buffer {
   const [at, length] = [random.below(bytes.length + 1), 1 + random.below(1 << random.below(9))];
   const head = bytes.subarray(0, at);
   const [piece, tail] = [bytes.subarray(at, at + length), bytes.subarray(at + length)];
@@ -139,7 +139,7 @@ function changedOnce(bytes: Buffer, random: Random): Buffer {
 }
 
 /** The number that follows, as another. */
-function withNumber(bytes: Buffer, at: number, random: Random): Buffer {
+function withNumber(bytes: Buffer, at: number, random: SeededRandom): Buffer {
   const text = bytes.toString("latin1");
   const found = /\d+/.exec(text.slice(at));
   if (found === null) return bytes;
@@ -148,7 +148,7 @@ function withNumber(bytes: Buffer, at: number, random: Random): Buffer {
   return Buffer.from(text.slice(0, from) + number + text.slice(from + found[0].length), "latin1");
 }
 
-function withLinesMoved(bytes: Buffer, random: Random): Buffer {
+function withLinesMoved(bytes: Buffer, random: SeededRandom): Buffer {
   const lines = bytes.toString("latin1").split("\n");
   const [from, to] = [random.below(lines.length), random.below(lines.length)];
   const moved = lines.splice(from, 1 + random.below(10));
@@ -158,7 +158,7 @@ function withLinesMoved(bytes: Buffer, random: Random): Buffer {
 }
 
 /** A document with one to four of its values, keys or items changed. */
-export function mutatedJson(text: string, random: Random): string {
+export function mutatedJson(text: string, random: SeededRandom): string {
   const box: { value: unknown } = { value: JSON.parse(text) };
   for (let times = 1 + random.below(4); times > 0; times -= 1) changeWithin(box, random);
   const changed = JSON.stringify(box.value) ?? "null";
@@ -168,7 +168,7 @@ export function mutatedJson(text: string, random: Random): string {
 /** `JSON.stringify` leaves out nothing here, but a key `__proto__` must be written by hand. */
 const withOwnKeys = (text: string): string => text.replaceAll('"~proto~":', '"__proto__":');
 
-function withDeepValue(text: string, random: Random): string {
+function withDeepValue(text: string, random: SeededRandom): string {
   const depth = 20_000;
   const [open, close] = one(random, [
     ["[", "]"],
@@ -185,7 +185,7 @@ const strangeKeys = ["~proto~", "constructor", "toString", "x", "kind"];
 
 type Bag = Record<string, unknown>;
 
-function changeWithin(box: { value: unknown }, random: Random): void {
+function changeWithin(box: { value: unknown }, random: SeededRandom): void {
   let [holder, key]: [Bag, string] = [box, "value"];
   for (let depth = random.below(8); depth > 0; depth -= 1) {
     const inner = holder[key];

@@ -1,6 +1,6 @@
 /** What no input, however hostile, may do: each breach is a sentence. */
 
-import { UsageError, terminalText } from "../../checker/usage-error.ts";
+import { UsageError, escapeControlCharacters } from "../../checker/usage-error.ts";
 import { markup } from "./mutate.ts";
 
 /** How a command ended, called in this process. */
@@ -19,14 +19,14 @@ export async function endOf(
 ): Promise<Ended> {
   const told: string[] = [];
   const out = (text: string): void => {
-    told.push(terminalText(text));
+    told.push(escapeControlCharacters(text));
   };
   try {
     const exit = await run(out);
     return { exit: exit ?? 0, out: told.join("\n"), error: "" };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return { exit: 2, out: told.join("\n"), error: terminalText(error.message) };
+    return { exit: 2, out: told.join("\n"), error: escapeControlCharacters(error.message) };
   }
 }
 

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { randomOf } from "../../checker/check/simulate.ts";
-import type { Random } from "../../checker/check/simulate.ts";
+import { createSeededRandom } from "../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../checker/check/simulate.ts";
 import { kinds } from "./kinds.ts";
 import type { KindName } from "./kinds.ts";
 
@@ -39,7 +39,7 @@ const names = (Object.keys(shares) as KindName[]).flatMap((name) =>
 /** Runs the case in a folder of its own below `top`; null: all is well. */
 export async function runCase(seed: number, number: number, top: string): Promise<Found | null> {
   const name = names[number % names.length] ?? "log";
-  const random = randomOf(seed * 2 ** 21 + number);
+  const random = createSeededRandom(seed * 2 ** 21 + number);
   const folder = mkdtempSync(join(top, "case-"));
   const before = process.cpuUsage();
   const breach = await breachIn(name, random, folder);
@@ -54,7 +54,11 @@ export async function runCase(seed: number, number: number, top: string): Promis
   return found === null ? null : { number, kind: name, breach: found };
 }
 
-async function breachIn(name: KindName, random: Random, folder: string): Promise<string | null> {
+async function breachIn(
+  name: KindName,
+  random: SeededRandom,
+  folder: string,
+): Promise<string | null> {
   try {
     return await kinds[name](random, folder);
   } catch (error) {

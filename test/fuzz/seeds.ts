@@ -4,11 +4,11 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { machineOf } from "../../checker/check/concretize.ts";
-import { clusterOf, setupOf } from "../../checker/check/setup.ts";
+import { createStateMachine } from "../../checker/check/concretize.ts";
+import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { randomWalk } from "../../checker/check/simulate.ts";
 import { exportLog } from "../../traces/timeline/markdown.ts";
-import { documentText } from "../../traces/schema/write.ts";
+import { serializeDocument } from "../../traces/schema/write.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { lassoTrace } from "../traces/toy-traces.ts";
 
@@ -71,12 +71,12 @@ const budgets = {
   proposals: 99,
   transfers: 9,
 };
-const setup = setupOf("etcd-3.1.4", {
+const setup = resolveSetup("etcd-3.1.4", {
   scenario: "bootstrap",
   budgets,
   regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
-const machine = machineOf(clusterOf(setup));
+const machine = createStateMachine(createCluster(setup));
 const steps = randomWalk(machine, 5);
 const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
 const header = { ...setup, kind: "walk", property: "none", reason: "It shows nothing." } as const;
@@ -105,9 +105,12 @@ function sharedLogs(): readonly string[] {
   return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, "utf8"));
 }
 
-export const traces: readonly string[] = [lassoTrace, walk].map(documentText);
+export const traces: readonly string[] = [lassoTrace, walk].map(serializeDocument);
 
-export const recording: string = readFileSync(fromHere("../checker/conformance/sample.jsonl"), "utf8");
+export const recording: string = readFileSync(
+  fromHere("../checker/conformance/sample.jsonl"),
+  "utf8",
+);
 
 export const plan: string = JSON.stringify({
   format: "quorate-sweep-plan",

@@ -3,7 +3,7 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { check, odds } from "../../checker/api.ts";
-import { clusterOf, setupOf } from "../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { returning } from "../integration/hashicorp-raft/scenario.ts";
 
 const worst = async (property: string, termsAhead: number): Promise<unknown> => {
@@ -34,7 +34,9 @@ test("with hashicorp/raft such a return takes two election timeouts on average",
   );
 });
 
-const autopilot = fileURLToPath(new URL("../integration/hashicorp-raft/autopilot.json", import.meta.url));
+const autopilot = fileURLToPath(
+  new URL("../integration/hashicorp-raft/autopilot.json", import.meta.url),
+);
 
 test("a member that autopilot adds again may depose three leaders", async () => {
   const asked = { variant: "hashicorp-raft-1.3", scenario: autopilot };
@@ -43,7 +45,9 @@ test("a member that autopilot adds again may depose three leaders", async () => 
 });
 
 test("a scenario's leader does not track a member that its log has removed", () => {
-  const [{ parts }] = clusterOf(setupOf("hashicorp-raft-1.3", { scenario: autopilot })).initial;
+  const [{ parts }] = createCluster(
+    resolveSetup("hashicorp-raft-1.3", { scenario: autopilot }),
+  ).initial;
   assert.deepEqual(
     parts[1]?.node.progress.map(({ id }) => id),
     [1, 2],

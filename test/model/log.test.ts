@@ -3,7 +3,7 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { index, indexAfter, nextIndex, term } from "../../model/raft/node.ts";
+import { asIndex, indexAfter, nextIndex, asTerm } from "../../model/raft/node.ts";
 import type { Index, Log, EntryRun, Term } from "../../model/raft/node.ts";
 import * as logs from "../../model/raft/log.ts";
 
@@ -22,27 +22,27 @@ const plains: fc.Arbitrary<Plain> = fc
 
 const runsOf = (terms: readonly number[], after: number): readonly EntryRun[] =>
   logs.append(
-    { base: { term: term(0), last: index(after) }, runs: [] },
-    terms.map((value, at) => ({ term: term(value), last: index(after + at + 1) })),
+    { base: { term: asTerm(0), last: asIndex(after) }, runs: [] },
+    terms.map((value, at) => ({ term: asTerm(value), last: asIndex(after + at + 1) })),
   ).runs;
 
 const logOf = ({ base, terms }: Plain): Log => ({
-  base: { term: term(terms[0] ?? 0), last: index(base) },
+  base: { term: asTerm(terms[0] ?? 0), last: asIndex(base) },
   runs: runsOf(terms.slice(1), base),
 });
 
 const termsAfter = (log: Log, after: Index): readonly Term[] =>
-  logs.termsOf(logs.entriesAfter(log, after), after);
+  logs.expandEntryTerms(logs.entriesAfter(log, after), after);
 
 test("a log of runs says of each index what a plain list says", () => {
   const property = fc.property(plains, fc.nat({ max: 14 }), (plain, at) => {
     const log = logOf(plain);
     const expected = at < plain.base ? 0 : (plain.terms[at - plain.base] ?? 0);
-    assert.equal(logs.termAt(log, index(at)), expected);
+    assert.equal(logs.termAt(log, asIndex(at)), expected);
     assert.equal(logs.lastIndex(log), plain.base + plain.terms.length - 1);
     assert.equal(logs.lastTerm(log), plain.terms.at(-1));
     const from = Math.max(at, plain.base);
-    assert.deepEqual(termsAfter(log, index(from)), plain.terms.slice(from - plain.base + 1));
+    assert.deepEqual(termsAfter(log, asIndex(from)), plain.terms.slice(from - plain.base + 1));
   });
   fc.assert(property);
 });
@@ -51,7 +51,7 @@ test("cutting and appending do what they do to a plain list, in a run for each t
   const [keeps, mores] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
   const property = fc.property(plains, keeps, mores, (plain, kept, more) => {
     const log = logOf(plain);
-    const to = index(plain.base + Math.min(kept, plain.terms.length - 1));
+    const to = asIndex(plain.base + Math.min(kept, plain.terms.length - 1));
     const cut = logs.truncate(log, to);
     const terms = plain.terms.slice(0, to - plain.base + 1);
     assert.deepEqual(cut, logOf({ ...plain, terms }));
@@ -66,11 +66,11 @@ test("cutting and appending do what they do to a plain list, in a run for each t
 test("the first entry that differs is the first whose term is another", () => {
   const property = fc.property(plains, plains, (own, offered) => {
     const log = logOf(own);
-    const after = index(own.base);
+    const after = asIndex(own.base);
     const entries = runsOf(offered.terms, own.base);
     const expected = offered.terms.findIndex((value, at) => value !== own.terms[at + 1]);
     assert.equal(
-      logs.firstDifference(log, after, entries),
+      logs.findConflict(log, after, entries),
       expected < 0 ? null : indexAfter(after, expected + 1),
     );
   });
@@ -79,10 +79,10 @@ test("the first entry that differs is the first whose term is another", () => {
 
 test("one entry is the first of its run", () => {
   const entries = runsOf([1, 1, 2], 4);
-  assert.deepEqual(logs.firstOf(entries, index(4)), [{ term: 1, last: 5 }]);
-  assert.equal(logs.endOf(entries, index(4)), 7);
-  assert.equal(logs.endOf([], index(4)), 4);
-  assert.equal(nextIndex(logs.endOf([], index(4))), 5);
+  assert.deepEqual(logs.takeFirstEntry(entries, asIndex(4)), [{ term: 1, last: 5 }]);
+  assert.equal(logs.lastIndexOfEntries(entries, asIndex(4)), 7);
+  assert.equal(logs.lastIndexOfEntries([], asIndex(4)), 4);
+  assert.equal(nextIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
 });
 
 test("a log that ends so is as up to date by its last term, then by its length", () => {
@@ -94,7 +94,7 @@ test("a log that ends so is as up to date by its last term, then by its length",
     [2, 9, false],
     [4, 1, true],
   ] as const) {
-    const found = logs.isUpToDate(log, term(endTerm), index(endIndex));
+    const found = logs.isUpToDate(log, asTerm(endTerm), asIndex(endIndex));
     assert.equal(found, isAsUpToDate, `${endTerm} ${endIndex}`);
   }
 });
@@ -109,16 +109,16 @@ test("the entries after an index begin just after it, at the ends of runs too", 
     [5, [second]],
     [6, []],
   ] as const) {
-    assert.deepEqual(logs.entriesAfter(log, index(after)), runs, String(after));
+    assert.deepEqual(logs.entriesAfter(log, asIndex(after)), runs, String(after));
   }
 });
 
 test("one more entry lengthens the last run of its term, or begins one", () => {
   const empty = logOf({ base: 4, terms: [2] });
-  const one = logs.appendOne(empty, term(2));
+  const one = logs.appendOne(empty, asTerm(2));
   assert.deepEqual(one, { base: empty.base, runs: [{ term: 2, last: 5 }] });
-  const two = logs.appendOne(one, term(2));
+  const two = logs.appendOne(one, asTerm(2));
   assert.deepEqual(two.runs, [{ term: 2, last: 6 }]);
-  const three = logs.appendOne(two, term(3));
+  const three = logs.appendOne(two, asTerm(3));
   assert.deepEqual(three.runs, [...two.runs, { term: 3, last: 7 }]);
 });

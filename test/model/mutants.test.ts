@@ -4,50 +4,50 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noLimits } from "../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../checker/explore/successors.ts";
+import { canonicalize, stateKey } from "../../checker/explore/successors.ts";
 import { reducedSuccessors } from "../checker/searches/plain-search.ts";
 import type { Property } from "../../checker/explore/system.ts";
-import { propertyNamed, safetyProperties } from "../../checker/properties/properties.ts";
-import { clusterOf, setupOf } from "../../checker/check/setup.ts";
-import type { Setup } from "../../checker/check/setup.ts";
-import { bugs } from "../../model/raft/rules.ts";
+import { findInvariant, safetyProperties } from "../../checker/properties/properties.ts";
+import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
+import type { ModelSetup } from "../../checker/check/setup.ts";
+import { mutationNames } from "../../model/raft/rules.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import { mutants, variants } from "../../model/cluster/variants.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import type { SeenEnvironment } from "../../model/cluster/environment.ts";
-import type { SeenMember } from "../../model/cluster/member.ts";
+import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
+import type { MemberObservation } from "../../model/cluster/member.ts";
 import { exploring } from "../checker/searches/exploring.ts";
 import { isDeep, whenDeep } from "../support/deep.ts";
 
-type ClusterProperty = Property<SeenMember, SeenEnvironment>;
+type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 type State = Cluster["initial"][number];
 
 function named(name: string): ClusterProperty {
-  const property = propertyNamed(name);
+  const property = findInvariant(name);
   assert.ok(property !== null, `no property ${name}`);
   return property;
 }
 
 /** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
-const questionAbout = (variant: string): Setup =>
-  setupOf(variant, { budgets: {}, regime: { countedStepDowns: 1 } });
+const questionAbout = (variant: string): ModelSetup =>
+  resolveSetup(variant, { budgets: {}, regime: { countedStepDowns: 1 } });
 
-const withoutBug = (question: Setup): Setup => ({
+const withoutBug = (question: ModelSetup): ModelSetup => ({
   ...question,
   variant: { ...question.variant, rules: { ...question.variant.rules, bug: null } },
 });
 
-const upTo = (statesMax: number) => ({ ...noLimits, statesMax });
+const upTo = (maxStates: number) => ({ ...noLimits, maxStates });
 
 /** The steps of the plain search from one state to another. */
 const stepsBetween = (system: Cluster, from: State, to: State) =>
   reducedSuccessors(system, from).steps.filter(
-    ({ after }) => stateKey(system, canonicalOf(system, after)) === stateKey(system, to),
+    ({ after }) => stateKey(system, canonicalize(system, after)) === stateKey(system, to),
   );
 
 /** Checks a counterexample by the plain search: all are steps, and the last breaks the property. */
 function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly State[]): void {
-  const seenBy = ({ parts }: State): readonly SeenMember[] =>
+  const seenBy = ({ parts }: State): readonly MemberObservation[] =>
     parts.map((part, slot) => system.observe(slot, part));
   path.slice(1).forEach((to, at) => {
     assert.ok(stepsBetween(system, path[at] ?? to, to).length > 0, `no step to state ${at + 1}`);
@@ -74,7 +74,7 @@ for (const mutant of mutants) {
     async (context) => {
       const question = questionAbout(mutant.name);
       const property = named(mutant.caughtBy);
-      const system = clusterOf(question);
+      const system = createCluster(question);
       const limits = upTo(1_000_000);
       const explored = await exploring(system, {
         properties: [property],
@@ -89,7 +89,7 @@ for (const mutant of mutants) {
       assertBreaks(system, property, path);
       context.diagnostic(`${violation.depth} steps, ${explored.states} states`);
 
-      const sound = await exploring(clusterOf(withoutBug(question)), {
+      const sound = await exploring(createCluster(withoutBug(question)), {
         properties: [property],
         limits: upTo(
           isDeep ? Math.max(20_000, 2 * explored.states) : 3_000 + Math.ceil(1.2 * explored.states),
@@ -104,7 +104,7 @@ for (const mutant of mutants) {
 test("every planted bug has a mutant, and every property of Raft's safety catches one", () => {
   assert.deepEqual(
     mutants.map(({ rules }) => rules.bug),
-    [...bugs],
+    [...mutationNames],
   );
   const caught = new Set(mutants.map(({ caughtBy }) => caughtBy));
   const uncaught = safetyProperties.filter(({ name }) => !caught.has(name)).map(({ name }) => name);
@@ -120,7 +120,9 @@ for (const variant of asked) {
   test(`${variant.name} keeps every safety property, none idle`, async () => {
     const idle = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
-      const system = clusterOf(setupOf(variant.name, { scenario, budgets: {}, regime: {} }));
+      const system = createCluster(
+        resolveSetup(variant.name, { scenario, budgets: {}, regime: {} }),
+      );
       const limits = upTo(isDeep ? 8_000 : 1_500);
       const explored = await exploring(system, { properties: safetyProperties, limits });
       safetyProperties.forEach(({ name }, at) => {

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { check, replay } from "../../checker/api.ts";
 import type { ModelConfig, CheckResult } from "../../checker/api.ts";
-import { setupOf } from "../../checker/check/setup.ts";
+import { resolveSetup } from "../../checker/check/setup.ts";
 import { compareReads } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -119,8 +119,8 @@ test("reductions change no verdict about reads", async () => {
 });
 
 test("a release has the rules of its version, but for what its patch changed", () => {
-  const rulesOf = (name: string) => setupOf(name).variant.rules;
-  assert.equal(setupOf("3.5.9").variant.name, "etcd-3.5.9");
+  const rulesOf = (name: string) => resolveSetup(name).variant.rules;
+  assert.equal(resolveSetup("3.5.9").variant.name, "etcd-3.5.9");
   assert.deepEqual(rulesOf("etcd-3.4.45"), rulesOf("etcd-3.4"));
   assert.deepEqual(rulesOf("etcd-3.6.9+no-tick-advance"), rulesOf("etcd-3.6+no-tick-advance"));
   const repeated = ["3.4.19", "3.4.20", "3.4.41", "3.4.42", "3.5.27", "3.5.28", "3.6.8", "3.6.9"];

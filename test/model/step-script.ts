@@ -16,16 +16,16 @@
  * Every random timeout is electionTick, so `timeout` follows no draw that a reader cannot see.
  */
 
-import { freshNode } from "../../model/raft/restart.ts";
-import { index, noIndex, noNode, noTerm, nodeId, term } from "../../model/raft/node.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/node.ts";
 import type { Log, NodeId, NodeState } from "../../model/raft/node.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import { append, termsOf } from "../../model/raft/log.ts";
+import { append, expandEntryTerms } from "../../model/raft/log.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { step } from "../../model/raft/step.ts";
-import { etcd314, etcd34, otherPrograms } from "../../model/cluster/variants.ts";
-import { logLine } from "../../traces/logs/etcd/raft-lines.ts";
+import { etcd314Rules, etcd34Rules, nonEtcdVariants } from "../../model/cluster/variants.ts";
+import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
 
 /** The script with what its commands print now. */
 export function rerun(script: string): string {
@@ -66,8 +66,8 @@ function run(command: string, cluster: Cluster): readonly string[] {
     }),
   );
   const [first = "", second = ""] = words;
-  const [from, to] = first.split("->").map((id) => nodeId(Number(id)));
-  const id = nodeId(Number(first));
+  const [from, to] = first.split("->").map((id) => asNodeId(Number(id)));
+  const id = asNodeId(Number(first));
   const draws = drawsOf(cluster);
   switch (verb) {
     case "cluster":
@@ -87,7 +87,7 @@ function run(command: string, cluster: Cluster): readonly string[] {
     case "propose":
       return apply(cluster, id, { kind: "propose", draws });
     case "transfer":
-      return apply(cluster, id, { kind: "transferLeader", to: nodeId(Number(second)), draws });
+      return apply(cluster, id, { kind: "transferLeader", to: asNodeId(Number(second)), draws });
     case "read":
       return apply(cluster, id, { kind: "readIndex", context: second, draws });
     case "restart":
@@ -102,15 +102,15 @@ function run(command: string, cluster: Cluster): readonly string[] {
 function rulesOf(version: string, fields: Readonly<Record<string, string>>): Rules {
   const values = Object.entries(fields).map(([name, text]) => [name, JSON.parse(text) as unknown]);
   const { members = 3, ...rules } = Object.fromEntries(values) as { members?: number };
-  const other = otherPrograms.find(({ name }) => name === version)?.rules;
+  const other = nonEtcdVariants.find(({ name }) => name === version)?.rules;
   return {
-    ...(other ?? (version === "3.1" ? etcd314 : etcd34)),
+    ...(other ?? (version === "3.1" ? etcd314Rules : etcd34Rules)),
     electionTick: 3,
     heartbeatTick: 1,
     maxInflight: 256,
     oneEntryPerAppend: false,
     ...rules,
-    members: Array.from({ length: members }, (_, at) => nodeId(at + 1)),
+    members: Array.from({ length: members }, (_, at) => asNodeId(at + 1)),
   };
 }
 
@@ -135,14 +135,14 @@ function place(
 ): readonly string[] {
   const number = (name: string): number => Number(fields[name] ?? "0");
   const terms = (fields["log"] ?? "").split(",").filter((text) => text !== "");
-  const runs = terms.map((text, at) => ({ term: term(Number(text)), last: index(at + 1) }));
+  const runs = terms.map((text, at) => ({ term: asTerm(Number(text)), last: asIndex(at + 1) }));
   const disk = {
-    term: term(number("term")),
-    vote: nodeId(number("vote")),
-    commit: index(number("commit")),
+    term: asTerm(number("term")),
+    vote: asNodeId(number("vote")),
+    commit: asIndex(number("commit")),
     log: append(nothing, runs),
   };
-  cluster.nodes.set(id, freshNode(id, disk, cluster.rules, cluster.rules.electionTick));
+  cluster.nodes.set(id, createNode(id, disk, cluster.rules, cluster.rules.electionTick));
   return [];
 }
 
@@ -169,7 +169,7 @@ function apply(cluster: Cluster, id: NodeId, input: Input): readonly string[] {
 
 function printed(taken: Step, { wording }: Rules): readonly string[] {
   const { events, sent, error, panic, readStates = [] } = taken;
-  const lines = events.flatMap((event) => logLine(event, wording, String)?.text ?? []);
+  const lines = events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []);
   return [
     ...lines,
     ...sent.map((message) => `send ${described(message)}`),
@@ -204,7 +204,9 @@ function described(message: Message): string {
     `term=${message.term}`,
     message.logTerm > 0 ? `logTerm=${message.logTerm}` : "",
     message.index > 0 ? `index=${message.index}` : "",
-    message.entries.length > 0 ? `entries=${termsOf(message.entries, message.index).join()}` : "",
+    message.entries.length > 0
+      ? `entries=${expandEntryTerms(message.entries, message.index).join()}`
+      : "",
     message.commit > 0 ? `commit=${message.commit}` : "",
     reject ? "reject" : "",
     reject && type === "MsgAppResp" ? `hint=${message.rejectHint}` : "",
@@ -259,6 +261,6 @@ function shown(node: NodeState): string {
   const lead = node.lead === noNode ? "nobody" : node.lead;
   return (
     `${node.id} ${node.role} term=${node.term} vote=${node.vote} lead=${lead} ` +
-    `elapsed=${node.electionElapsed} commit=${node.commit} log=${termsOf(runs, base.last).join()}`
+    `elapsed=${node.electionElapsed} commit=${node.commit} log=${expandEntryTerms(runs, base.last).join()}`
   );
 }

@@ -3,25 +3,25 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { freshNode } from "../../model/raft/restart.ts";
-import { index, noNode, nodeId, term } from "../../model/raft/node.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import { asIndex, noNode, asNodeId, asTerm } from "../../model/raft/node.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import { nodeKey } from "../../model/cluster/member.ts";
-import { messageTo } from "../../model/raft/message.ts";
+import { createMessage } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { step } from "../../model/raft/step.ts";
-import { etcd314, etcd34 } from "../../model/cluster/variants.ts";
+import { etcd314Rules, etcd34Rules } from "../../model/cluster/variants.ts";
 
 const settings = {
-  members: [1, 2, 3].map(nodeId),
+  members: [1, 2, 3].map(asNodeId),
   electionTick: 3,
   heartbeatTick: 1,
   maxInflight: 256,
   oneEntryPerAppend: false,
 };
 
-const variants: readonly Rules[] = [etcd314, etcd34].flatMap((version) =>
+const variants: readonly Rules[] = [etcd314Rules, etcd34Rules].flatMap((version) =>
   [false, true].map((preVote) => ({ ...version, ...settings, preVote })),
 );
 
@@ -37,7 +37,7 @@ function inputOf(
   draws: Input["draws"],
   fires: boolean,
 ): Input {
-  const two = { ...node, id: nodeId(2) };
+  const two = { ...node, id: asNodeId(2) };
   const answer = node.role === "preCandidate" ? "MsgPreVoteResp" : "MsgVoteResp";
   switch (happening) {
     case "tick":
@@ -45,15 +45,15 @@ function inputOf(
     case "restart":
       return { kind: "restart", advance: 2, draws };
     case "heartbeat":
-      return { kind: "deliver", message: messageTo(node.id, "MsgHeartbeat", two), draws };
+      return { kind: "deliver", message: createMessage(node.id, "MsgHeartbeat", two), draws };
     case "ahead": {
-      const ahead = { term: term(node.term + 1) };
-      return { kind: "deliver", message: messageTo(node.id, "MsgAppResp", two, ahead), draws };
+      const ahead = { term: asTerm(node.term + 1) };
+      return { kind: "deliver", message: createMessage(node.id, "MsgAppResp", two, ahead), draws };
     }
     case "grant":
     case "rejection": {
       const reject = { reject: happening === "rejection" };
-      return { kind: "deliver", message: messageTo(node.id, answer, two, reject), draws };
+      return { kind: "deliver", message: createMessage(node.id, answer, two, reject), draws };
     }
   }
 }
@@ -67,13 +67,13 @@ const withoutTimeout = (node: NodeState): NodeState => ({
 test("a timeout that is left open leads where its draw leads", () => {
   const property = fc.property(happenings, fc.constantFrom(...variants), (happened, rules) => {
     const disk = {
-      term: term(1),
+      term: asTerm(1),
       vote: noNode,
-      commit: index(0),
-      log: { base: { term: term(0), last: index(0) }, runs: [] },
+      commit: asIndex(0),
+      log: { base: { term: asTerm(0), last: asIndex(0) }, runs: [] },
     };
-    let drawn = freshNode(nodeId(1), disk, rules, 4);
-    let open = freshNode(nodeId(1), disk, rules, "open");
+    let drawn = createNode(asNodeId(1), disk, rules, 4);
+    let open = createNode(asNodeId(1), disk, rules, "open");
     for (const [happening, draw] of happened) {
       const fires = drawn.role !== "leader" && drawn.electionElapsed + 1 >= drawn.timeout;
       const draws = [draw, draw, draw, draw];
@@ -92,12 +92,12 @@ test("a timeout that is left open leads where its draw leads", () => {
 });
 
 test("the last timeout that is left needs no choice", () => {
-  const rules: Rules = { ...etcd314, ...settings };
+  const rules: Rules = { ...etcd314Rules, ...settings };
   const tick = (node: NodeState): NodeState =>
     step(node, { kind: "tick", fires: false, draws: "open" }, rules).node;
-  const log = { base: { term: term(0), last: index(0) }, runs: [] };
-  const disk = { term: term(1), vote: noNode, commit: index(0), log };
-  const start = freshNode(nodeId(1), disk, rules, "open");
+  const log = { base: { term: asTerm(0), last: asIndex(0) }, runs: [] };
+  const disk = { term: asTerm(1), vote: noNode, commit: asIndex(0), log };
+  const start = createNode(asNodeId(1), disk, rules, "open");
   assert.deepEqual([start.timeout, start.timeoutOpen], [3, true]);
   const after3 = tick(tick(tick(start)));
   assert.deepEqual([after3.timeout, after3.timeoutOpen], [4, true]);

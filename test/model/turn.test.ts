@@ -3,22 +3,22 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { clusterOf, setupOf } from "../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { settingsOf } from "../../model/cluster/scenarios.ts";
-import { messageTo } from "../../model/raft/message.ts";
+import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import { createMessage } from "../../model/raft/message.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import { nextIndex } from "../../model/raft/node.ts";
 import type { NodeId } from "../../model/raft/node.ts";
 import { step } from "../../model/raft/step.ts";
 
-const question = setupOf("etcd-3.4", { budgets: {}, regime: {} });
-const [{ node }] = clusterOf(question).initial[0].parts as readonly [Member, ...Member[]];
-const rules = { ...question.variant.rules, ...settingsOf(question.scenario) };
+const question = resolveSetup("etcd-3.4", { budgets: {}, regime: {} });
+const [{ node }] = createCluster(question).initial[0].parts as readonly [Member, ...Member[]];
+const rules = { ...question.variant.rules, ...clusterSettingsOf(question.scenario) };
 
 test("a member that panics stays as it was, and sends nothing", () => {
   const commit = nextIndex(lastIndex(node.log));
-  const message = messageTo(node.id, "MsgHeartbeat", node, {
+  const message = createMessage(node.id, "MsgHeartbeat", node, {
     from: rules.members[1] as NodeId,
     commit,
   });

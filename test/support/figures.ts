@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { incidentVariants } from "../../checker/commands/compare.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import type { Comparison } from "../../traces/schema/documents.ts";
-import { readDocument } from "../../traces/schema/read.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
 import { quorate } from "../checker/commands/in-process.ts";
 import { writeReductions } from "../checker/searches/reductions-figure.ts";
 
@@ -95,7 +95,7 @@ async function answer(args: readonly string[]): Promise<string> {
 export const stored = (name: string): Comparison => read(readFileSync(golden(name), "utf8"), name);
 
 function read(text: string, name: string): Comparison {
-  const found = readDocument("quorate-comparison", text);
+  const found = parseDocument("quorate-comparison", text);
   if (!found.ok) throw new Error(`${name}: ${found.error}`);
   const { format, version, rows } = found.value;
   return { format, version, rows };

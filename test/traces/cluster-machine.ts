@@ -3,13 +3,13 @@
 import { createHash } from "node:crypto";
 
 import type { Cluster } from "../../model/cluster/system.ts";
-import { identities } from "../../model/cluster/scenarios.ts";
-import type { Machine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
+import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
 type Move = ReturnType<Cluster["moves"]>["moves"][number];
 
-export function machineOf(cluster: Cluster): Machine {
+export function machineOf(cluster: Cluster): StateMachine {
   const whole = ({ parts, shared }: MachineState): string =>
     JSON.stringify([...parts.map(cluster.partKey), cluster.sharedKey(shared)]);
   const outcomes = (state: MachineState): readonly Outcome[] =>
@@ -21,7 +21,7 @@ export function machineOf(cluster: Cluster): Machine {
       ];
     });
   return {
-    members: identities(cluster.slots),
+    members: defaultMemberIdentities(cluster.slots),
     initial: cluster.initial[0],
     successors: (state) => outcomes(state).flatMap((one) => ("step" in one ? [one.step] : [])),
     refusals: (state) => outcomes(state).flatMap((one) => ("step" in one ? [] : [one.refusedBy])),

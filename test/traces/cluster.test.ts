@@ -3,26 +3,31 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { cluster } from "../../model/reductions/compose.ts";
-import { lanRegime, overrideConfig } from "../../model/cluster/config.ts";
-import type { Regime } from "../../model/cluster/config.ts";
-import { scenarios, settingsOf } from "../../model/cluster/scenarios.ts";
+import { createReducedCluster } from "../../model/reductions/compose.ts";
+import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import { scenarios, clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
-import type { Machine, MachineStep } from "../../traces/trace/record.ts";
-import { recordTrace, replay } from "../../traces/trace/record.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { documentText } from "../../traces/schema/write.ts";
+import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import { recordTrace, replaySteps } from "../../traces/trace/record.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { serializeDocument } from "../../traces/schema/write.ts";
 import { machineOf } from "./cluster-machine.ts";
 import { matchesGolden } from "./golden.ts";
 import { isDeep } from "../support/deep.ts";
 
-type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof Regime>;
+type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
-const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): Machine =>
+const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): StateMachine =>
   machineOf(
-    cluster(variant, { ...rules, ...settingsOf(scenarioSettings) }, scenarioSettings, regime),
+    createReducedCluster(
+      variant,
+      { ...rules, ...clusterSettingsOf(scenarioSettings) },
+      scenarioSettings,
+      regime,
+    ),
   );
 
 /** A walk in which `choices` pick among the enabled steps; deliveries come first where `prompt`. */
@@ -50,14 +55,14 @@ function walked(asked: Asked, choices: readonly number[], prompt: boolean): Trac
   );
 }
 
-function asked(variantName: string, scenarioName: string, regime: Regime): Asked {
+function asked(variantName: string, scenarioName: string, regime: SearchConfig): Asked {
   const variant = variants.find(({ name }) => name === variantName);
   const scenario = scenarios.find(({ name }) => name === scenarioName);
   if (variant === undefined || scenario === undefined) throw new Error("no such question");
   return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, ...regime };
 }
 
-const faulty: Regime = overrideConfig(lanRegime, {
+const faulty: SearchConfig = overrideConfig(defaultSearchConfig, {
   delay: 1,
   loss: 2,
   dup: 1,
@@ -72,12 +77,12 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
   fc.assert(
     fc.property(someVariant, someScenario, fc.boolean(), choices, (...given) => {
       const [variant, scenario, isPrompt, some] = given;
-      const question = asked(variant, scenario, isPrompt ? lanRegime : faulty);
+      const question = asked(variant, scenario, isPrompt ? defaultSearchConfig : faulty);
       const trace = walked(question, some, isPrompt);
-      const read = readDocument("quorate-trace", documentText(trace));
+      const read = parseDocument("quorate-trace", serializeDocument(trace));
       assert.ok(read.ok, JSON.stringify(read));
       assert.deepEqual(read.value, JSON.parse(JSON.stringify(trace)));
-      const replayed = replay(read.value, machineFor(read.value));
+      const replayed = replaySteps(read.value, machineFor(read.value));
       assert.ok(replayed.ok, JSON.stringify(replayed));
       const lines = exportLog(read.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
@@ -89,7 +94,7 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
 
 /** The first enabled step, always: a fixed run of the incident's start. */
 const firsts = new Array<number>(60).fill(0);
-const everyOrder: Regime = overrideConfig(lanRegime, { por: false });
+const everyOrder: SearchConfig = overrideConfig(defaultSearchConfig, { por: false });
 const rejoin = walked(asked("etcd-3.1.4", "rejoin", everyOrder), firsts, true);
 
 test("the incident's start reads like the incident's analysis", () => {
@@ -107,7 +112,7 @@ test("a trace with other rules, another start or another regime written into it 
   ];
   for (const other of others) {
     const edited = { ...rejoin, ...other };
-    const replayed = replay(edited, machineFor(edited));
+    const replayed = replaySteps(edited, machineFor(edited));
     assert.ok(!replayed.ok, JSON.stringify(other));
   }
 });

@@ -8,12 +8,12 @@ import type {
   Comparison,
   ComparisonRow,
   Odds,
-  Report,
+  CheckReport,
   VariantFile,
 } from "../../traces/schema/documents.ts";
-import { readDocument } from "../../traces/schema/read.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
 import type { QuorateDocument } from "../../traces/schema/read.ts";
-import { documentText } from "../../traces/schema/write.ts";
+import { serializeDocument } from "../../traces/schema/write.ts";
 
 const count = fc.maxSafeNat();
 /** As a key the first of these is refused, which another test shows. */
@@ -103,7 +103,7 @@ const report = fc.record({
     ),
     { maxLength: 3 },
   ),
-}) as fc.Arbitrary<Report>;
+}) as fc.Arbitrary<CheckReport>;
 
 const row = fc.record({
   variant: name,
@@ -174,7 +174,10 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
 function readsBack(some: fc.Arbitrary<QuorateDocument>): void {
   const back = fc.property(some, (document) => {
     const value: unknown = JSON.parse(JSON.stringify(document));
-    assert.deepEqual(readDocument(document.format, documentText(document)), { ok: true, value });
+    assert.deepEqual(parseDocument(document.format, serializeDocument(document)), {
+      ok: true,
+      value,
+    });
   });
   fc.assert(back);
 }

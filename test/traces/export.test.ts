@@ -4,8 +4,8 @@ import test from "node:test";
 import type { Trace } from "../../traces/schema/documents.ts";
 import { exportLog, exportMarkdown } from "../../traces/timeline/markdown.ts";
 import { narrate } from "../../traces/timeline/narrate.ts";
-import { storyOfTrace } from "../../traces/timeline/build.ts";
-import { readDocument } from "../../traces/schema/read.ts";
+import { buildTraceTimeline } from "../../traces/timeline/build.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
 import { matchesGolden } from "./golden.ts";
 import { lassoTrace, walk, walkTrace } from "./toy-traces.ts";
 
@@ -20,7 +20,7 @@ test("the narrative of a lasso tells stem and loop apart", () => {
 });
 
 test("a trace whose steps print nothing is told in one sentence", () => {
-  const passages = narrate(storyOfTrace(walkTrace(walk(6, () => 0))));
+  const passages = narrate(buildTraceTimeline(walkTrace(walk(6, () => 0))));
   assert.deepEqual(passages, [{ kind: "quiet", at: 0, to: 5, says: "2 ticks pass." }]);
 });
 
@@ -30,8 +30,8 @@ test("a lost message is told", () => {
 });
 
 test("every step of the trace is in one passage, and every line in an event", () => {
-  const { moments } = storyOfTrace(lassoTrace);
-  const passages = narrate(storyOfTrace(lassoTrace));
+  const { moments } = buildTraceTimeline(lassoTrace);
+  const passages = narrate(buildTraceTimeline(lassoTrace));
   const told = passages.flatMap(({ at, to }) => moments.slice(at, to + 1));
   assert.deepEqual(told, moments);
   const quiet = passages.filter(({ kind }) => kind === "quiet");
@@ -46,7 +46,7 @@ const hostile = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 /** The toy's trace with mn-0 named otherwise, and that name in a log line too. */
 function renamed(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
-  const read = readDocument(
+  const read = parseDocument(
     "quorate-trace",
     text.replaceAll("became leader", "became ```` leader"),
   );

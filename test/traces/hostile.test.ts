@@ -3,9 +3,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Read } from "../../traces/schema/read.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { documentText } from "../../traces/schema/write.ts";
+import type { Result } from "../../traces/schema/read.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { serializeDocument } from "../../traces/schema/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
 const formats = [
@@ -23,17 +23,17 @@ const variant = {
   rules: {},
 };
 
-function errorOf(read: Read<unknown>): string {
+function errorOf(read: Result<unknown>): string {
   assert.ok(!read.ok, "it was accepted");
   return read.error;
 }
 
 const errorOfVariant = (changes: object): string =>
-  errorOf(readDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
+  errorOf(parseDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
 
 test("a variant file as in the manual is read", () => {
   const rules = { preVote: true };
-  const read = readDocument(
+  const read = parseDocument(
     "quorate-variant",
     JSON.stringify({ ...variant, description: "…", rules }),
   );
@@ -64,38 +64,38 @@ test("an error says where, what and how to mend it", () => {
 
 test("an error in a step names the step", () => {
   const broken = { ...lassoTrace, steps: [{ ...lassoTrace.steps[0], action: { kind: "jump" } }] };
-  const error = errorOf(readDocument("quorate-trace", JSON.stringify(broken)));
+  const error = errorOf(parseDocument("quorate-trace", JSON.stringify(broken)));
   assert.equal(error, 'steps[0].action: lacks "member"; add it.');
 });
 
 test("a text that is not whole JSON says where it ends or breaks", () => {
-  const text = documentText(lassoTrace);
+  const text = serializeDocument(lassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
-      errorOf(readDocument("quorate-trace", text.slice(0, length))),
+      errorOf(parseDocument("quorate-trace", text.slice(0, length))),
       /^the text: is not JSON \(/,
     );
   }
   assert.equal(
-    errorOf(readDocument("quorate-trace", " \n")),
+    errorOf(parseDocument("quorate-trace", " \n")),
     "the document: is empty; give a JSON document.",
   );
 });
 
 test("a byte order mark is skipped", () => {
-  assert.ok(readDocument("quorate-trace", `\ufeff${documentText(lassoTrace)}`).ok);
+  assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(lassoTrace)}`).ok);
 });
 
 test("a key named __proto__ is refused, wherever it stands", () => {
-  const text = documentText(lassoTrace);
+  const text = serializeDocument(lassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
-    errorOf(readDocument("quorate-trace", first)),
+    errorOf(parseDocument("quorate-trace", first)),
     /^the document: a key must not be named "__proto__"/,
   );
   const within = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
   assert.match(
-    errorOf(readDocument("quorate-trace", within)),
+    errorOf(parseDocument("quorate-trace", within)),
     /^steps\[0\]\.changes: a key must not be named/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
@@ -104,22 +104,22 @@ test("a key named __proto__ is refused, wherever it stands", () => {
 });
 
 test("numbers beyond all bounds, deep nesting and wrong types are refused, never thrown", () => {
-  const text = documentText(lassoTrace);
+  const text = serializeDocument(lassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(
-      readDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
+      parseDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
     );
     assert.match(error, /^scenarioSettings\.tickMs: is .+; give a whole number from/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
-  for (const format of formats) errorOf(readDocument(format, deep));
+  for (const format of formats) errorOf(parseDocument(format, deep));
 });
 
 test("whatever is given, a reader answers in one line", () => {
   const some = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(some, fc.constantFrom(...formats), (text, format) => {
-      const error = errorOf(readDocument(format, text));
+      const error = errorOf(parseDocument(format, text));
       assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
     }),
   );

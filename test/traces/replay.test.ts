@@ -4,10 +4,10 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import type { Machine } from "../../traces/trace/record.ts";
-import { recordTrace, replay } from "../../traces/trace/record.ts";
-import { readDocument } from "../../traces/schema/read.ts";
-import { documentText } from "../../traces/schema/write.ts";
+import type { StateMachine } from "../../traces/trace/record.ts";
+import { recordTrace, replaySteps } from "../../traces/trace/record.ts";
+import { parseDocument } from "../../traces/schema/read.ts";
+import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
 import { lassoHeader, lassoPath, lassoTrace, walk, walkTrace } from "./toy-traces.ts";
 import { isDeep } from "../support/deep.ts";
@@ -15,13 +15,13 @@ import { isDeep } from "../support/deep.ts";
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];
 
-const copyOf = (trace: Trace): Json => JSON.parse(documentText(trace)) as Json;
+const copyOf = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
 
 /** Is this text refused, by the reader or by the replay? Returns the sentence, or null. */
 function refusal(text: string): string | null {
-  const read = readDocument("quorate-trace", text);
+  const read = parseDocument("quorate-trace", text);
   if (!read.ok) return read.error;
-  const replayed = replay(read.value, toyMachine);
+  const replayed = replaySteps(read.value, toyMachine);
   return replayed.ok ? null : replayed.why;
 }
 
@@ -61,9 +61,9 @@ const isRecomputed = ([first, at]: Path): boolean =>
   (first === "steps" && Number(at ?? 0) < (lassoTrace.loop ?? 0));
 
 test("a recorded lasso is read and replays", () => {
-  const read = readDocument("quorate-trace", documentText(lassoTrace));
+  const read = parseDocument("quorate-trace", serializeDocument(lassoTrace));
   assert.ok(read.ok, JSON.stringify(read));
-  const replayed = replay(read.value, toyMachine);
+  const replayed = replaySteps(read.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
   assert.equal(replayed.steps, lassoTrace.steps.length);
   assert.equal(replayed.states.length, lassoTrace.steps.length + 1);
@@ -73,7 +73,7 @@ test("every walk is read and replays", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
       const trace = walkTrace(walk(choices.length, (count, at) => (choices[at] ?? 0) % count));
-      assert.equal(refusal(documentText(trace)), null);
+      assert.equal(refusal(serializeDocument(trace)), null);
     }),
   );
 });
@@ -131,11 +131,11 @@ test("an action that is not enabled is told from the nearest that is", () => {
 
 test("a lasso that does not come back, or in which a member's time stands, is refused", () => {
   const early = recordTrace(lassoHeader, toyMachine, lassoPath, 1);
-  const back = replay(early, toyMachine);
+  const back = replaySteps(early, toyMachine);
   assert.ok(!back.ok);
   assert.match(back.why, /^loop: after lap 1 \(steps\[28\]\) the cluster is not where/);
-  const still: Machine = { ...toyMachine, canonicalKey: () => "the same" };
-  const short = replay(recordTrace(lassoHeader, still, lassoPath.slice(0, 4), 0), still);
+  const still: StateMachine = { ...toyMachine, canonicalKey: () => "the same" };
+  const short = replaySteps(recordTrace(lassoHeader, still, lassoPath.slice(0, 4), 0), still);
   assert.ok(!short.ok);
   assert.match(short.why, /^loop: sn-2 does not tick in lap 1: its time stands\.$/);
 });

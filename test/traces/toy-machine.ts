@@ -5,22 +5,30 @@
 
 import { createHash } from "node:crypto";
 
-import type { Event } from "../../model/raft/events.ts";
-import { index, nextTerm, noIndex, noNode, noTerm, nodeId, term } from "../../model/raft/node.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
+import {
+  asIndex,
+  nextTerm,
+  noIndex,
+  noNode,
+  noTerm,
+  asNodeId,
+  asTerm,
+} from "../../model/raft/node.ts";
 import type { NodeId, NodeState } from "../../model/raft/node.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
-import type { Machine, MachineState, MachineStep } from "../../traces/trace/record.ts";
+import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 export const toyMembers = [
-  { node: nodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
-  { node: nodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
-  { node: nodeId(3), name: "sn-2", id: "60d080439b99d9ca" },
+  { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
+  { node: asNodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
+  { node: asNodeId(3), name: "sn-2", id: "60d080439b99d9ca" },
 ];
 
-const campaigner = nodeId(1);
+const campaigner = asNodeId(1);
 
-export const toyMachine: Machine = {
+export const toyMachine: StateMachine = {
   members: toyMembers,
   initial: {
     parts: toyMembers.map(({ node }) => member(node)),
@@ -60,7 +68,7 @@ export const toyMachine: Machine = {
 function member(id: NodeId): Member {
   const node: NodeState = {
     id,
-    term: term(151),
+    term: asTerm(151),
     vote: noNode,
     lead: noNode,
     role: "follower",
@@ -71,9 +79,12 @@ function member(id: NodeId): Member {
     votes: [],
     leadTransferee: noNode,
     pendingConfIndex: noIndex,
-    commit: index(7),
+    commit: asIndex(7),
     progress: [],
-    log: { base: { term: term(0), last: noIndex }, runs: [{ term: term(150), last: index(7) }] },
+    log: {
+      base: { term: asTerm(0), last: noIndex },
+      runs: [{ term: asTerm(150), last: asIndex(7) }],
+    },
   };
   const server = {
     up: true,
@@ -91,7 +102,7 @@ const isQuiet = ({ parts }: MachineState): boolean =>
 
 interface Turn {
   readonly node: NodeState;
-  readonly events: readonly Event[];
+  readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
 }
 
@@ -111,7 +122,7 @@ function tick(node: NodeState): Turn {
   const electionElapsed = node.electionElapsed + 1;
   if (node.id !== campaigner) return { node, events: [], sent: [] };
   if (node.role === "leader" && electionElapsed === 2) {
-    const events: readonly Event[] = [
+    const events: readonly RaftEvent[] = [
       { kind: "quorumNotActive", node: node.id },
       { kind: "becameFollower", node: node.id, term: node.term },
     ];
@@ -130,8 +141,8 @@ function tick(node: NodeState): Turn {
     electionElapsed: 0,
     votes: [{ from: node.id, granted: true }],
   };
-  const sent = [nodeId(2), nodeId(3)].map((to) => message("MsgVote", next, to));
-  const events: readonly Event[] = [
+  const sent = [asNodeId(2), asNodeId(3)].map((to) => message("MsgVote", next, to));
+  const events: readonly RaftEvent[] = [
     { kind: "startingElection", node: node.id, term: node.term },
     { kind: "becameCandidate", node: node.id, term: at },
   ];
@@ -157,14 +168,14 @@ function deliveries(state: MachineState, slot: number): readonly MachineStep[] {
 function receive(node: NodeState, { type, from, term: at }: Message): Turn {
   if (type === "MsgVote") {
     const voted: NodeState = { ...node, term: at, vote: from, lead: noNode };
-    const events: readonly Event[] = [
+    const events: readonly RaftEvent[] = [
       { kind: "higherTerm", node: node.id, term: node.term, type, from, messageTerm: at },
       { kind: "becameFollower", node: node.id, term: at },
     ];
     return { node: voted, events, sent: [message("MsgVoteResp", voted, from)] };
   }
   if (node.role !== "candidate") return { node, events: [], sent: [] };
-  const events: readonly Event[] = [
+  const events: readonly RaftEvent[] = [
     { kind: "receivedVote", node: node.id, type: "MsgVoteResp", from, term: node.term },
     { kind: "becameLeader", node: node.id, term: node.term },
   ];

@@ -1,16 +1,16 @@
 /** Traces of the toy: its endless round as a lasso, and walks through it. */
 
-import { lanRegime } from "../../model/cluster/config.ts";
+import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
-import { etcd314 } from "../../model/cluster/variants.ts";
+import { etcd314Rules } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { MachineState, MachineStep, TraceHeader } from "../../traces/trace/record.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import { toyMachine } from "./toy-machine.ts";
 
-const rules: VersionRules = { ...etcd314, checkQuorum: false };
+const rules: VersionRules = { ...etcd314Rules, checkQuorum: false };
 
 function rejoin(): Scenario {
   const found = scenarios.find(({ name }) => name === "rejoin");
@@ -21,7 +21,7 @@ function rejoin(): Scenario {
 export const toyHeader: TraceHeader = {
   variant: { name: "toy", rules },
   scenario: rejoin(),
-  regime: lanRegime,
+  regime: defaultSearchConfig,
   kind: "walk",
   property: "none",
   reason: "It shows nothing.",

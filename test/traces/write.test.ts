@@ -7,8 +7,8 @@ import test from "node:test";
 import fc from "fast-check";
 
 import {
-  documentText,
-  safeName,
+  serializeDocument,
+  sanitizeFileName,
   traceFileName,
   writeDocument,
 } from "../../traces/schema/write.ts";
@@ -29,7 +29,7 @@ test("a document is written whole, twice the same, and nothing else stays behind
     for (const name of [traceFileName(lassoTrace), traceFileName(lassoTrace)]) {
       const written = writeDocument(out, name, lassoTrace);
       assert.ok(written.ok, JSON.stringify(written));
-      assert.equal(readFileSync(written.value, "utf8"), documentText(lassoTrace));
+      assert.equal(readFileSync(written.value, "utf8"), serializeDocument(lassoTrace));
       assert.deepEqual(readdirSync(out), [name]);
     }
   });
@@ -50,18 +50,21 @@ test("a document that cannot be written leaves what was there, and one error", (
 });
 
 test("a name of a variant or property makes the name of a file and nothing more", () => {
-  assert.equal(safeName("etcd-3.4+prevote"), "etcd-3.4+prevote");
+  assert.equal(sanitizeFileName("etcd-3.4+prevote"), "etcd-3.4+prevote");
   assert.equal(
     traceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),
     "etcd-3.1.4.rejoin.ElectionSafety.trace.json",
   );
   fc.assert(
     fc.property(fc.string(), fc.string(), (one, other) => {
-      assert.match(safeName(one), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
-      assert.equal(safeName(one) === safeName(other), one === other);
+      assert.match(sanitizeFileName(one), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
+      assert.equal(sanitizeFileName(one) === sanitizeFileName(other), one === other);
     }),
   );
   for (const name of ["..", "/etc/passwd", "a\\b", "", "-rf", "a b", "x".repeat(500)]) {
-    assert.match(safeName(name), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]*-?[0-9a-f]{8}$|^[0-9a-f]{8}$/);
+    assert.match(
+      sanitizeFileName(name),
+      /^[A-Za-z0-9+_][A-Za-z0-9.+_-]*-?[0-9a-f]{8}$|^[0-9a-f]{8}$/,
+    );
   }
 });

@@ -4,74 +4,74 @@ import Type from "typebox";
 import type { Static } from "typebox";
 
 import type { Budgets } from "../../model/cluster/config.ts";
-import type { StartingMember } from "../../model/cluster/scenarios.ts";
+import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import {
-  action,
-  budgetFields,
-  electionTick,
-  identity,
-  operatorStep,
-  memberOverrides,
+  actionSchema,
+  budgetFieldSchemas,
+  electionTickSchema,
+  memberIdentitySchema,
+  replacementStepSchema,
+  memberOverridesSchema,
   configFields,
-  ruleFields,
-  rules,
-  scenario,
-  size,
-  pauseTicks,
-  startingFields,
-  tickMs,
+  ruleFieldSchemas,
+  rulesSchema,
+  scenarioSchema,
+  clusterSizeSchema,
+  pauseTicksSchema,
+  initialMemberFieldSchemas,
+  tickMsSchema,
 } from "./model-schema.ts";
-import type { EnvironmentFields, MemberFields, SentMessage } from "./model-schema.ts";
+import type { EnvironmentFields, MemberFields, TraceMessage } from "./model-schema.ts";
 import {
-  amountOrNull,
-  closed,
-  count,
-  countOrNull,
-  counts,
-  document,
-  hash,
-  name,
-  nameOrNull,
-  pairOf,
-  probability,
-  run,
-  text,
-  textOrNull,
-  verdict,
-  whole,
-  word,
+  nullableAmountSchema,
+  noAdditionalProperties,
+  countSchema,
+  nullableCountSchema,
+  countsByNameSchema,
+  documentSchema,
+  hashSchema,
+  nameSchema,
+  nullableNameSchema,
+  pairSchema,
+  probabilitySchema,
+  runTimingsSchema,
+  textSchema,
+  nullableTextSchema,
+  verdictSchema,
+  strictObject,
+  stringEnum,
 } from "./shared-types.ts";
-import type { Document } from "./shared-types.ts";
+import type { InferReadonly } from "./shared-types.ts";
 
 const optional = Type.Optional;
 
 /** What a step changed, as [before, after]; unchanged fields are absent. */
-export interface Changes {
-  readonly members: Readonly<Record<string, Changed<MemberFields>>>;
-  readonly environment: Changed<EnvironmentFields>;
+export interface StateChanges {
+  readonly members: Readonly<Record<string, FieldChanges<MemberFields>>>;
+  readonly environment: FieldChanges<EnvironmentFields>;
 }
 
-export type Changed<Fields> = {
+export type FieldChanges<Fields> = {
   readonly [Field in keyof Fields]?: readonly [before: Fields[Field], after: Fields[Field]];
 };
 
 const object = Type.Object({});
 
 /** What the model computes anew in a replay, which checks it; so its schema is loose. */
-const traceStep = whole({
+const traceStep = strictObject({
   /** As in the model: members by number, every field of a message. */
-  action,
+  action: actionSchema,
   /** The name of the member whose step it is. */
-  member: name,
+  member: nameSchema,
   /** The lines that etcd prints at level "info" and above. */
-  log: Type.Array(text),
-  changes: Type.Unsafe<Changes>(object),
+  log: Type.Array(textSchema),
+  changes: Type.Unsafe<StateChanges>(object),
   /** All messages that the rules sent, also those that a broken link then lost. */
-  sent: Type.Unsafe<readonly SentMessage[]>(Type.Array(object)),
+  sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(object)),
   /** A hash of the whole state afterwards. */
-  hash,
+  hash: hashSchema,
 });
-export type TraceStep = Document<typeof traceStep>;
+export type TraceStep = InferReadonly<typeof traceStep>;
 
 export interface InitialState {
   readonly members: Readonly<Record<string, MemberFields>>;
@@ -79,170 +79,175 @@ export interface InitialState {
   readonly hash: string;
 }
 
-const traceKind = word("counterexample", "lasso", "witness", "walk");
+const traceKind = stringEnum("counterexample", "lasso", "witness", "walk");
 export type TraceKind = Static<typeof traceKind>;
 
-export const trace = document(
+export const traceSchema = documentSchema(
   "quorate-trace",
   "trace",
   "A run of the model, step by step, with all that a replay needs.",
   {
     kind: traceKind,
-    variant: name,
+    variant: nameSchema,
     /** In full, so that a variant from a user's file can be replayed too. */
-    rules,
-    scenario: name,
-    scenarioSettings: scenario,
+    rules: rulesSchema,
+    scenario: nameSchema,
+    scenarioSettings: scenarioSchema,
     ...configFields,
-    property: name,
+    property: nameSchema,
     /** The file of a user's own property; a replay needs it again. */
-    propertyFrom: optional(name),
+    propertyFrom: optional(nameSchema),
     /** Why the last state violates the property, or what a lasso, witness or walk shows. */
-    reason: text,
-    members: Type.Array(identity, { minItems: 1, maxItems: 7 }),
+    reason: textSchema,
+    members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
     initial: Type.Unsafe<InitialState>(object),
     steps: Type.Array(traceStep),
     /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
-    loop: optional(count),
+    loop: optional(countSchema),
     loopIterations: optional(Type.Literal(2)),
     /** For a counterexample that continues after the violation: the index of the violating step. */
-    violatedAt: optional(count),
+    violatedAt: optional(countSchema),
     /** For a trace that `validate` found: how it relates to the logs. */
     history: optional(
-      whole({
-        matchedLines: count,
+      strictObject({
+        matchedLines: countSchema,
         /** How late a tick or a log line was allowed to be. */
-        toleranceMs: count,
+        toleranceMs: countSchema,
         /** The time of each step since the initial state. */
-        stepTimesMs: Type.Array(count),
+        stepTimesMs: Type.Array(countSchema),
         /** By member: what its clock read in the initial state, on the scale of its log's timestamps. */
         clockStartMs: Type.Record(Type.String(), Type.Number()),
         /** The location of each matched line, and the index of the step that prints it. */
-        lines: Type.Array(whole({ step: count, file: text, line: count })),
+        lines: Type.Array(strictObject({ step: countSchema, file: textSchema, line: countSchema })),
       }),
     ),
   },
 );
-export type Trace = Document<typeof trace>;
+export type Trace = InferReadonly<typeof traceSchema>;
 
-export type Verdict = Static<typeof verdict>;
+export type Verdict = Static<typeof verdictSchema>;
 
-const worst = Type.Union([count, Type.Literal("unbounded"), Type.Null()], {
+const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'a whole number from 0, "unbounded", or null where the search was cut',
 });
 /** A worst case over all executions; null: unknown, as the search was cut or a bound could hide it. */
-export type Worst = Static<typeof worst>;
+export type WorstCaseValue = Static<typeof worst>;
 
 const resultFields = {
-  variant: name,
-  scenario: name,
+  variant: nameSchema,
+  scenario: nameSchema,
   ...configFields,
-  property: name,
-  verdict,
-  reason: optional(text),
+  property: nameSchema,
+  verdict: verdictSchema,
+  reason: optional(textSchema),
   worst: optional(
-    Type.Union([count, Type.Literal("unbounded")], {
+    Type.Union([countSchema, Type.Literal("unbounded")], {
       description: 'a whole number from 0, or "unbounded"',
     }),
   ),
-  depth: optional(count),
+  depth: optional(countSchema),
   /** The name of the trace's file. */
-  trace: optional(name),
+  trace: optional(nameSchema),
   /** The name of the counterexample's HTML report. */
-  html: optional(name),
+  html: optional(nameSchema),
   /** The verdict that `--expect` asked for. */
-  expected: optional(verdict),
+  expected: optional(verdictSchema),
   /** What limits the verdict, in words: a bound that was hit, or a property that nothing exercised. */
-  notes: optional(Type.Array(text)),
+  notes: optional(Type.Array(textSchema)),
 };
-const result = whole(resultFields);
-export type Result = Document<typeof result>;
+const result = strictObject(resultFields);
+export type PropertyResult = InferReadonly<typeof result>;
 
-const exploration = whole({
-  variant: name,
-  scenario: optional(name),
-  states: count,
-  transitions: count,
-  depth: count,
+const exploration = strictObject({
+  variant: nameSchema,
+  scenario: optional(nameSchema),
+  states: countSchema,
+  transitions: countSchema,
+  depth: countSchema,
   /** How often each bound refused a step. */
-  boundHits: counts,
+  boundHits: countsByNameSchema,
   /** How often each kind of action was taken. */
-  actions: counts,
+  actions: countsByNameSchema,
   /** States whose successors are unknown: none unless cut. */
-  frontier: optional(count),
+  frontier: optional(countSchema),
   /** Stopped before every state was visited, as every property was violated. */
   endedEarly: optional(Type.Boolean()),
   /** Why the search stopped early, or null. */
-  stopReason: textOrNull,
+  stopReason: nullableTextSchema,
 });
-export type Exploration = Document<typeof exploration>;
+export type SearchStatistics = InferReadonly<typeof exploration>;
 
 /** The header of a text report. */
-const assumptions = whole({
-  model: text,
-  scenario: text,
-  network: text,
-  clocks: text,
-  bounds: Type.Array(text),
+const assumptions = strictObject({
+  model: textSchema,
+  scenario: textSchema,
+  network: textSchema,
+  clocks: textSchema,
+  bounds: Type.Array(textSchema),
   /** The faults and client requests that may occur. */
-  faults: Type.Array(text),
-  excludedFaults: Type.Array(text),
+  faults: Type.Array(textSchema),
+  excludedFaults: Type.Array(textSchema),
   /** Null if no checked property depends on fairness. */
-  fairness: textOrNull,
+  fairness: nullableTextSchema,
 });
-export type Assumptions = Document<typeof assumptions>;
+export type Assumptions = InferReadonly<typeof assumptions>;
 
-const checkSummary = whole({
-  variant: name,
-  scenario: name,
+const checkSummary = strictObject({
+  variant: nameSchema,
+  scenario: nameSchema,
   /** Members, timing, fault budgets and fault targets. */
-  scenarioSettings: scenario,
+  scenarioSettings: scenarioSchema,
   network: configFields.network,
   bounds: configFields.bounds,
   assumptions,
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),
 });
-export type CheckSummary = Document<typeof checkSummary>;
+export type CheckSummary = InferReadonly<typeof checkSummary>;
 
-export const report = document("quorate-report", "report", "What quorate check found.", {
-  /** One entry for each combination of variant, scenario and network that the results refer to. */
-  checks: optional(Type.Array(checkSummary)),
-  /** The directory that contains the files named by the results. */
-  traceDirectory: optional(text),
-  results: Type.Array(result),
-  explorations: Type.Array(exploration),
-  run: optional(run),
-});
-export type Report = Document<typeof report>;
+export const reportSchema = documentSchema(
+  "quorate-report",
+  "report",
+  "What quorate check found.",
+  {
+    /** One entry for each combination of variant, scenario and network that the results refer to. */
+    checks: optional(Type.Array(checkSummary)),
+    /** The directory that contains the files named by the results. */
+    traceDirectory: optional(textSchema),
+    results: Type.Array(result),
+    explorations: Type.Array(exploration),
+    run: optional(runTimingsSchema),
+  },
+);
+export type CheckReport = InferReadonly<typeof reportSchema>;
 
-export const variantFile = document(
+export const variantFileSchema = documentSchema(
   "quorate-variant",
   "variant",
   "A variant of your own: a named one, with some of its rules changed.",
   {
-    name,
-    description: optional(text),
+    name: nameSchema,
+    description: optional(textSchema),
     /** The variant that it extends. */
-    extends: name,
-    rules: Type.Partial(Type.Object(ruleFields), closed),
+    extends: nameSchema,
+    rules: Type.Partial(Type.Object(ruleFieldSchemas), noAdditionalProperties),
   },
 );
-export type VariantFile = Omit<Document<typeof variantFile>, "rules"> & {
+export type VariantFile = Omit<InferReadonly<typeof variantFileSchema>, "rules"> & {
   readonly rules: Partial<Omit<Trace["rules"], "bug">>;
 };
 
-const comparisonRow = whole({
-  variant: name,
-  safety: verdict,
+const comparisonRow = strictObject({
+  variant: nameSchema,
+  safety: verdictSchema,
   rounds: worst,
   elections: worst,
   stepDowns: worst,
   ticks: worst,
-  eventuallyStableLeader: verdict,
-  stableLeaderReachable: verdict,
-  meanSeconds: amountOrNull,
-  p99Seconds: amountOrNull,
+  eventuallyStableLeader: verdictSchema,
+  stableLeaderReachable: verdictSchema,
+  meanSeconds: nullableAmountSchema,
+  p99Seconds: nullableAmountSchema,
   /** The probability of 13 seconds or more. */
   atLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
@@ -250,220 +255,253 @@ const comparisonRow = whole({
     minimum: 0,
     maximum: 1,
   }),
-  states: count,
-  scenario: name,
+  states: countSchema,
+  scenario: nameSchema,
   ...configFields,
-  electionTick: count,
-  tickMs: count,
+  electionTick: countSchema,
+  tickMs: countSchema,
   /** The steps with which an operator replaces a member. */
-  steps: optional(text),
+  steps: optional(textSchema),
   /** How often a member with a stale log deposes a leader that has its quorum. */
   disruptions: worst,
   /** For worst cases that are null: the most that was found. */
-  lowerBounds: counts,
+  lowerBounds: countsByNameSchema,
   /** Bounds that were hit and could hide something, and how often. */
-  limitingBounds: counts,
-  stableStates: count,
-  transitions: count,
-  depth: count,
+  limitingBounds: countsByNameSchema,
+  stableStates: countSchema,
+  transitions: countSchema,
+  depth: countSchema,
   /** Why the search stopped early, or null. */
-  stopReason: textOrNull,
+  stopReason: nullableTextSchema,
   /** By finding: the name of the file that shows it. */
-  traces: Type.Record(Type.String(), name),
+  traces: Type.Record(Type.String(), nameSchema),
 });
-export type ComparisonRow = Document<typeof comparisonRow>;
+export type ComparisonRow = InferReadonly<typeof comparisonRow>;
 
-export const comparison = document(
+export const comparisonSchema = documentSchema(
   "quorate-comparison",
   "comparison",
   "Variants against properties, bounds and odds.",
   {
     rows: Type.Array(comparisonRow),
-    run: optional(run),
+    run: optional(runTimingsSchema),
   },
 );
-export type Comparison = Document<typeof comparison>;
+export type Comparison = InferReadonly<typeof comparisonSchema>;
 
 const linksRow = Type.Object(
   {
-    variant: name,
+    variant: nameSchema,
     /** Such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
-    broken: Type.Array(name, { maxItems: 20 }),
+    broken: Type.Array(nameSchema, { maxItems: 20 }),
     /** The leader stays, another one takes over, or nobody can lead for good. */
-    outcome: word("undisturbed", "settles", "never"),
+    outcome: stringEnum("undisturbed", "settles", "never"),
     /** Members that are linked both ways with a majority, themselves included. */
-    couldLead: Type.Array(name),
+    couldLead: Type.Array(nameSchema),
     /** Members that are up but not linked both ways with the leader. */
-    lockedOut: Type.Array(name),
+    lockedOut: Type.Array(nameSchema),
     /**
      * Ticks until the last election: at most, on average, and in 99 of 100 cases; null: never, or unknown.
      */
-    worst: Type.Union([count, Type.Literal("unbounded"), Type.Null()], {
+    worst: Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
       description: 'a whole number from 0, "unbounded" or null',
     }),
-    meanTicks: amountOrNull,
-    p99Ticks: amountOrNull,
-    states: count,
+    meanTicks: nullableAmountSchema,
+    p99Ticks: nullableAmountSchema,
+    states: countSchema,
     /** "states": the search stopped before the worst case was known. */
-    stopReason: textOrNull,
+    stopReason: nullableTextSchema,
     /** Not every state was visited: that it settles rests on an argument (analysis/odds/settling.ts). */
     isArgued: optional(Type.Boolean()),
   },
-  closed,
+  noAdditionalProperties,
 );
-export type LinksRow = Document<typeof linksRow>;
+export type LinksRow = InferReadonly<typeof linksRow>;
 
 const linksSays = "Every pattern of broken links around a leader, and what becomes of it.";
-export const linksTable = document("quorate-links", "links", linksSays, {
-  members: size,
-  electionTick: count,
+export const linksTableSchema = documentSchema("quorate-links", "links", linksSays, {
+  members: clusterSizeSchema,
+  electionTick: countSchema,
   /** The leader before the links break. */
-  leader: name,
-  names: Type.Array(name),
+  leader: nameSchema,
+  names: Type.Array(nameSchema),
   rows: Type.Array(linksRow),
 });
-export type LinksTable = Document<typeof linksTable>;
+export type LinksTable = InferReadonly<typeof linksTableSchema>;
 
-export const odds = document(
+export const oddsSchema = documentSchema(
   "quorate-odds",
   "odds",
   "The exact distribution of the ticks until the stable leader's election.",
   {
-    variant: name,
-    scenario: optional(name),
-    members: optional(count),
-    term: optional(count),
-    electionTick: count,
-    tickMs: count,
+    variant: nameSchema,
+    scenario: optional(nameSchema),
+    members: optional(countSchema),
+    term: optional(countSchema),
+    electionTick: countSchema,
+    tickMs: countSchema,
     /** [ticks, probability], by ascending ticks. */
-    distribution: Type.Array(pairOf(count, probability, "a pair of ticks and their probability")),
+    distribution: Type.Array(
+      pairSchema(countSchema, probabilitySchema, "a pair of ticks and their probability"),
+    ),
     /** These four are in ticks; null if too much probability was cut off to know them. */
-    meanTicks: amountOrNull,
-    medianTicks: amountOrNull,
-    p90Ticks: amountOrNull,
-    p99Ticks: amountOrNull,
-    expectedCampaigns: amountOrNull,
-    expectedStepDowns: amountOrNull,
+    meanTicks: nullableAmountSchema,
+    medianTicks: nullableAmountSchema,
+    p90Ticks: nullableAmountSchema,
+    p99Ticks: nullableAmountSchema,
+    expectedCampaigns: nullableAmountSchema,
+    expectedStepDowns: nullableAmountSchema,
     /** The probability of executions that were not followed to their end. */
-    truncatedProbability: probability,
+    truncatedProbability: probabilitySchema,
     /** The probability that the cluster never becomes stable. */
-    neverStableProbability: optional(probability),
+    neverStableProbability: optional(probabilitySchema),
     /** The probability of so many seconds (so many ticks) or more, including what was cut off. */
     atLeast: optional(
       Type.Array(
         Type.Object(
-          { seconds: Type.Number({ minimum: 0 }), ticks: count, probability },
-          { ...closed, description: "seconds, as many ticks or more, and their probability" },
+          {
+            seconds: Type.Number({ minimum: 0 }),
+            ticks: countSchema,
+            probability: probabilitySchema,
+          },
+          {
+            ...noAdditionalProperties,
+            description: "seconds, as many ticks or more, and their probability",
+          },
         ),
       ),
     ),
     /** Of all chains together. */
-    states: optional(count),
-    assumptions: optional(Type.Array(text)),
-    run: optional(run),
+    states: optional(countSchema),
+    assumptions: optional(Type.Array(textSchema)),
+    run: optional(runTimingsSchema),
   },
 );
-export type Odds = Document<typeof odds>;
+export type Odds = InferReadonly<typeof oddsSchema>;
 
-const unexplainedLine = whole({ member: name, file: text, line: count, text });
+const unexplainedLine = strictObject({
+  member: nameSchema,
+  file: textSchema,
+  line: countSchema,
+  text: textSchema,
+});
 
 /** The result of searching for an execution that prints one episode of the logs. */
-const episodeMatch = whole({
+const episodeMatch = strictObject({
   /** The member whose restart begins the episode, or null. */
-  restarted: nameOrNull,
+  restarted: nullableNameSchema,
   firstLine: unexplainedLine,
-  lines: count,
-  matchedLines: count,
+  lines: countSchema,
+  matchedLines: countSchema,
   /** The earliest line that the longest execution does not print, or null if it prints all. */
   blockingLine: Type.Union([unexplainedLine, Type.Null()]),
-  tickMs: count,
-  electionTick: count,
-  electionRounds: count,
-  durationMs: count,
+  tickMs: countSchema,
+  electionTick: countSchema,
+  electionRounds: countSchema,
+  durationMs: countSchema,
   /** The leader at the end of the execution. */
-  leader: Type.Union([whole({ member: name, term: count }), Type.Null()]),
-  states: count,
+  leader: Type.Union([strictObject({ member: nameSchema, term: countSchema }), Type.Null()]),
+  states: countSchema,
   /** Why the search gave up, or null if it matched every line. */
-  stopReason: Type.Union([word("states", "time", "exhausted"), Type.Null()]),
+  stopReason: Type.Union([stringEnum("states", "time", "exhausted"), Type.Null()]),
   /** The name of the trace file. */
-  trace: name,
+  trace: nameSchema,
 });
-export type EpisodeMatch = Document<typeof episodeMatch>;
+export type EpisodeMatch = InferReadonly<typeof episodeMatch>;
 
-export const validation = document(
+export const validationSchema = documentSchema(
   "quorate-validation",
   "validation",
   "What quorate validate found: is a history a behaviour of a variant?",
   {
-    variant: name,
-    verdict: word("explained", "unexplained", "unknown"),
+    variant: nameSchema,
+    verdict: stringEnum("explained", "unexplained", "unknown"),
     /** ticks */
-    electionTick: count,
+    electionTick: countSchema,
     /**
      * `raft`: lines about terms, votes, leaders and members; `matched`: those explained; `missing`: how many
      * more must have been printed; `ignored`: other lines of raft.
      */
-    lines: whole({ raft: count, matched: count, missing: count, ignored: count }),
+    lines: strictObject({
+      raft: countSchema,
+      matched: countSchema,
+      missing: countSchema,
+      ignored: countSchema,
+    }),
     /** How many lines of each member are explained; `last`: the number of the last one in its file. */
-    longestPrefix: Type.Array(whole({ member: name, lines: count, of: count, last: countOrNull })),
+    longestPrefix: Type.Array(
+      strictObject({
+        member: nameSchema,
+        lines: countSchema,
+        of: countSchema,
+        last: nullableCountSchema,
+      }),
+    ),
     /** null: every line is explained. */
     firstUnexplained: Type.Union([unexplainedLine, Type.Null()]),
-    nearMisses: Type.Array(whole({ action: text, guard: text })),
+    nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
      * "member": that member's log alone is impossible, whatever the others did; "others": another member's
      * line contradicts it.
      */
     refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
     /** The other variants that explain every line. */
-    explainedBy: Type.Array(name),
+    explainedBy: Type.Array(nameSchema),
     /** Present with `--out`. */
     episodes: optional(Type.Array(episodeMatch)),
     /** How often the model was stepped for this variant. */
-    steps: count,
-    notes: optional(Type.Array(text)),
-    run: optional(run),
+    steps: countSchema,
+    notes: optional(Type.Array(textSchema)),
+    run: optional(runTimingsSchema),
   },
 );
-export type Validation = Document<typeof validation>;
+export type Validation = InferReadonly<typeof validationSchema>;
 
-const memberInFile = whole({
-  ...Type.Partial(Type.Object({ ...startingFields, vote: nameOrNull, lead: nameOrNull }))
-    .properties,
-  name,
-  term: count,
-  log: startingFields.log,
+const memberInFile = strictObject({
+  ...Type.Partial(
+    Type.Object({
+      ...initialMemberFieldSchemas,
+      vote: nullableNameSchema,
+      lead: nullableNameSchema,
+    }),
+  ).properties,
+  name: nameSchema,
+  term: countSchema,
+  log: initialMemberFieldSchemas.log,
 });
-type InFile = Omit<StartingMember, "vote" | "lead" | "id" | "electionElapsed"> & {
+type InFile = Omit<InitialMemberSpec, "vote" | "lead" | "id" | "electionElapsed"> & {
   vote: string | null;
   lead: string | null;
 };
-export type MemberInFile = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
+export type ScenarioFileMember = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
 
 /** A user's own scenario. Absent fields are as in the scenario that it extends. */
-const linksInFile = Type.Array(name, {
+const linksInFile = Type.Array(nameSchema, {
   description: 'an array of links such as "mn-0--mn-1" (both ways) or "mn-0->mn-1" (one way)',
   maxItems: 20,
 });
 
-export const scenarioFile = document(
+export const scenarioFileSchema = documentSchema(
   "quorate-scenario",
   "scenario-file",
   "A scenario of your own: a named one, changed.",
   {
-    name,
-    description: optional(text),
-    extends: name,
-    members: optional(size),
-    term: optional(count),
+    name: nameSchema,
+    description: optional(textSchema),
+    extends: nameSchema,
+    members: optional(clusterSizeSchema),
+    term: optional(countSchema),
     /** ticks */
-    electionTick: optional(electionTick),
-    tickMs: optional(tickMs),
+    electionTick: optional(electionTickSchema),
+    tickMs: optional(tickMsSchema),
     budgets: optional(
-      Type.Unsafe<Partial<Budgets>>(Type.Partial(Type.Object(budgetFields), closed)),
+      Type.Unsafe<Partial<Budgets>>(
+        Type.Partial(Type.Object(budgetFieldSchemas), noAdditionalProperties),
+      ),
     ),
     /** By name. */
     targets: optional(
-      Type.Array(name, {
+      Type.Array(nameSchema, {
         description: "an array of the names of members that may be crashed, cut and restarted",
         maxItems: 5,
       }),
@@ -473,21 +511,21 @@ export const scenarioFile = document(
     broken: optional(linksInFile),
     flappingLinks: optional(linksInFile),
     /** A target is stalled for so many ticks instead of cut off. */
-    pauseTicks: optional(pauseTicks),
+    pauseTicks: optional(pauseTicksSchema),
     /** Cuts and stalls go on for ever, and spend no budget. */
     unlimitedFaults: optional(Type.Literal(true)),
     /** By name: rules and settings in which single members differ from the variant. */
-    memberOverrides: optional(Type.Record(Type.String(), memberOverrides)),
+    memberOverrides: optional(Type.Record(Type.String(), memberOverridesSchema)),
     /** By name: the voters at the start of the logs; the other members are learners. */
-    voters: optional(Type.Array(name, { minItems: 1, maxItems: 5 })),
+    voters: optional(Type.Array(nameSchema, { minItems: 1, maxItems: 5 })),
     /** An operator's steps, which replace the member before the leader with the last member. */
-    changes: optional(Type.Array(operatorStep)),
+    changes: optional(Type.Array(replacementStepSchema)),
     /**
      * Every member; by default it is up, a follower without a vote, and follows the leader of its term, if
      * any.
      */
     cluster: optional(
-      Type.Array(Type.Unsafe<MemberInFile>(memberInFile), {
+      Type.Array(Type.Unsafe<ScenarioFileMember>(memberInFile), {
         description: "an array with every member as the scenario begins with it",
         minItems: 3,
         maxItems: 5,
@@ -495,40 +533,40 @@ export const scenarioFile = document(
     ),
   },
 );
-export type ScenarioFile = Document<typeof scenarioFile>;
+export type ScenarioFile = InferReadonly<typeof scenarioFileSchema>;
 
-const simulationResult = whole({
+const simulationResult = strictObject({
   ...resultFields,
-  verdict: word("violated", "unknown"),
+  verdict: stringEnum("violated", "unknown"),
   /** The seed of the walk that violated the property first, which finds it again; null: none did. */
-  seed: countOrNull,
+  seed: nullableCountSchema,
   /** The length of that walk up to there; `depth` is its length after shrinking. */
-  walkSteps: countOrNull,
+  walkSteps: nullableCountSchema,
 });
-export type SimulationResult = Document<typeof simulationResult>;
+export type SimulationResult = InferReadonly<typeof simulationResult>;
 
 /** The results of random walks. They prove nothing, so the verdict is never "holds". */
-export const simulation = document(
+export const simulationSchema = documentSchema(
   "quorate-simulation",
   "simulation",
   "What quorate simulate found on random walks.",
   {
-    variant: name,
-    scenario: name,
+    variant: nameSchema,
+    scenario: nameSchema,
     ...configFields,
     /** The seed of the first walk; each further walk adds 1. */
-    seed: count,
+    seed: countSchema,
     assumptions,
-    walksAsked: count,
+    walksAsked: countSchema,
     /** The most steps of a walk. */
-    stepsOfWalk: count,
+    stepsOfWalk: countSchema,
     /** Walks that were started, and the steps of all of them. */
-    walks: count,
-    steps: count,
+    walks: countSchema,
+    steps: countSchema,
     results: Type.Array(simulationResult),
     /** Why it stopped before all walks were done, or null. */
     stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
-    run: optional(run),
+    run: optional(runTimingsSchema),
   },
 );
-export type Simulation = Document<typeof simulation>;
+export type Simulation = InferReadonly<typeof simulationSchema>;

@@ -3,9 +3,9 @@
 import Type from "typebox";
 import type { Static } from "typebox";
 
-import { document, whole } from "./shared-types.ts";
-import type { Document } from "./shared-types.ts";
-import type { CheckName } from "../logs/history/invariants.ts";
+import { documentSchema, strictObject } from "./shared-types.ts";
+import type { InferReadonly } from "./shared-types.ts";
+import type { HistoryInvariantName } from "../logs/history/invariants.ts";
 import { kinds } from "../logs/diagnosis/cause.ts";
 import type { Reason } from "../logs/diagnosis/outages.ts";
 
@@ -34,24 +34,24 @@ const action = oneOf(
 );
 export type ActionKind = Static<typeof action>;
 
-const answer = whole({
+const answer = strictObject({
   /** At the end of the logs; `member` by name. */
-  leader: whole({
+  leader: strictObject({
     state: oneOf("leads", "none", "unknown"),
     member: textOrNull,
     term: numberOrNull,
   }),
   /** `members`: the culprits, by name. */
-  cause: whole({
+  cause: strictObject({
     kind,
     members: list(text),
     reason: orNull<Reason | "disk" | "load">("string"),
   }),
   otherCauses: list(kind),
   /** Most useful first. */
-  actions: list(whole({ kind: action, message: text })),
+  actions: list(strictObject({ kind: action, message: text })),
   /** The answer in words. `scope` names logs that were left out because they belong to another cluster. */
-  summary: whole({
+  summary: strictObject({
     status: text,
     cause: text,
     action: text,
@@ -59,7 +59,7 @@ const answer = whole({
     scope: textOrNull,
   }),
 });
-export type Answer = Document<typeof answer>;
+export type Answer = InferReadonly<typeof answer>;
 
 /** null: no line says so. */
 const settings = {
@@ -69,31 +69,31 @@ const settings = {
   tickAdvance: flagOrNull,
 };
 
-const estimate = whole({
+const estimate = strictObject({
   electionTick: numberOrNull,
   heartbeatMs: amountOrNull,
   electionMs: amountOrNull,
 });
 
-const clusterSettings = whole({
+const clusterSettings = strictObject({
   ...settings,
   /** electionMs / heartbeatMs: what raft counts in. */
   electionTick: numberOrNull,
   /** Where no line tells the times: what the members' campaigns and leases suggest. */
   estimated: Type.Union([estimate, Type.Null()]),
 });
-export type ExplainedSettings = Document<typeof clusterSettings>;
+export type ExplainedSettings = InferReadonly<typeof clusterSettings>;
 
 const place = { file: text, line: number };
 
-const member = whole({
+const member = strictObject({
   name: text,
   id: text,
   version: textOrNull,
   versionFrom: oneOf("line", "wording", "option", null),
-  settings: whole(settings),
+  settings: strictObject(settings),
   processes: list(
-    whole({
+    strictObject({
       pid: numberOrNull,
       begins: flag,
       end: oneOf("signal", "panic", "reboot", "memory", null),
@@ -101,30 +101,30 @@ const member = whole({
     }),
   ),
 });
-export type ExplainedMember = Document<typeof member>;
+export type ExplainedMember = InferReadonly<typeof member>;
 
 /** A line, and what it shows. */
-const evidence = whole({ message: text, member: text, ...place });
-export type Evidence = Document<typeof evidence>;
+const evidence = strictObject({ message: text, member: text, ...place });
+export type Evidence = InferReadonly<typeof evidence>;
 
 /** `atMs`: since the episode began, on one clock for all; null: no timestamp tells. */
 const at = { member: text, term: number, ...place, atMs: amountOrNull };
-const campaign = whole({ ...at, why: oneOf("timeout", "transfer") });
+const campaign = strictObject({ ...at, why: oneOf("timeout", "transfer") });
 
-const timelineEntry = whole({
+const timelineEntry = strictObject({
   atMs: amountOrNull,
   timestamp: textOrNull,
   member: text,
   message: text,
   ...place,
 });
-export type TimelineEntry = Document<typeof timelineEntry>;
+export type TimelineEntry = InferReadonly<typeof timelineEntry>;
 
-const cause = whole({ kind, message: text, evidence: list(evidence) });
-export type Cause = Document<typeof cause>;
+const cause = strictObject({ kind, message: text, evidence: list(evidence) });
+export type Cause = InferReadonly<typeof cause>;
 
 /** Of the exact distribution of the time to a stable leader, messages prompt (quorate odds). */
-const odds = whole({
+const odds = strictObject({
   variant: text,
   scenario: text,
   electionTick: number,
@@ -138,36 +138,41 @@ const odds = whole({
   /** The probability to take as long as this episode took, or longer. */
   atLeastAsLong: amountOrNull,
 });
-export type ModelOdds = Document<typeof odds>;
+export type ModelOdds = InferReadonly<typeof odds>;
 
 /** From this line on; the next one ends it. `leader`: null: nobody led, for `lastedMs`. */
-const reign = whole({ leader: textOrNull, term: numberOrNull, durationMs: amountOrNull, ...place });
-export type Reign = Document<typeof reign>;
+const reign = strictObject({
+  leader: textOrNull,
+  term: numberOrNull,
+  durationMs: amountOrNull,
+  ...place,
+});
+export type Reign = InferReadonly<typeof reign>;
 
-const expectedEffect = whole({ message: text, model: odds });
-export type Gain = Document<typeof expectedEffect>;
+const expectedEffect = strictObject({ message: text, model: odds });
+export type Gain = InferReadonly<typeof expectedEffect>;
 
-const staleReads = whole({ message: text, evidence: list(evidence) });
-export type OldReads = Document<typeof staleReads>;
+const staleReads = strictObject({ message: text, evidence: list(evidence) });
+export type OldReads = InferReadonly<typeof staleReads>;
 
-const remedy = whole({
+const remedy = strictObject({
   action,
   message: text,
   /** The causes that it removes or softens. */
   against: list(kind),
   /** What the model says of the same start, before and after; null: the model has no such thing. */
-  model: Type.Union([whole({ now: odds, then: odds }), Type.Null()]),
+  model: Type.Union([strictObject({ now: odds, then: odds }), Type.Null()]),
 });
-export type Remedy = Document<typeof remedy>;
+export type Remedy = InferReadonly<typeof remedy>;
 
-const episode = whole({
+const episode = strictObject({
   number,
   /** "isolation": one member alone; the others did not notice. */
   kind: oneOf("disturbance", "isolation"),
   /** In one sentence. */
   message: text,
   /** `timestamp`: as the line has it. */
-  began: whole({
+  began: strictObject({
     what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "election", "unknown"),
     member: text,
     message: text,
@@ -177,18 +182,18 @@ const episode = whole({
   campaigns: list(campaign),
   /** Pre-votes asked for: they raise no term. */
   preCampaigns: list(campaign),
-  elections: list(whole(at)),
+  elections: list(strictObject(at)),
   stepDowns: list(
-    whole({
+    strictObject({
       ...at,
       newTerm: number,
-      cause: Type.Union([whole({ message: text, from: text }), Type.Null()]),
+      cause: Type.Union([strictObject({ message: text, from: text }), Type.Null()]),
     }),
   ),
-  quorumLosses: list(whole(at)),
+  quorumLosses: list(strictObject(at)),
   votesIgnoredByLease: number,
-  falseLeads: list(whole({ ...at, lead: text })),
-  stable: Type.Union([whole({ leader: text, term: number }), Type.Null()]),
+  falseLeads: list(strictObject({ ...at, lead: text })),
+  stable: Type.Union([strictObject({ leader: text, term: number }), Type.Null()]),
   /** How long the cluster had no stable leader; this is the duration that reports print. */
   outageMs: amountOrNull,
   /** From the beginning to the election of the stable leader; 0 if the leader stayed. */
@@ -199,9 +204,9 @@ const episode = whole({
   causes: list(cause),
   remedies: list(remedy),
 });
-export type ExplainedEpisode = Document<typeof episode>;
+export type ExplainedEpisode = InferReadonly<typeof episode>;
 
-const clockDifference = whole({
+const clockDifference = strictObject({
   member: text,
   reference: text,
   aheadMs: amountOrNull,
@@ -209,18 +214,18 @@ const clockDifference = whole({
   shown: oneOf("apart", "none shown", "unknown"),
   message: text,
 });
-export type ExplainedClock = Document<typeof clockDifference>;
+export type ExplainedClock = InferReadonly<typeof clockDifference>;
 
 /** A check of the history, whether it holds, and where not. */
-const check = whole({
-  name: Type.Unsafe<CheckName>(text),
+const check = strictObject({
+  name: Type.Unsafe<HistoryInvariantName>(text),
   description: text,
   holds: flag,
-  violations: list(whole({ message: text, evidence: list(evidence) })),
+  violations: list(strictObject({ message: text, evidence: list(evidence) })),
 });
-export type ExplainedCheck = Document<typeof check>;
+export type ExplainedCheck = InferReadonly<typeof check>;
 
-export const explanation = document(
+export const explanationSchema = documentSchema(
   "quorate-explanation",
   "explanation",
   "What quorate explain found.",
@@ -231,12 +236,12 @@ export const explanation = document(
     /** A read that may have returned old data; null: no line suggests it. */
     staleReads: Type.Union([staleReads, Type.Null()]),
     /** Where the trouble that the answer names begins; null: there is none. */
-    finding: Type.Union([whole({ ...place, episode: numberOrNull }), Type.Null()]),
+    finding: Type.Union([strictObject({ ...place, episode: numberOrNull }), Type.Null()]),
     /** Who led, in order. */
     leadershipPeriods: list(reign),
     members: list(member),
     /** Named in lines, without a log. */
-    absent: list(whole({ name: text, id: text })),
+    absent: list(strictObject({ name: text, id: text })),
     clusterSize: numberOrNull,
     settings: clusterSettings,
     episodes: list(episode),
@@ -244,7 +249,7 @@ export const explanation = document(
     checks: list(check),
     /** How many lines of each kind a file has. */
     sources: list(
-      whole({
+      strictObject({
         file: text,
         lines: number,
         raft: number,
@@ -256,10 +261,10 @@ export const explanation = document(
       }),
     ),
     /** Lines that speak of raft and could not be read: the first of each source. */
-    unparsed: list(whole({ ...place, text, why: text })),
+    unparsed: list(strictObject({ ...place, text, why: text })),
     /** Whether every episode has a cause; what is missing, if not. */
     complete: flag,
     missing: list(text),
   },
 );
-export type Explanation = Document<typeof explanation>;
+export type Explanation = InferReadonly<typeof explanationSchema>;

@@ -6,20 +6,38 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import type { Action, Environment, Left } from "../../model/cluster/environment.ts";
+import type { Action, Environment, RemainingBudget } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import { clusterBudgets, readBudgets } from "../../model/cluster/config.ts";
-import type { Budgets, OperatorStep, Regime } from "../../model/cluster/config.ts";
-import type { Identity, Link, Scenario, StartingMember } from "../../model/cluster/scenarios.ts";
+import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
+import type { Budgets, ReplacementStep, SearchConfig } from "../../model/cluster/config.ts";
+import type {
+  MemberIdentity,
+  Link,
+  Scenario,
+  InitialMemberSpec,
+} from "../../model/cluster/scenarios.ts";
 import type { MessageType } from "../../model/raft/message.ts";
-import type { Change, NodeState, EntryRun } from "../../model/raft/node.ts";
-import { bugs, optionalRules, versionRules } from "../../model/raft/rules.ts";
-import type { OwnRules, Rule, VersionRules } from "../../model/raft/rules.ts";
-import { closed, count, countOrNull, eachOf, integer, name, text } from "./shared-types.ts";
+import type { ConfChange, NodeState, EntryRun } from "../../model/raft/node.ts";
+import {
+  mutationNames,
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+} from "../../model/raft/rules.ts";
+import type { MemberRuleOverrides, RuleDefinition, VersionRules } from "../../model/raft/rules.ts";
+import {
+  noAdditionalProperties,
+  countSchema,
+  nullableCountSchema,
+  mapKeysToConstant,
+  integerSchema,
+  nameSchema,
+  textSchema,
+} from "./shared-types.ts";
 
 type Fields<Of> = { readonly [Key in keyof Required<Of>]: TSchema };
 
-const whole = <Of>(fields: Fields<Of>) => Type.Unsafe<Of>(Type.Object(fields, closed));
+const whole = <Of>(fields: Fields<Of>) =>
+  Type.Unsafe<Of>(Type.Object(fields, noAdditionalProperties));
 
 const oneOf = <Word extends string>(words: Readonly<Record<Word, true>>) =>
   Type.Unsafe<Word>({ enum: Object.keys(words) });
@@ -27,29 +45,29 @@ const oneOf = <Word extends string>(words: Readonly<Record<Word, true>>) =>
 const boolean = Type.Boolean();
 const optional = Type.Optional;
 /** Of one cluster. */
-export const membersMax = 7;
-const node = integer(`a member's number, from 1 to ${membersMax}`, 1, membersMax);
+export const maxMembers = 7;
+const node = integerSchema(`a member's number, from 1 to ${maxMembers}`, 1, maxMembers);
 
 /** The fields with which traces and results record their search configuration. */
 export const configFields = {
-  network: whole<Regime["network"]>({
-    delay: Type.Union([count, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
+  network: whole<SearchConfig["network"]>({
+    delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
       description: 'a number of ticks, "sync", "lockstep" or "async"',
     }),
     order: oneOf({ fifo: true, any: true }),
-    loss: count,
-    dup: count,
-    skew: Type.Union([count, Type.Literal("async")], {
+    loss: countSchema,
+    dup: countSchema,
+    skew: Type.Union([countSchema, Type.Literal("async")], {
       description: 'a number of ticks or "async"',
     }),
     timers: optional(Type.Literal("free")),
   }),
-  bounds: whole<Regime["bounds"]>({
-    capacity: count,
-    maxCampaigns: countOrNull,
-    countedStepDowns: countOrNull,
+  bounds: whole<SearchConfig["bounds"]>({
+    capacity: countSchema,
+    maxCampaigns: nullableCountSchema,
+    countedStepDowns: nullableCountSchema,
   }),
-  reductions: whole<Regime["reductions"]>({
+  reductions: whole<SearchConfig["reductions"]>({
     timeouts: oneOf({ lazy: true, eager: true }),
     termNormalization: boolean,
     por: boolean,
@@ -58,51 +76,51 @@ export const configFields = {
   }),
 };
 
-const valueOf = ({ description, values }: Rule): TSchema =>
+const valueOf = ({ description, values }: RuleDefinition): TSchema =>
   typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });
 
 const eachRule = <Name extends string>(
-  rules: Readonly<Record<Name, Rule>>,
-  schemaOf: (rule: Rule) => TSchema,
+  rules: Readonly<Record<Name, RuleDefinition>>,
+  schemaOf: (rule: RuleDefinition) => TSchema,
 ): Record<Name, TSchema> =>
   Object.fromEntries(
-    Object.entries<Rule>(rules).map(([name, rule]) => [name, schemaOf(rule)]),
+    Object.entries<RuleDefinition>(rules).map(([name, rule]) => [name, schemaOf(rule)]),
   ) as Record<Name, TSchema>;
 
 /** Without the planted bug, which users' variants do not have. */
-export const ruleFields: Fields<Omit<VersionRules, "bug">> = {
-  ...eachRule(versionRules, valueOf),
-  ...eachRule(optionalRules, (rule) => optional(valueOf(rule))),
+export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug">> = {
+  ...eachRule(requiredRuleDefinitions, valueOf),
+  ...eachRule(optionalRuleDefinitions, (rule) => optional(valueOf(rule))),
 };
 
-export const rules = whole<VersionRules>({
-  ...ruleFields,
-  bug: Type.Unsafe<VersionRules["bug"]>({ enum: [null, ...bugs] }),
+export const rulesSchema = whole<VersionRules>({
+  ...ruleFieldSchemas,
+  bug: Type.Unsafe<VersionRules["bug"]>({ enum: [null, ...mutationNames] }),
 });
 
-export const memberOverrides = Type.Unsafe<OwnRules>(
+export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
-      ...ruleFields,
-      electionTick: integer("a whole number from 2 to 100000", 2, 100_000),
+      ...ruleFieldSchemas,
+      electionTick: integerSchema("a whole number from 2 to 100000", 2, 100_000),
     }),
-    closed,
+    noAdditionalProperties,
   ),
 );
 
-export const budgetFields: Fields<Budgets> = {
-  ...eachOf(clusterBudgets, count),
-  ...eachOf(readBudgets, optional(count)),
+export const budgetFieldSchemas: Fields<Budgets> = {
+  ...mapKeysToConstant(faultBudgetDescriptions, countSchema),
+  ...mapKeysToConstant(readBudgetDescriptions, optional(countSchema)),
 };
 
-const change = whole<Change>({
-  kind: oneOf<Change["kind"]>({ addVoter: true, addLearner: true, remove: true }),
+const change = whole<ConfChange>({
+  kind: oneOf<ConfChange["kind"]>({ addVoter: true, addLearner: true, remove: true }),
   member: node,
 });
-const ids = Type.Array(node, { maxItems: membersMax });
+const ids = Type.Array(node, { maxItems: maxMembers });
 
 const entries = Type.Array(
-  whole<EntryRun>({ term: count, last: count, change: optional(change) }),
+  whole<EntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
   {
     description: "an array of runs of entries, each of one term, up to and including an index",
   },
@@ -113,44 +131,49 @@ const memberId = Type.String({
   pattern: "^[0-9a-f]{1,16}$",
 });
 
-export const startingFields: Fields<Omit<StartingMember, "id" | "electionElapsed">> = {
-  name,
-  condition: oneOf<StartingMember["condition"]>({
-    up: true,
-    down: true,
-    isolated: true,
-    restarted: true,
-  }),
-  role: oneOf<StartingMember["role"]>({ follower: true, leader: true }),
-  term: count,
-  vote: count,
-  lead: count,
-  commit: count,
-  log: entries,
-  compacted: optional(count),
-};
+export const initialMemberFieldSchemas: Fields<Omit<InitialMemberSpec, "id" | "electionElapsed">> =
+  {
+    name: nameSchema,
+    condition: oneOf<InitialMemberSpec["condition"]>({
+      up: true,
+      down: true,
+      isolated: true,
+      restarted: true,
+    }),
+    role: oneOf<InitialMemberSpec["role"]>({ follower: true, leader: true }),
+    term: countSchema,
+    vote: countSchema,
+    lead: countSchema,
+    commit: countSchema,
+    log: entries,
+    compacted: optional(countSchema),
+  };
 
-const startingMember = whole<StartingMember>({
-  ...startingFields,
+const startingMember = whole<InitialMemberSpec>({
+  ...initialMemberFieldSchemas,
   id: optional(memberId),
-  electionElapsed: optional(count),
+  electionElapsed: optional(countSchema),
 });
 
-export const electionTick = integer("a whole number from 2 to 100000", 2, 100_000);
-export const tickMs = integer("a whole number from 1 to 1000000000", 1, 1_000_000_000);
-export const pauseTicks = integer("a whole number from 1 to 1000", 1, 1000);
-export const size = integer(`a whole number from 2 to ${membersMax}`, 2, membersMax);
+export const electionTickSchema = integerSchema("a whole number from 2 to 100000", 2, 100_000);
+export const tickMsSchema = integerSchema("a whole number from 1 to 1000000000", 1, 1_000_000_000);
+export const pauseTicksSchema = integerSchema("a whole number from 1 to 1000", 1, 1000);
+export const clusterSizeSchema = integerSchema(
+  `a whole number from 2 to ${maxMembers}`,
+  2,
+  maxMembers,
+);
 
 const links = Type.Array(whole<Link>({ from: node, to: node, oneWay: boolean }), { maxItems: 20 });
 
-export const operatorStep = oneOf<OperatorStep>({
+export const replacementStepSchema = oneOf<ReplacementStep>({
   add: true,
   learner: true,
   promote: true,
   remove: true,
 });
 
-export const scenario = whole<Scenario>({
+export const scenarioSchema = whole<Scenario>({
   name: oneOf<Scenario["name"]>({
     rejoin: true,
     partition: true,
@@ -162,34 +185,36 @@ export const scenario = whole<Scenario>({
     "replace-dead-member": true,
     reads: true,
   }),
-  description: text,
-  members: integer("a whole number from 2 to 7", 2, membersMax),
-  term: count,
-  electionTick,
-  tickMs,
-  budgets: whole<Budgets>(budgetFields),
-  targets: Type.Array(node, { maxItems: membersMax }),
+  description: textSchema,
+  members: integerSchema("a whole number from 2 to 7", 2, maxMembers),
+  term: countSchema,
+  electionTick: electionTickSchema,
+  tickMs: tickMsSchema,
+  budgets: whole<Budgets>(budgetFieldSchemas),
+  targets: Type.Array(node, { maxItems: maxMembers }),
   oneEntryPerAppend: boolean,
   broken: optional(links),
   flappingLinks: optional(links),
-  pauseTicks: optional(pauseTicks),
+  pauseTicks: optional(pauseTicksSchema),
   unlimitedFaults: optional(Type.Literal(true)),
-  memberOverrides: optional(Type.Record(Type.String({ pattern: "^[1-5]$" }), memberOverrides)),
-  steps: optional(Type.Array(operatorStep)),
-  own: optional(name),
-  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: membersMax })),
+  memberOverrides: optional(
+    Type.Record(Type.String({ pattern: "^[1-5]$" }), memberOverridesSchema),
+  ),
+  steps: optional(Type.Array(replacementStepSchema)),
+  own: optional(nameSchema),
+  cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: maxMembers })),
   voters: optional(ids),
 });
 
-export const identity = whole<Identity>({
-  name,
+export const memberIdentitySchema = whole<MemberIdentity>({
+  name: nameSchema,
   id: memberId,
   node,
 });
 
 type Counts = "term" | "logTerm" | "index" | "commit" | "rejectHint";
 
-export interface SentMessage extends Readonly<Partial<Record<Counts, number>>> {
+export interface TraceMessage extends Readonly<Partial<Record<Counts, number>>> {
   readonly type: MessageType;
   readonly from: string;
   readonly to: string;
@@ -199,8 +224,12 @@ export interface SentMessage extends Readonly<Partial<Record<Counts, number>>> {
 }
 
 /** A replay checks the rest. */
-export const action = Type.Unsafe<Action>(
-  Type.Object({ kind: name, member: node, message: optional(Type.Object({ type: name })) }),
+export const actionSchema = Type.Unsafe<Action>(
+  Type.Object({
+    kind: nameSchema,
+    member: node,
+    message: optional(Type.Object({ type: nameSchema })),
+  }),
 );
 
 /**
@@ -233,4 +262,4 @@ type Plain<Fields> = {
 /** A member as one flat set of fields; times are in ticks. */
 export type MemberFields = Plain<Omit<Member & NodeState, keyof Shown | "node" | "id">> & Shown;
 
-export type EnvironmentFields = Readonly<Omit<Environment, "left">> & Left;
+export type EnvironmentFields = Readonly<Omit<Environment, "left">> & RemainingBudget;

@@ -3,42 +3,42 @@
 import { Ajv2020 } from "ajv/dist/2020.js";
 import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
 
-import { explanation } from "./explanation.ts";
+import { explanationSchema } from "./explanation.ts";
 import type { Explanation } from "./explanation.ts";
 import {
-  comparison,
-  linksTable,
-  odds,
-  report,
-  scenarioFile,
-  simulation,
-  trace,
-  validation,
-  variantFile,
+  comparisonSchema,
+  linksTableSchema,
+  oddsSchema,
+  reportSchema,
+  scenarioFileSchema,
+  simulationSchema,
+  traceSchema,
+  validationSchema,
+  variantFileSchema,
 } from "./documents.ts";
 import type {
   Comparison,
   LinksTable,
   Odds,
-  Report,
+  CheckReport,
   ScenarioFile,
   Simulation,
   Trace,
   Validation,
   VariantFile,
 } from "./documents.ts";
-import { drill, sweep, sweepPlan } from "./sweep.ts";
-import type { Drill, Sweep, SweepPlan } from "./sweep.ts";
-import { keyPath, nearestNames, parseJson, refused, withoutDot } from "./parse-json.ts";
+import { drillSchema, sweepSchema, sweepPlanSchema } from "./sweep.ts";
+import type { DrillReport, SweepReport, SweepPlan } from "./sweep.ts";
+import { formatPathSegment, suggestNames, parseJson, err, stripLeadingDot } from "./parse-json.ts";
 import { currentFieldName, upgradeUserFile } from "./upgrade.ts";
-import type { Read } from "./parse-json.ts";
-import type { StartingMember } from "../../model/cluster/scenarios.ts";
+import type { Result } from "./parse-json.ts";
+import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
-export type { Read } from "./parse-json.ts";
+export type { Result } from "./parse-json.ts";
 
 export type QuorateDocument =
   | Trace
-  | Report
+  | CheckReport
   | VariantFile
   | ScenarioFile
   | Comparison
@@ -46,65 +46,65 @@ export type QuorateDocument =
   | Odds
   | Validation
   | SweepPlan
-  | Sweep
+  | SweepReport
   | Simulation
-  | Drill
+  | DrillReport
   | Explanation;
 
 type Format = QuorateDocument["format"];
 type DocumentOf<Name extends Format> = Extract<QuorateDocument, { readonly format: Name }>;
 
-export const schemas: Readonly<Record<Format, object>> = {
-  "quorate-trace": trace,
-  "quorate-report": report,
-  "quorate-variant": variantFile,
-  "quorate-scenario": scenarioFile,
-  "quorate-comparison": comparison,
-  "quorate-links": linksTable,
-  "quorate-odds": odds,
-  "quorate-validation": validation,
-  "quorate-simulation": simulation,
-  "quorate-sweep-plan": sweepPlan,
-  "quorate-sweep": sweep,
-  "quorate-drill": drill,
-  "quorate-explanation": explanation,
+export const schemasByFormat: Readonly<Record<Format, object>> = {
+  "quorate-trace": traceSchema,
+  "quorate-report": reportSchema,
+  "quorate-variant": variantFileSchema,
+  "quorate-scenario": scenarioFileSchema,
+  "quorate-comparison": comparisonSchema,
+  "quorate-links": linksTableSchema,
+  "quorate-odds": oddsSchema,
+  "quorate-validation": validationSchema,
+  "quorate-simulation": simulationSchema,
+  "quorate-sweep-plan": sweepPlanSchema,
+  "quorate-sweep": sweepSchema,
+  "quorate-drill": drillSchema,
+  "quorate-explanation": explanationSchema,
 };
 
 /** Every document is at version 2. */
 const version = 2;
 
 /** Names of variants, scenarios and members in a user's own file are left to the caller. */
-export function readDocument<Name extends Format>(
+export function parseDocument<Name extends Format>(
   format: Name,
   text: string,
-): Read<DocumentOf<Name>> {
+): Result<DocumentOf<Name>> {
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
   const value = upgradeUserFile(parsed.value);
   const foreign = foreignFormat(format, value);
-  if (foreign !== null) return refused(foreign);
+  if (foreign !== null) return err(foreign);
   const fits = validatorOf(format);
   if (!fits(value)) {
     // If none of several schemas fits, the last error is about the whole choice.
     const error = fits.errors?.at(-1);
     if (error === undefined) throw new Error("ajv refused a document and gave no error");
-    return refused(describeSchemaError(error, value));
+    return err(describeSchemaError(error, value));
   }
   const document = value as QuorateDocument;
   const invalid = document.format === "quorate-trace" ? invalidStart(document) : null;
-  return invalid === null ? { ok: true, value: value as DocumentOf<Name> } : refused(invalid);
+  return invalid === null ? { ok: true, value: value as DocumentOf<Name> } : err(invalid);
 }
 
 /** Why this is not a document of this format and version, or null. */
 function foreignFormat(format: Format, value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    return `the document: is ${shown(value)}; give an object with "format": "${format}".`;
+    return `the document: is ${formatValueForError(value)}; give an object with "format": "${format}".`;
   }
   const { format: own, version: found } = value as { format?: unknown; version?: unknown };
   if (own !== format) {
-    return typeof own === "string" && Object.hasOwn(schemas, own)
+    return typeof own === "string" && Object.hasOwn(schemasByFormat, own)
       ? `format: this is a ${own}, not a ${format}; give a ${format}.`
-      : `format: is ${shown(own)}; a ${format} has "format": "${format}".`;
+      : `format: is ${formatValueForError(own)}; a ${format} has "format": "${format}".`;
   }
   if (found === 1) {
     const advice =
@@ -113,7 +113,7 @@ function foreignFormat(format: Format, value: unknown): string | null {
   }
   return found === version
     ? null
-    : `version: is ${shown(found)}; this quorate reads version ${version} of ${format}.`;
+    : `version: is ${formatValueForError(found)}; this quorate reads version ${version} of ${format}.`;
 }
 
 const compiled = new Map<Format, ValidateFunction>();
@@ -124,7 +124,7 @@ function validatorOf(format: Format): ValidateFunction {
   if (known !== undefined) return known;
   const options = { strict: true, strictRequired: false, allowUnionTypes: true };
   const ajv = new Ajv2020({ ...options, verbose: true });
-  const found = ajv.compile(schemas[format]);
+  const found = ajv.compile(schemasByFormat[format]);
   compiled.set(format, found);
   return found;
 }
@@ -133,11 +133,13 @@ function validatorOf(format: Format): ValidateFunction {
 
 /** The rest of a trace is checked by a replay. */
 const invalidStart = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
-  cluster === undefined ? null : invalidCluster(cluster, members, "scenarioSettings.cluster");
+  cluster === undefined
+    ? null
+    : findInitialClusterError(cluster, members, "scenarioSettings.cluster");
 
 /** One sentence on the first thing that is impossible in a cluster, or null. */
-export function invalidCluster(
-  cluster: readonly StartingMember[],
+export function findInitialClusterError(
+  cluster: readonly InitialMemberSpec[],
   members: readonly { readonly name: string }[],
   where: string,
 ): string | null {
@@ -152,7 +154,7 @@ export function invalidCluster(
   return null;
 }
 
-function invalidLog({ log, term, commit }: StartingMember): string | null {
+function invalidLog({ log, term, commit }: InitialMemberSpec): string | null {
   for (const [at, run] of log.entries()) {
     const before = log[at - 1] ?? { term: 0, last: 0 };
     if (run.last <= before.last || run.term <= before.term) {
@@ -168,7 +170,7 @@ function invalidLog({ log, term, commit }: StartingMember): string | null {
     : null;
 }
 
-function invalidRole(member: StartingMember, own: number, members: number): string | null {
+function invalidRole(member: InitialMemberSpec, own: number, members: number): string | null {
   const { role, condition, term, vote, lead } = member;
   if (vote > members) return `.vote: is ${vote}; give a member's number, or 0.`;
   if (lead > members) return `.lead: is ${lead}; give a member's number, or 0.`;
@@ -200,13 +202,13 @@ export function describeSchemaError(error: ErrorObject, value: unknown): string 
     case "additionalProperties":
       return unknownField(where, params["additionalProperty"], error);
     default:
-      return `${where}: is ${shown(error.data)}; give ${wanted(error)}.`;
+      return `${where}: is ${formatValueForError(error.data)}; give ${wanted(error)}.`;
   }
 }
 
 function unknownField(where: string, field: unknown, { parentSchema }: ErrorObject): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const near = nearestNames(currentFieldName(String(field)) ?? String(field), known);
+  const near = suggestNames(currentFieldName(String(field)) ?? String(field), known);
   const names = (near.length > 0 ? near : known).map(quoted).join(", ");
   const mend = near.length > 0 ? `did you mean ${names}?` : `the known ones are ${names}.`;
   return `${where}: no field ${quoted(field)} is known; ${mend}`;
@@ -215,7 +217,7 @@ function unknownField(where: string, field: unknown, { parentSchema }: ErrorObje
 function wanted({ keyword, params, parentSchema, message }: ErrorObject): string {
   const description: unknown = parentSchema?.["description"];
   if (typeof description === "string") return description;
-  if (keyword === "const") return shown(params["allowedValue"]);
+  if (keyword === "const") return formatValueForError(params["allowedValue"]);
   if (keyword === "enum") return oneOf(params["allowedValues"] as readonly unknown[]);
   if (keyword === "type") return article(String(params["type"]));
   return `what ${message ?? "its schema allows"}`;
@@ -224,7 +226,8 @@ function wanted({ keyword, params, parentSchema, message }: ErrorObject): string
 const article = (type: string): string =>
   /^[aeio]/.test(type) ? `an ${type}` : type === "null" ? type : `a ${type}`;
 
-const oneOf = (values: readonly unknown[]): string => `one of ${values.map(shown).join(", ")}`;
+const oneOf = (values: readonly unknown[]): string =>
+  `one of ${values.map(formatValueForError).join(", ")}`;
 
 /** A JSON pointer in a readable form: `steps[3].action.kind`; numbers are indexes of arrays. */
 function pathOf(pointer: string, value: unknown): string {
@@ -233,16 +236,16 @@ function pathOf(pointer: string, value: unknown): string {
   let path = "";
   for (const part of pointer.slice(1).split("/")) {
     const key = part.replaceAll("~1", "/").replaceAll("~0", "~");
-    path += Array.isArray(at) ? `[${key}]` : keyPath(key);
+    path += Array.isArray(at) ? `[${key}]` : formatPathSegment(key);
     at = (at as Readonly<Record<string, unknown>> | undefined)?.[key];
   }
-  return withoutDot(cutShort(path, 200));
+  return stripLeadingDot(cutShort(path, 200));
 }
 
-const quoted = (name: unknown): string => shown(String(name));
+const quoted = (name: unknown): string => formatValueForError(String(name));
 
 /** A value in an error message: as JSON, on one line, not too long. */
-export function shown(value: unknown): string {
+export function formatValueForError(value: unknown): string {
   if (value === undefined) return "absent";
   if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
   if (typeof value === "object" && value !== null) return "an object";

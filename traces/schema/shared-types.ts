@@ -7,7 +7,7 @@ import Type from "typebox";
 import type { Static, TProperties, TSchema } from "typebox";
 
 /** Documents are readonly. */
-export type Document<Schema extends TSchema> = Frozen<Static<Schema>>;
+export type InferReadonly<Schema extends TSchema> = Frozen<Static<Schema>>;
 
 type Plain = string | number | boolean | null | undefined;
 type Frozen<Value> = Value extends Plain
@@ -15,11 +15,12 @@ type Frozen<Value> = Value extends Plain
   : { readonly [Key in keyof Value]: Frozen<Value[Key]> };
 
 /** An object without other fields. */
-export const closed = { additionalProperties: false } as const;
-export const whole = <Fields extends TProperties>(fields: Fields) => Type.Object(fields, closed);
+export const noAdditionalProperties = { additionalProperties: false } as const;
+export const strictObject = <Fields extends TProperties>(fields: Fields) =>
+  Type.Object(fields, noAdditionalProperties);
 
 /** A document; its schema is published as `schema/FILE.json`. */
-export const document = <const Format extends string, Fields extends TProperties>(
+export const documentSchema = <const Format extends string, Fields extends TProperties>(
   format: Format,
   file: string,
   description: string,
@@ -32,12 +33,15 @@ export const document = <const Format extends string, Fields extends TProperties
       $id: `${file}.json`,
       title: format,
       description,
-      ...closed,
+      ...noAdditionalProperties,
     },
   );
 
-export const integer = (description: string, minimum: number, maximum = Number.MAX_SAFE_INTEGER) =>
-  Type.Integer({ description, minimum, maximum });
+export const integerSchema = (
+  description: string,
+  minimum: number,
+  maximum = Number.MAX_SAFE_INTEGER,
+) => Type.Integer({ description, minimum, maximum });
 
 const control = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
 const oneLine = `^[^${control}]*$`;
@@ -47,40 +51,46 @@ const countText = "a whole number from 0 to 9007199254740991";
 const textSays = "one line of text without control characters";
 const nameSays = "a name of 1 to 200 characters without control characters";
 
-export const count = integer(countText, 0);
-export const text = Type.String({ description: textSays, ...textLimits });
-export const name = Type.String({ description: nameSays, ...nameLimits });
+export const countSchema = integerSchema(countText, 0);
+export const textSchema = Type.String({ description: textSays, ...textLimits });
+export const nameSchema = Type.String({ description: nameSays, ...nameLimits });
 
 const orNull = <Value>(type: string, description: string, limits: object) =>
   Type.Unsafe<Value | null>({ type: [type, "null"], description, ...limits });
 
-export const countOrNull = orNull<number>("integer", `${countText}, or null`, {
+export const nullableCountSchema = orNull<number>("integer", `${countText}, or null`, {
   minimum: 0,
   maximum: Number.MAX_SAFE_INTEGER,
 });
-export const amountOrNull = orNull<number>("number", "a number from 0, or null", { minimum: 0 });
-export const textOrNull = orNull<string>("string", `${textSays}, or null`, textLimits);
-export const nameOrNull = orNull<string>("string", `${nameSays}, or null for none`, nameLimits);
+export const nullableAmountSchema = orNull<number>("number", "a number from 0, or null", {
+  minimum: 0,
+});
+export const nullableTextSchema = orNull<string>("string", `${textSays}, or null`, textLimits);
+export const nullableNameSchema = orNull<string>(
+  "string",
+  `${nameSays}, or null for none`,
+  nameLimits,
+);
 
-export const probability = Type.Number({
+export const probabilitySchema = Type.Number({
   description: "a number from 0 to 1",
   minimum: 0,
   maximum: 1,
 });
-export const hash = Type.String({
+export const hashSchema = Type.String({
   description: "12 hexadecimal digits",
   pattern: "^[0-9a-f]{12}$",
 });
-export const counts = Type.Record(Type.String(), count);
+export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 
 /** One of a few words. */
-export const word = <const Words extends readonly string[]>(...words: Words) =>
+export const stringEnum = <const Words extends readonly string[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
-export const verdict = word("holds", "violated", "unknown");
+export const verdictSchema = stringEnum("holds", "violated", "unknown");
 
 /** Two values that belong together, such as a change's before and after. */
-export const pairOf = <One extends TSchema, Other extends TSchema = One>(
+export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
   one: One,
   other: TSchema = one,
   description = "a pair: before and after",
@@ -94,14 +104,14 @@ export const pairOf = <One extends TSchema, Other extends TSchema = One>(
   });
 
 /** Times and rates: the only part that differs between two runs of the same question. */
-export const run = Type.Record(
+export const runTimingsSchema = Type.Record(
   Type.String(),
   Type.Union([Type.Number(), Type.String()], { description: "a number or a text" }),
   { description: "times and rates" },
 );
 
 /** The same, such as a schema, for each name. */
-export const eachOf = <Name extends string, Same>(
+export const mapKeysToConstant = <Name extends string, Same>(
   names: Readonly<Record<Name, unknown>>,
   same: Same,
 ): Record<Name, Same> =>

@@ -3,59 +3,61 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import { clusterBudgets, readBudgets } from "../../model/cluster/config.ts";
-import { comparison, odds, report } from "./documents.ts";
-import type { Comparison, Odds, Report } from "./documents.ts";
+import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
+import { comparisonSchema, oddsSchema, reportSchema } from "./documents.ts";
+import type { Comparison, Odds, CheckReport } from "./documents.ts";
 import {
-  amountOrNull,
-  closed,
-  count,
-  document,
-  eachOf,
-  name,
-  nameOrNull,
-  run,
-  text,
-  textOrNull,
-  whole,
-  word,
+  nullableAmountSchema,
+  noAdditionalProperties,
+  countSchema,
+  documentSchema,
+  mapKeysToConstant,
+  nameSchema,
+  nullableNameSchema,
+  runTimingsSchema,
+  textSchema,
+  nullableTextSchema,
+  strictObject,
+  stringEnum,
 } from "./shared-types.ts";
-import type { Document } from "./shared-types.ts";
+import type { InferReadonly } from "./shared-types.ts";
 
 /** What a plan may set, under the names of the command line's options. */
 const fields = {
-  variant: name,
-  scenario: name,
+  variant: nameSchema,
+  scenario: nameSchema,
   ask: Type.String({
     description: '"compare", "odds", or names of properties with commas between',
     minLength: 1,
     maxLength: 1000,
   }),
-  members: count,
-  term: count,
-  electionTick: count,
-  tickMs: count,
-  network: word("sync", "async"),
-  delay: Type.Union([count, word("async", "sync")], { description: 'ticks, "sync" or "async"' }),
-  order: word("fifo", "any"),
-  loss: count,
-  dup: count,
-  skew: Type.Union([count, word("async")], { description: 'ticks from 1, or "async"' }),
-  capacity: count,
-  maxCampaigns: count,
-  timeouts: word("lazy", "eager"),
+  members: countSchema,
+  term: countSchema,
+  electionTick: countSchema,
+  tickMs: countSchema,
+  network: stringEnum("sync", "async"),
+  delay: Type.Union([countSchema, stringEnum("async", "sync")], {
+    description: 'ticks, "sync" or "async"',
+  }),
+  order: stringEnum("fifo", "any"),
+  loss: countSchema,
+  dup: countSchema,
+  skew: Type.Union([countSchema, stringEnum("async")], { description: 'ticks from 1, or "async"' }),
+  capacity: countSchema,
+  maxCampaigns: countSchema,
+  timeouts: stringEnum("lazy", "eager"),
   termNormalization: Type.Boolean(),
   por: Type.Boolean(),
   abstraction: Type.Boolean(),
   symmetry: Type.Boolean(),
-  ...eachOf({ ...clusterBudgets, ...readBudgets }, count),
+  ...mapKeysToConstant({ ...faultBudgetDescriptions, ...readBudgetDescriptions }, countSchema),
 };
 
-export type FieldName = keyof typeof fields;
-export type FieldValue = string | number | boolean;
+export type SweepParameterName = keyof typeof fields;
+export type SweepParameterValue = string | number | boolean;
 
-const cellFields = Type.Partial(Type.Object(fields), closed);
-export type CellFields = Document<typeof cellFields>;
+const cellFields = Type.Partial(Type.Object(fields), noAdditionalProperties);
+export type SweepParameters = InferReadonly<typeof cellFields>;
 
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 
@@ -72,26 +74,28 @@ const eachField = (schemaOf: (field: TSchema) => TSchema) =>
     Type.Object(
       Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, schemaOf(field)])),
     ),
-    closed,
+    noAdditionalProperties,
   );
 
-const axes = Type.Unsafe<Partial<Record<FieldName, FieldValue[]>>>(
+const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[]>>>(
   eachField((field) =>
     Type.Array(valueOf(field), { description: "an array with one value or more", minItems: 1 }),
   ),
 );
 
 /** By field: one value or several, one of which a question must have. */
-const match = Type.Unsafe<Partial<Record<FieldName, FieldValue | FieldValue[]>>>(
+const match = Type.Unsafe<
+  Partial<Record<SweepParameterName, SweepParameterValue | SweepParameterValue[]>>
+>(
   eachField((field) =>
     Type.Union([valueOf(field), Type.Array(valueOf(field))], {
       description: "a value, or an array of values",
     }),
   ),
 );
-export type CellMatch = Document<typeof match>;
+export type SweepCellFilter = InferReadonly<typeof match>;
 
-const limits = whole({
+const limits = strictObject({
   maxStates: Type.Optional(
     Type.Integer({
       description: "a whole number from 1",
@@ -105,13 +109,13 @@ const limits = whole({
   ),
 });
 
-export const sweepPlan = document(
+export const sweepPlanSchema = documentSchema(
   "quorate-sweep-plan",
   "sweep-plan",
   "What quorate sweep is to ask: a matrix of questions.",
   {
-    name,
-    description: Type.Optional(text),
+    name: nameSchema,
+    description: Type.Optional(textSchema),
     /** Every combination is a question, except those that `exclude` matches. */
     matrix: axes,
     exclude: Type.Optional(Type.Array(match)),
@@ -120,28 +124,28 @@ export const sweepPlan = document(
     /** For the search of each question. */
     limits: Type.Optional(limits),
     /** Other limits for matching questions; the last match counts. */
-    overrides: Type.Optional(Type.Array(whole({ match, limits }))),
+    overrides: Type.Optional(Type.Array(strictObject({ match, limits }))),
   },
 );
-export type SweepPlan = Document<typeof sweepPlan>;
+export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 
 /** What the question's command prints with `--format json`, without its times. */
-export type SweepAnswer = Comparison | Report | Odds;
+export type JobResult = Comparison | CheckReport | Odds;
 
-const answer = Type.Unsafe<SweepAnswer>({
+const answer = Type.Unsafe<JobResult>({
   description: "a comparison, a report or odds",
-  anyOf: [comparison, report, odds],
+  anyOf: [comparisonSchema, reportSchema, oddsSchema],
 });
 
-export const sweep = document("quorate-sweep", "sweep", "The answers of a sweep.", {
-  name,
-  description: Type.Optional(text),
+export const sweepSchema = documentSchema("quorate-sweep", "sweep", "The answers of a sweep.", {
+  name: nameSchema,
+  description: Type.Optional(textSchema),
   /** The version of the sources that answered. */
-  rules: text,
+  rules: textSchema,
   cells: Type.Array(
-    whole({
+    strictObject({
       /** A hash of the question. */
-      id: name,
+      id: nameSchema,
       /** What the plan sets for it. */
       fields: cellFields,
       /** The same question on the command line. */
@@ -152,91 +156,91 @@ export const sweep = document("quorate-sweep", "sweep", "The answers of a sweep.
       failed: Type.Optional(Type.String()),
     }),
   ),
-  run: Type.Optional(run),
+  run: Type.Optional(runTimingsSchema),
 });
-export type Sweep = Document<typeof sweep>;
-export type SweepCell = Sweep["cells"][number];
+export type SweepReport = InferReadonly<typeof sweepSchema>;
+export type SweepCell = SweepReport["cells"][number];
 
 /* The document of `quorate drill`: what real servers did, and what the model says about the same. */
 
 /** The results of `explain` and `validate` on the members' logs. */
 const judgedLogs = Type.Object({
   /** The variant of the model, and the one found from the logs. */
-  variant: name,
-  variantTold: nameOrNull,
-  verdict: word("explained", "unexplained", "unknown"),
-  raftLines: count,
-  unexplained: count,
+  variant: nameSchema,
+  variantTold: nullableNameSchema,
+  verdict: stringEnum("explained", "unexplained", "unknown"),
+  raftLines: countSchema,
+  unexplained: countSchema,
   /** The first line that is impossible, or null. */
-  first: textOrNull,
+  first: nullableTextSchema,
   /** Lines about raft that could not be parsed. */
-  unparsed: count,
-  episodes: count,
-  withoutCause: count,
+  unparsed: countSchema,
+  episodes: countSchema,
+  withoutCause: countSchema,
   /** Safety rules that the logs violate. */
-  brokenChecks: Type.Array(name),
+  brokenChecks: Type.Array(nameSchema),
 });
-export type JudgedLogs = Document<typeof judgedLogs>;
+export type DrillLogAnalysis = InferReadonly<typeof judgedLogs>;
 
 /**
  * From the return of the member that was away, with its timer advanced and its peers connected; if none was,
  * from the fault on.
  */
 const drillRun = Type.Object({
-  campaigns: count,
-  preCampaigns: count,
-  elections: count,
-  stepDowns: count,
+  campaigns: countSchema,
+  preCampaigns: countSchema,
+  elections: countSchema,
+  stepDowns: countSchema,
   timeToStableMs: Type.Number({ description: "a number from 0", minimum: 0 }),
   /** While it was away: its campaigns, and whether the others accepted writes. */
-  soloCampaigns: count,
+  soloCampaigns: countSchema,
   wroteMeanwhile: Type.Boolean(),
   /** The leader or the drill itself had to wait, for the processor or a disk: one more fault. */
   wasBusy: Type.Boolean(),
 });
-export type DrillRun = Document<typeof drillRun>;
+export type DrillRun = InferReadonly<typeof drillRun>;
 
-const bound = Type.Union([count, Type.Literal("unbounded"), Type.Null()], {
+const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'a whole number, "unbounded", or null where it is not known',
 });
 
 /** null: unknown, or no bound. */
 const drillModel = Type.Object({
-  scenario: name,
+  scenario: nameSchema,
   /** Only for a member that restarts one term ahead. */
-  odds: Type.Union([odds, Type.Null()]),
+  odds: Type.Union([oddsSchema, Type.Null()]),
   campaignsMax: bound,
   /** 0: the leader may stay; 1: it is deposed in every execution. */
-  electionsMin: amountOrNull,
+  electionsMin: nullableAmountSchema,
   electionsMax: bound,
   maxStepDowns: bound,
   /** If messages arrive before the next tick of any member; the others: before their receiver's next tick. */
   maxStepDownsSync: bound,
   ticksMax: bound,
 });
-export type DrillModel = Document<typeof drillModel>;
+export type DrillPrediction = InferReadonly<typeof drillModel>;
 
-const drillCheck = Type.Object({ description: text, holds: Type.Boolean() });
-export type DrillCheck = Document<typeof drillCheck>;
+const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() });
+export type DrillCheck = InferReadonly<typeof drillCheck>;
 
 /** Of linearizable or of serializable reads. */
 const readsSeen = Type.Object({
-  reads: count,
+  reads: countSchema,
   /** Somebody had been told something newer before it was asked. */
-  stale: count,
+  stale: countSchema,
   /** For how long, at most. */
-  behindMs: count,
+  behindMs: countSchema,
 });
-export type ReadsSeen = Document<typeof readsSeen>;
+export type ReadStatistics = InferReadonly<typeof readsSeen>;
 
 /** One setting of the servers. */
 const drillRow = Type.Object({
   /** The fault (`quorate drill --help`). */
-  fault: word("rejoin", "link", "flapping", "pause", "short-pause"),
-  variant: name,
+  fault: stringEnum("rejoin", "link", "flapping", "pause", "short-pause"),
+  variant: nameSchema,
   preVote: Type.Boolean(),
   tickAdvance: Type.Boolean(),
-  logger: word("zap", "capnslog"),
+  logger: stringEnum("zap", "capnslog"),
   runs: Type.Array(drillRun),
   /** Only with `--clients`. */
   clients: Type.Optional(Type.Object({ linearizable: readsSeen, serializable: readsSeen })),
@@ -245,23 +249,23 @@ const drillRow = Type.Object({
   model: drillModel,
   checks: Type.Array(drillCheck),
 });
-export type DrillRow = Document<typeof drillRow>;
+export type DrillRow = InferReadonly<typeof drillRow>;
 
-export const drill = document(
+export const drillSchema = documentSchema(
   "quorate-drill",
   "drill",
   "What real servers did, beside what the model says of them.",
   {
-    etcd: name,
-    heartbeatMs: count,
-    electionMs: count,
+    etcd: nameSchema,
+    heartbeatMs: countSchema,
+    electionMs: countSchema,
     /** Why relays stood between the members; null: each had a network namespace, a machine of its own. */
-    relaysBecause: textOrNull,
+    relaysBecause: nullableTextSchema,
     rows: Type.Array(drillRow),
     /** What was assumed to compare measured times with the model. */
-    assumptions: Type.Array(text),
+    assumptions: Type.Array(textSchema),
     /** When, and for how long: real servers never take the same time twice. */
-    run: Type.Optional(run),
+    run: Type.Optional(runTimingsSchema),
   },
 );
-export type Drill = Document<typeof drill>;
+export type DrillReport = InferReadonly<typeof drillSchema>;

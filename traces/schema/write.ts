@@ -4,12 +4,12 @@ import { createHash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-import { refused } from "./parse-json.ts";
-import type { Read } from "./parse-json.ts";
+import { err } from "./parse-json.ts";
+import type { Result } from "./parse-json.ts";
 import type { QuorateDocument } from "./read.ts";
 
 /** The same document gives the same bytes. */
-export const documentText = (document: QuorateDocument): string =>
+export const serializeDocument = (document: QuorateDocument): string =>
   `${JSON.stringify(document, null, 1)}\n`;
 
 /** Returns the path. */
@@ -17,13 +17,13 @@ export const writeDocument = (
   folder: string,
   name: string,
   document: QuorateDocument,
-): Read<string> => writeWhole(folder, name, documentText(document));
+): Result<string> => writeFileAtomic(folder, name, serializeDocument(document));
 
 /**
  * Makes the folder if it is missing. The text goes to a temporary file beside its place, which is then
  * renamed, so that nobody ever sees half of it.
  */
-export function writeWhole(folder: string, name: string, text: string): Read<string> {
+export function writeFileAtomic(folder: string, name: string, text: string): Result<string> {
   const path = join(folder, name);
   const temporary = join(folder, `.${name.slice(0, 100)}.${randomUUID()}.tmp`);
   try {
@@ -33,8 +33,8 @@ export function writeWhole(folder: string, name: string, text: string): Read<str
     return { ok: true, value: path };
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary);
-    return refused(
-      `${path}: cannot be written (${reasonOf(error)}). Give a folder that you may write to.`,
+    return err(
+      `${path}: cannot be written (${describeSystemError(error)}). Give a folder that you may write to.`,
     );
   }
 }
@@ -52,7 +52,7 @@ export function makeFolder(folder: string): void {
 }
 
 /** What the system says, without its repetition of the path. */
-export const reasonOf = (error: unknown): string =>
+export const describeSystemError = (error: unknown): string =>
   error instanceof Error ? error.message.replace(/, \w+(?: '.*')?$/, "") : String(error);
 
 /** The file of a trace: `etcd-3.1.4.rejoin.ElectionSafety.trace.json`. */
@@ -61,13 +61,13 @@ export const traceFileName = (trace: {
   readonly scenario: string;
   readonly property: string;
 }): string =>
-  `${[trace.variant, trace.scenario, trace.property].map(safeName).join(".")}.trace.json`;
+  `${[trace.variant, trace.scenario, trace.property].map(sanitizeFileName).join(".")}.trace.json`;
 
 /**
  * A name as part of a file's name: no separators, no leading dot, no spaces, not too long. If it had to
  * change, it ends in a hash of the original, so that two names never share a file.
  */
-export function safeName(name: string): string {
+export function sanitizeFileName(name: string): string {
   const safe = name
     .replaceAll(/[^A-Za-z0-9.+_-]/g, "-")
     .replace(/^[.-]+/, "")

@@ -1,21 +1,27 @@
 /** Builds a timeline from a trace or from logs. */
 
-import { parseLogLine } from "../logs/etcd/raft-lines.ts";
+import { parseRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
-import type { SentMessage } from "../schema/model-schema.ts";
-import { named, readingOf } from "../logs/history/raft-events.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
+import type { TraceMessage } from "../schema/model-schema.ts";
+import { named, interpretRaftLine } from "../logs/history/raft-events.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { LoggedRun } from "./from-logs.ts";
-import { actionText, headline, times } from "./narrate.ts";
-import { readFact, requestsIn } from "./reads.ts";
-import { sentMessage } from "../trace/record.ts";
-import type { Arrow, Fact, MembersAt, Story, StoryMoment } from "./timeline.ts";
+import { describeAction, summarizeEvents, pluralize } from "./narrate.ts";
+import { toReadEvent, labelReadRequests } from "./reads.ts";
+import { toTraceMessage } from "../trace/record.ts";
+import type {
+  MessageArrow,
+  TimelineEvent,
+  MemberStatesByName,
+  Timeline,
+  TimelineStep,
+} from "./timeline.ts";
 
 /** Builds the timeline of logs, accumulating the state that their lines reveal. */
-export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
-  let before: MembersAt = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
+export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeline {
+  let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
-  const moments = steps.map((step, at): StoryMoment => {
+  const moments = steps.map((step, at): TimelineStep => {
     const { member, atMs, facts, lines } = step;
     const after = new Map(before);
     for (const [name, fields] of Object.entries(step.fields)) {
@@ -23,13 +29,13 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
     }
     const says =
       facts.length > 0
-        ? headline(facts)
+        ? summarizeEvents(facts)
         : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
     const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
     before = after;
     return moment;
   });
-  const arrows = steps.flatMap(({ member, received }, at): readonly Arrow[] => {
+  const arrows = steps.flatMap(({ member, received }, at): readonly MessageArrow[] => {
     if (received === null) return [];
     const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
     const fate = isIgnored ? "ignored" : "delivered";
@@ -47,7 +53,7 @@ export function storyOfLog({ members, initial, steps }: LoggedRun): Story {
 }
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
-const replaceIdsWithNames = (text: string, members: Story["members"]): string =>
+const replaceIdsWithNames = (text: string, members: Timeline["members"]): string =>
   text.replaceAll(
     /\b[0-9a-f]{4,16}\b/g,
     (id) => members.find((member) => member.id === id)?.name ?? id,
@@ -57,18 +63,18 @@ const replaceIdsWithNames = (text: string, members: Story["members"]): string =>
  * Builds the timeline of a trace. If `since` is given, the steps continue from the end of that
  * timeline instead of from the trace's initial state.
  */
-export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
+export function buildTraceTimeline(trace: Trace, since: Timeline | null = null): Timeline {
   const { members, steps, loop, rules, scenarioSettings } = trace;
   const { electionTick, tickMs } = scenarioSettings;
-  const nameOf = namesIn(members);
-  const requests = requestsIn(trace);
+  const nameOf = createTraceNameLookup(members);
+  const requests = labelReadRequests(trace);
   const initial = since?.moments.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
   const ticks = new Map<string, number>();
   const knownLeaders = new Set(
     since?.led ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
   );
-  let [before, tick]: [MembersAt, number] = [initial, 0];
-  const moments = steps.map((step, at): StoryMoment => {
+  let [before, tick]: [MemberStatesByName, number] = [initial, 0];
+  const moments = steps.map((step, at): TimelineStep => {
     const { member, action, log } = step;
     if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
     tick = Math.max(tick, ticks.get(member) ?? 0);
@@ -76,7 +82,7 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
     const current = after.get(member) ?? {};
     if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
     const previous = before.get(member) ?? {};
-    const read = readFact(step, [previous, current], requests, nameOf);
+    const read = toReadEvent(step, [previous, current], requests, nameOf);
     const facts = [
       ...(read === null ? [] : [read]),
       ...deriveEvents(trace, step, previous, current, knownLeaders),
@@ -84,7 +90,8 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
         ? [{ kind: "violated", member, property: trace.property } as const]
         : []),
     ];
-    const says = facts.length > 0 ? headline(facts) : `${actionText(step, current, nameOf)}.`;
+    const says =
+      facts.length > 0 ? summarizeEvents(facts) : `${describeAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, place: null }));
     // With free timers, ticks do not measure time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
@@ -107,12 +114,12 @@ export function storyOfTrace(trace: Trace, since: Story | null = null): Story {
 }
 
 /** Returns a function that maps a member's number to its name. */
-export const namesIn =
+export const createTraceNameLookup =
   (members: Trace["members"]) =>
   (node: number): string =>
     members.find((member) => member.node === node)?.name ?? `member ${node}`;
 
-const initialMembers = ({ members, initial }: Trace): MembersAt =>
+const initialMembers = ({ members, initial }: Trace): MemberStatesByName =>
   new Map(
     members.map(({ name }) => [
       name,
@@ -120,7 +127,10 @@ const initialMembers = ({ members, initial }: Trace): MembersAt =>
     ]),
   );
 
-function applyChanges(before: MembersAt, { changes }: Pick<TraceStep, "changes">): MembersAt {
+function applyChanges(
+  before: MemberStatesByName,
+  { changes }: Pick<TraceStep, "changes">,
+): MemberStatesByName {
   const after = new Map(before);
   for (const [name, fields] of Object.entries(changes.members)) {
     const values = Object.entries(fields).map(([field, [, value]]) => [field, value]);
@@ -135,10 +145,10 @@ function applyChanges(before: MembersAt, { changes }: Pick<TraceStep, "changes">
 function deriveEvents(
   { members }: Trace,
   { action, member, log }: TraceStep,
-  previous: Fields,
-  current: Fields,
+  previous: PartialMemberState,
+  current: PartialMemberState,
   knownLeaders: ReadonlySet<string>,
-): readonly Fact[] {
+): readonly TimelineEvent[] {
   if (current.panic != null && previous.panic === null)
     return [{ kind: "panicked", member, text: current.panic }];
   switch (action.kind) {
@@ -151,14 +161,14 @@ function deriveEvents(
     case "isolate":
     case "cut":
     case "heal": {
-      const to = action.link === undefined ? null : namesIn(members)(action.link.to);
+      const to = action.link === undefined ? null : createTraceNameLookup(members)(action.link.to);
       return [{ kind: action.kind === "heal" ? "heal" : "cut", member, to }];
     }
     case "restart":
       return [{ kind: "restarted", member, advance: action.advance }];
     case "change": {
       const { kind, member: target } = action.change;
-      const name = namesIn(members)(target);
+      const name = createTraceNameLookup(members)(target);
       const added = kind === "addVoter" ? `make ${name} a voter` : `add ${name} as a learner`;
       return [
         {
@@ -169,17 +179,23 @@ function deriveEvents(
       ];
     }
     case "transfer":
-      return [{ kind: "asked", member, to: namesIn(members)(action.to) }];
+      return [{ kind: "asked", member, to: createTraceNameLookup(members)(action.to) }];
     default: {
       const nameOf = (id: string): string =>
         members.find((identity) => identity.id === id)?.name ?? id;
       const lines = named(
-        log.flatMap((line) => parseLogLine(line) ?? []),
+        log.flatMap((line) => parseRaftLine(line) ?? []),
         nameOf,
       );
       let before = previous;
       return lines.flatMap((_, at) => {
-        const { fact, news } = readingOf({ member, lines, at, was: before, led: knownLeaders });
+        const { fact, news } = interpretRaftLine({
+          member,
+          lines,
+          at,
+          was: before,
+          led: knownLeaders,
+        });
         before = { ...before, ...news };
         return fact ?? [];
       });
@@ -187,16 +203,16 @@ function deriveEvents(
   }
 }
 
-type MutableArrow = { -readonly [Field in keyof Arrow]: Arrow[Field] };
+type MutableArrow = { -readonly [Field in keyof MessageArrow]: MessageArrow[Field] };
 
 /** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
 function buildArrows(
-  moments: readonly StoryMoment[],
+  moments: readonly TimelineStep[],
   nameOf: (node: number) => string,
-): readonly Arrow[] {
+): readonly MessageArrow[] {
   const arrows: MutableArrow[] = [];
   let inFlight: readonly { readonly text: string; readonly arrow: MutableArrow }[] = [];
-  const send = (message: SentMessage, sentAt: number): (typeof inFlight)[number] => {
+  const send = (message: TraceMessage, sentAt: number): (typeof inFlight)[number] => {
     const { from, to, type, term = 0, reject = false } = message;
     const isRoutine = /^Msg(App|Heartbeat)(Resp)?$/.test(type) && !reject;
     const arrow: MutableArrow = {
@@ -217,7 +233,7 @@ function buildArrows(
   for (const moment of moments) {
     const { at, step, member, before, after } = moment;
     if (step !== null && "message" in step.action) {
-      const message = sentMessage(step.action.message, nameOf);
+      const message = toTraceMessage(step.action.message, nameOf);
       const text = JSON.stringify(message);
       const entry = inFlight.find((other) => other.text === text) ?? send(message, -1);
       inFlight = inFlight.filter((other) => other !== entry);
@@ -247,10 +263,10 @@ function buildArrows(
 }
 
 function classifyDelivery(
-  { from, to, type, term, isRoutine }: Arrow,
-  { at, before, after, step }: StoryMoment,
+  { from, to, type, term, isRoutine }: MessageArrow,
+  { at, before, after, step }: TimelineStep,
   isLost: boolean,
-): Partial<Arrow> {
+): Partial<MessageArrow> {
   if (isLost) return { endsAt: at, fate: "lost" };
   const [previous, current] = [before.get(to), after.get(to)];
   const isStale = term !== 0 && term < (previous?.term ?? 0);
@@ -268,9 +284,9 @@ function classifyDelivery(
 }
 
 /** Returns a title such as "Counterexample: election livelock in etcd-3.1.4 (StepDowns)". */
-export function titleOf({ kind, property, variant, steps, loop, history }: Trace): string {
+export function formatTraceTitle({ kind, property, variant, steps, loop, history }: Trace): string {
   if (history !== undefined)
-    return `Execution of ${variant} that matches ${times(history.matchedLines, "log line")}`;
+    return `Execution of ${variant} that matches ${pluralize(history.matchedLines, "log line")}`;
   switch (kind) {
     case "counterexample":
       return `Counterexample: ${variant} violates ${property}`;
@@ -292,10 +308,10 @@ export function describeModel({ variant, scenario, scenarioSettings, network }: 
   const { delay, order, loss, dup, skew } = network;
   const timing =
     typeof delay === "number"
-      ? `bounded delay (${times(delay, "tick")})`
+      ? `bounded delay (${pluralize(delay, "tick")})`
       : { sync: "synchronous", async: "asynchronous", lockstep: "lockstep" }[delay];
   const formatLimit = (limit: number, noun: string): string =>
-    limit === 0 ? "none" : `up to ${times(limit, noun)}`;
+    limit === 0 ? "none" : `up to ${pluralize(limit, noun)}`;
   return {
     variant,
     scenario,

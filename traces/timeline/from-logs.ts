@@ -1,23 +1,23 @@
 /** Reconstructs steps from logs by grouping the lines that one Raft step printed. */
 
-import type { ParsedLine } from "../logs/etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { ServerEvent } from "../logs/history/history.ts";
-import { isOfRaft } from "../logs/history/causal-order.ts";
-import type { Moment } from "../logs/history/causal-order.ts";
-import { stampText } from "../logs/history/timestamps.ts";
-import type { LogStory } from "../logs/history/member-summary.ts";
+import { isRaftEvent } from "../logs/history/causal-order.ts";
+import type { HistoryEvent } from "../logs/history/causal-order.ts";
+import { formatTimestamp } from "../logs/history/timestamps.ts";
+import type { LogAnalysis } from "../logs/history/member-summary.ts";
 import { named } from "../logs/history/raft-events.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderSteps } from "./logged-messages.ts";
 import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
-import { duration } from "./narrate.ts";
-import type { Fact, Place, StoryLine } from "./timeline.ts";
+import { formatDuration } from "./narrate.ts";
+import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
 /** The steps of a set of logs, as plain data that an HTML report can embed. */
 export interface LoggedRun {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** Each member's state before its first line, by name, as far as the logs reveal it. */
-  readonly initial: Readonly<Record<string, Fields>>;
+  readonly initial: Readonly<Record<string, PartialMemberState>>;
   readonly steps: readonly LoggedStep[];
 }
 
@@ -25,19 +25,19 @@ export interface LoggedStep {
   readonly member: string;
   /** The skew-corrected time, which never decreases between steps, or null without timestamps. */
   readonly atMs: number | null;
-  readonly facts: readonly Fact[];
-  readonly lines: readonly (StoryLine & { readonly place: Place })[];
+  readonly facts: readonly TimelineEvent[];
+  readonly lines: readonly (TimelineLogLine & { readonly place: LogLineLocation })[];
   /** The fields that the step changes, by member name. */
-  readonly fields: Readonly<Record<string, Fields>>;
+  readonly fields: Readonly<Record<string, PartialMemberState>>;
   readonly received: ReceivedMessage | null;
 }
 
-type Line = Moment["line"];
+type Line = HistoryEvent["line"];
 /** Maps a member ID to its name. */
 type NameOf = (id: string) => string;
 
 /** Groups history events, which must be in causal order, into steps with member names for IDs. */
-export function loggedRun(analysis: LogStory, moments: readonly Moment[]): LoggedRun {
+export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryEvent[]): LoggedRun {
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
@@ -79,7 +79,7 @@ export function loggedRun(analysis: LogStory, moments: readonly Moment[]): Logge
       ),
       lines: group.map(({ line: { text, place, stamp } }) => ({
         text,
-        place: { ...place, stamp: stampText(stamp) },
+        place: { ...place, stamp: formatTimestamp(stamp) },
       })),
     };
   });
@@ -91,7 +91,7 @@ function extractServerEvents(
   group: LineGroup,
   term: number | undefined,
   nameOf: NameOf,
-): readonly Fact[] {
+): readonly TimelineEvent[] {
   const member = group[0].member.id;
   const verb = group[0].line.process > 0 ? "restarts" : "starts";
   const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
@@ -104,17 +104,17 @@ function extractServerEvents(
 }
 
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
-const isStartupConfiguration = ({ kind }: Fact, group: LineGroup): boolean =>
+const isStartupConfiguration = ({ kind }: TimelineEvent, group: LineGroup): boolean =>
   kind === "reconfigured" &&
   (isStart(group) || group.some(({ line }) => "said" in line && line.said.kind === "newRaft"));
 
 /** Selects Raft lines, process starts, and the server lines that matter for elections. */
-const isShown = (moment: Moment): boolean =>
-  isOfRaft(moment) || isStart([moment]) || hasNote(moment.line);
+const isShown = (moment: HistoryEvent): boolean =>
+  isRaftEvent(moment) || isStart([moment]) || hasNote(moment.line);
 
 /** Returns the last line of each process that is known to have exited. */
-function findProcessEnds(moments: readonly Moment[]): ReadonlySet<Line> {
-  const last = new Map<string, Moment>();
+function findProcessEnds(moments: readonly HistoryEvent[]): ReadonlySet<Line> {
+  const last = new Map<string, HistoryEvent>();
   for (const moment of moments) last.set(`${moment.member.id} ${moment.line.process}`, moment);
   const ended = [...last.values()].filter(
     ({ member, line }) => (member.processes[line.process]?.end ?? null) !== null,
@@ -123,23 +123,23 @@ function findProcessEnds(moments: readonly Moment[]): ReadonlySet<Line> {
 }
 
 /** Groups lines into steps, ordered by their first lines. */
-function groupLines(moments: readonly Moment[]): readonly LineGroup[] {
-  const groups: [Moment, ...Moment[]][] = [];
-  const latest = new Map<string, [Moment, ...Moment[]]>();
+function groupLines(moments: readonly HistoryEvent[]): readonly LineGroup[] {
+  const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
+  const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
   for (const moment of moments) {
     const open = latest.get(moment.member.id);
     if (open !== undefined && continuesStep(open, moment)) {
       open.push(moment);
       continue;
     }
-    const group: [Moment, ...Moment[]] = [moment];
+    const group: [HistoryEvent, ...HistoryEvent[]] = [moment];
     groups.push(group);
     latest.set(moment.member.id, group);
   }
   return groups;
 }
 
-type Kind = ParsedLine["kind"];
+type Kind = ParsedRaftLine["kind"];
 const campaigning: readonly Kind[] = ["becamePreCandidate", "becameCandidate"];
 
 /** For each kind of line that can continue a step, the kinds that can directly precede it. */
@@ -165,12 +165,12 @@ const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
 };
 
 /** Returns true if the line continues the member's latest step. */
-function continuesStep(group: LineGroup, moment: Moment): boolean {
+function continuesStep(group: LineGroup, moment: HistoryEvent): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
   if (first.line.process !== moment.line.process) return false;
-  if (!isOfRaft(moment)) return !isOfRaft(last) && last.line.text === moment.line.text;
-  if (!isOfRaft(last))
+  if (!isRaftEvent(moment)) return !isRaftEvent(last) && last.line.text === moment.line.text;
+  if (!isRaftEvent(last))
     return isStart(group) && group.length === 1 && beginsRaft(moment.line.said.kind);
   const [{ said }, before] = [moment.line, last.line.said];
   switch (said.kind) {
@@ -205,14 +205,20 @@ function isStart([{ member, line }]: LineGroup): boolean {
 }
 
 /** Returns the fields of the member's state that these lines set. */
-function fieldsAfter(group: LineGroup, { readings }: LogStory, ends: ReadonlySet<Line>): Fields {
-  const start: Fields = isStart(group) ? { up: true, role: "follower", lead: null } : {};
+function fieldsAfter(
+  group: LineGroup,
+  { readings }: LogAnalysis,
+  ends: ReadonlySet<Line>,
+): PartialMemberState {
+  const start: PartialMemberState = isStart(group)
+    ? { up: true, role: "follower", lead: null }
+    : {};
   const stateDeltas = group.map(({ line }) => readings.get(line)?.news);
-  const end: Fields = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
-  return Object.assign({}, start, ...stateDeltas, end) as Fields;
+  const end: PartialMemberState = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
+  return Object.assign({}, start, ...stateDeltas, end) as PartialMemberState;
 }
 
-const leaderFields = (lead: string, term: number | undefined): Fields => ({
+const leaderFields = (lead: string, term: number | undefined): PartialMemberState => ({
   role: "leader",
   lead,
   ...(term === undefined ? {} : { term }),
@@ -220,9 +226,9 @@ const leaderFields = (lead: string, term: number | undefined): Fields => ({
 
 /** Infers a leader's state from its followers' lines, because its own log may be missing. */
 const inferLeaders = (
-  facts: readonly Fact[],
-  known: ReadonlyMap<string, Fields>,
-): readonly (readonly [string, Fields])[] =>
+  facts: readonly TimelineEvent[],
+  known: ReadonlyMap<string, PartialMemberState>,
+): readonly (readonly [string, PartialMemberState])[] =>
   facts.flatMap((fact) => {
     if (fact.kind !== "follows" || fact.lead === null) return [];
     const isNewTerm = (known.get(fact.lead)?.term ?? -1) < fact.term;
@@ -231,10 +237,10 @@ const inferLeaders = (
 
 /** Infers each member's state before its first line, keyed by member ID. */
 function inferInitialStates(
-  moments: readonly Moment[],
-  { readings }: LogStory,
-): Map<string, Fields> {
-  const initial = new Map<string, Fields>();
+  moments: readonly HistoryEvent[],
+  { readings }: LogAnalysis,
+): Map<string, PartialMemberState> {
+  const initial = new Map<string, PartialMemberState>();
   for (const moment of moments) {
     const {
       member: { id },
@@ -260,7 +266,7 @@ function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
     case "clusterIdMismatch":
       return "reports a cluster ID mismatch";
     case "diskSlow":
-      return `waits ${event.tookMs === null ? "too long" : duration(event.tookMs)} for its disk to sync`;
+      return `waits ${event.tookMs === null ? "too long" : formatDuration(event.tookMs)} for its disk to sync`;
     case "heartbeatLate":
       return "sends its heartbeats too late";
     case "stopping":

@@ -6,12 +6,12 @@
  * sequence diagram needs more, so this module pairs those messages by time.
  */
 
-import type { ParsedLine } from "../logs/etcd/raft-lines.ts";
-import { isOfRaft } from "../logs/history/causal-order.ts";
-import type { Moment, Moments } from "../logs/history/causal-order.ts";
+import type { ParsedRaftLine } from "../logs/etcd/raft-lines.ts";
+import { isRaftEvent } from "../logs/history/causal-order.ts";
+import type { HistoryEvent, CausalOrder } from "../logs/history/causal-order.ts";
 
 /** The log lines that one step printed. */
-export type LineGroup = readonly [Moment, ...Moment[]];
+export type LineGroup = readonly [HistoryEvent, ...HistoryEvent[]];
 
 interface LoggedMessage {
   readonly from: string;
@@ -37,7 +37,7 @@ interface OrderedStep {
 interface PendingStep {
   readonly group: LineGroup;
   readonly member: string;
-  readonly receipt: (LoggedMessage & { readonly line: Moment["line"] }) | null;
+  readonly receipt: (LoggedMessage & { readonly line: HistoryEvent["line"] }) | null;
   /** The messages that the step sends, as "TYPE RECEIVER". A broadcast has the receiver "*". */
   readonly sends: readonly string[];
   /** The position in the result, once the step has been placed. */
@@ -55,11 +55,11 @@ const maxLookahead = 8;
  */
 export function orderSteps(
   groups: readonly LineGroup[],
-  sentBy: Moments["sentBy"],
+  sentBy: CausalOrder["sentBy"],
 ): readonly OrderedStep[] {
   // Each member's remaining steps, with the next one last.
   const stacks = new Map<string, PendingStep[]>();
-  const stepByLine = new Map<Moment["line"] | undefined, PendingStep>();
+  const stepByLine = new Map<HistoryEvent["line"] | undefined, PendingStep>();
   for (const step of groups.map(toPendingStep).reverse()) {
     const stack = stacks.get(step.member) ?? [];
     stack.push(step);
@@ -133,7 +133,7 @@ export function orderSteps(
 
 function toPendingStep(group: LineGroup): PendingStep {
   const member = group[0].member.id;
-  const lines = group.filter(isOfRaft).map(({ line }) => line);
+  const lines = group.filter(isRaftEvent).map(({ line }) => line);
   const [receipt = null] = lines.flatMap((line) => {
     const message = parseReceipt(line.said);
     return message === null || message.from === member ? [] : [{ ...message, line }];
@@ -143,7 +143,7 @@ function toPendingStep(group: LineGroup): PendingStep {
   return { group, member, receipt, sends, index: null };
 }
 
-function parseSend({ kind, fields }: ParsedLine): string | null {
+function parseSend({ kind, fields }: ParsedRaftLine): string | null {
   switch (kind) {
     case "sentVoteRequest":
       return `${fields.type} ${fields.to}`;
@@ -157,7 +157,7 @@ function parseSend({ kind, fields }: ParsedLine): string | null {
   }
 }
 
-function parseReceipt({ kind, fields }: ParsedLine): LoggedMessage | null {
+function parseReceipt({ kind, fields }: ParsedRaftLine): LoggedMessage | null {
   switch (kind) {
     case "higherTerm":
     case "lowerTerm": {

@@ -1,14 +1,14 @@
 /** Exports a trace as a Markdown narrative or as etcd log lines. */
 
 import type { Trace, TraceKind } from "../schema/documents.ts";
-import { narrate, quietText } from "./narrate.ts";
-import type { Passage } from "./narrate.ts";
-import { describeModel, storyOfTrace, titleOf } from "./build.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
-import type { MembersAt, Story } from "./timeline.ts";
+import { narrate, summarizeQuietSteps } from "./narrate.ts";
+import type { NarratedPassage } from "./narrate.ts";
+import { describeModel, buildTraceTimeline, formatTraceTitle } from "./build.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
+import type { MemberStatesByName, Timeline } from "./timeline.ts";
 
 export function exportMarkdown(trace: Trace): string {
-  const timeline = storyOfTrace(trace);
+  const timeline = buildTraceTimeline(trace);
   const { initial, moments, loop } = timeline;
   let number = 0;
   let recorded = initial;
@@ -28,7 +28,7 @@ export function exportMarkdown(trace: Trace): string {
     return [...heading, ...event];
   });
   const sections = [
-    `# ${escapeMarkdown(titleOf(trace))}`,
+    `# ${escapeMarkdown(formatTraceTitle(trace))}`,
     formatSettings(trace),
     `## ${reasonHeadings[trace.kind]}`,
     escapeMarkdown(trace.reason),
@@ -54,7 +54,7 @@ function formatSettings(trace: Trace): string {
     .join("\n");
 }
 
-function headingAt(timeline: Story, at: number): readonly string[] {
+function headingAt(timeline: Timeline, at: number): readonly string[] {
   const { from, lap } = timeline.loop ?? { from: -1, lap: 0 };
   if (at === from + lap) return ["### Iteration 2"];
   if (at !== from) return [];
@@ -63,8 +63,8 @@ function headingAt(timeline: Story, at: number): readonly string[] {
 }
 
 function formatEvent(
-  timeline: Story,
-  { at, to, says }: Passage,
+  timeline: Timeline,
+  { at, to, says }: NarratedPassage,
   heading: string,
   record: string,
 ): readonly string[] {
@@ -77,7 +77,7 @@ function formatEvent(
       member === name ? lines.map(({ text }) => `  ${text}`) : [],
     ),
   ]);
-  const meanwhile = quietText(timeline, at, to);
+  const meanwhile = summarizeQuietSteps(timeline, at, to);
   return [
     `${heading} ${escapeMarkdown(says)}`,
     ...(log.length === 0 ? [] : [codeBlock(log)]),
@@ -87,7 +87,11 @@ function formatEvent(
 }
 
 /** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
-function formatTime({ network, scenarioSettings }: Trace, { moments }: Story, at: number): string {
+function formatTime(
+  { network, scenarioSettings }: Trace,
+  { moments }: Timeline,
+  at: number,
+): string {
   const tick = moments[at]?.tick ?? 0;
   const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
   return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
@@ -104,8 +108,14 @@ function codeBlock(lines: readonly string[]): string {
 const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
 /** Lists each member's changes of term, last log entry and leader. */
-function formatStateChanges(before: MembersAt, after: MembersAt): string {
-  const formatFields = ({ up, term, logTerm, index, lead }: Fields): readonly string[] =>
+function formatStateChanges(before: MemberStatesByName, after: MemberStatesByName): string {
+  const formatFields = ({
+    up,
+    term,
+    logTerm,
+    index,
+    lead,
+  }: PartialMemberState): readonly string[] =>
     Object.entries({ term, logterm: logTerm, index, lead: up === false ? "down" : lead }).map(
       ([field, value]) => `${field}: ${value ?? "none"}`,
     );
@@ -119,9 +129,9 @@ function formatStateChanges(before: MembersAt, after: MembersAt): string {
 }
 
 /** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
-function describeCycle({ loop, moments, initial }: Story): string | null {
+function describeCycle({ loop, moments, initial }: Timeline): string | null {
   if (loop === null) return null;
-  const membersAt = (count: number): MembersAt => moments[count - 1]?.after ?? initial;
+  const membersAt = (count: number): MemberStatesByName => moments[count - 1]?.after ?? initial;
   const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.lap)];
   const shifts = [...ends].map(([name, { term = 0 }]) => term - (begins.get(name)?.term ?? 0));
   const [shift = 0, ...others] = new Set(shifts);
@@ -135,7 +145,7 @@ function describeCycle({ loop, moments, initial }: Story): string | null {
  * 152`.
  */
 export const exportLog = (trace: Trace): string =>
-  storyOfTrace(trace)
+  buildTraceTimeline(trace)
     .moments.flatMap(({ tick, member, lines }) =>
       lines.map(({ text }) => `tick ${tick} ${member}: ${text}\n`),
     )

@@ -2,11 +2,11 @@
 
 import type { Message } from "../../model/raft/message.ts";
 import type { TraceStep } from "../schema/documents.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
-import type { Fact, FactKind, Story, StoryMoment } from "./timeline.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
+import type { TimelineEvent, TimelineEventKind, Timeline, TimelineStep } from "./timeline.ts";
 
 /** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
-export interface Passage {
+export interface NarratedPassage {
   /** A quiet passage contains nothing that affects the election. */
   readonly kind: "event" | "quiet";
   readonly at: number;
@@ -15,17 +15,17 @@ export interface Passage {
 }
 
 /** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
-export function narrate(timeline: Story): readonly Passage[] {
+export function narrate(timeline: Timeline): readonly NarratedPassage[] {
   const { moments, loop } = timeline;
   const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.lap];
   const starts = [...new Set([0, ...iterationStarts])];
   return starts.flatMap((start, part) => {
     const end = starts[part + 1] ?? moments.length;
-    const passages: Passage[] = [];
+    const passages: NarratedPassage[] = [];
     const addQuietPassage = (to: number): void => {
       const last = passages.at(-1);
       const at = last === undefined ? start : last.to + 1;
-      const says = quietText(timeline, at, to);
+      const says = summarizeQuietSteps(timeline, at, to);
       if (says === "" && last !== undefined) passages[passages.length - 1] = { ...last, to };
       else if (at <= to)
         passages.push({ kind: "quiet", at, to, says: says || "No election events." });
@@ -35,7 +35,7 @@ export function narrate(timeline: Story): readonly Passage[] {
       timeline.tickMs ?? maxLogEffectDelayMs,
     )) {
       addQuietPassage(at - 1);
-      const says = facts.length > 0 ? headline(facts) : (moments[at]?.says ?? "");
+      const says = facts.length > 0 ? summarizeEvents(facts) : (moments[at]?.says ?? "");
       passages.push({ kind: "event", at, to, says });
     }
     addQuietPassage(end - 1);
@@ -47,18 +47,19 @@ export function narrate(timeline: Story): readonly Passage[] {
 const maxLogEffectDelayMs = 1000;
 
 /** Returns true if the step has a log line or an event. */
-export const isTold = ({ lines, facts }: StoryMoment): boolean => lines.length + facts.length > 0;
+export const isNotableStep = ({ lines, facts }: TimelineStep): boolean =>
+  lines.length + facts.length > 0;
 
 interface EventGroup {
   readonly at: number;
   to: number;
   endsMs: number;
-  readonly facts: Fact[];
+  readonly facts: TimelineEvent[];
 }
 
-function groupEvents(moments: readonly StoryMoment[], pauseMs: number): readonly EventGroup[] {
+function groupEvents(moments: readonly TimelineStep[], pauseMs: number): readonly EventGroup[] {
   const events: EventGroup[] = [];
-  for (const moment of moments.filter(isTold)) {
+  for (const moment of moments.filter(isNotableStep)) {
     const { at, facts } = moment;
     const current = events.at(-1);
     const atMs = moment.atMs ?? 0;
@@ -79,7 +80,7 @@ function groupEvents(moments: readonly StoryMoment[], pauseMs: number): readonly
 }
 
 /** Event kinds that always start a new passage. */
-const triggerKinds: ReadonlySet<FactKind> = new Set<FactKind>([
+const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>([
   "campaign",
   "preCampaign",
   "deposed",
@@ -99,7 +100,10 @@ const triggerKinds: ReadonlySet<FactKind> = new Set<FactKind>([
 ]);
 
 /** Returns true if a step's events start a new passage instead of continuing the current one. */
-function startsNewGroup([cause]: readonly Fact[], current: readonly Fact[]): boolean {
+function startsNewGroup(
+  [cause]: readonly TimelineEvent[],
+  current: readonly TimelineEvent[],
+): boolean {
   if (cause === undefined) return false;
   const hasCampaigned = current.some(
     ({ kind, member }) =>
@@ -110,7 +114,7 @@ function startsNewGroup([cause]: readonly Fact[], current: readonly Fact[]): boo
 }
 
 /** Summarizes related events in one sentence that starts with their cause. */
-export function headline(facts: readonly Fact[]): string {
+export function summarizeEvents(facts: readonly TimelineEvent[]): string {
   const [cause, ...rest] = facts.filter((fact) => !isSuperseded(fact, facts));
   if (cause === undefined) return "";
   const isCampaign = cause.kind === "campaign" || cause.kind === "preCampaign";
@@ -125,12 +129,12 @@ export function headline(facts: readonly Fact[]): string {
 }
 
 /** Detects a membership change that a later one by the same member supersedes. */
-const isSuperseded = (fact: Fact, facts: readonly Fact[]): boolean =>
+const isSuperseded = (fact: TimelineEvent, facts: readonly TimelineEvent[]): boolean =>
   fact.kind === "reconfigured" &&
   facts.findLast(({ kind, member }) => kind === fact.kind && member === fact.member) !== fact;
 
 /** Detects votes and followers that the clause about an election already covers. */
-function isImplied(fact: Fact, facts: readonly Fact[]): boolean {
+function isImplied(fact: TimelineEvent, facts: readonly TimelineEvent[]): boolean {
   const elected = facts.filter(({ kind }) => kind === "elected").map(({ member }) => member);
   return (
     (fact.kind === "granted" && elected.includes(fact.candidate)) ||
@@ -138,7 +142,7 @@ function isImplied(fact: Fact, facts: readonly Fact[]): boolean {
   );
 }
 
-const describeOutcomes = (outcomes: readonly Fact[]): string =>
+const describeOutcomes = (outcomes: readonly TimelineEvent[]): string =>
   outcomes
     .map((fact, i) => {
       if (fact.kind === "elected") return ` and becomes leader${describeVoters(fact.voters)}`;
@@ -153,12 +157,12 @@ function describeVoters(voters: readonly string[] | null): string {
   if (voters === null) return "";
   if (voters.length === 0) return " with its own vote alone";
   const [first] = voters;
-  return voters.length === 1 ? ` with ${first}'s vote` : ` with the votes of ${listed(voters)}`;
+  return voters.length === 1 ? ` with ${first}'s vote` : ` with the votes of ${formatList(voters)}`;
 }
 
 /** Returns one clause per event, merging identical responses from several members. */
-function mergeClauses(facts: readonly Fact[]): readonly string[] {
-  const groups = new Map<string, { readonly fact: Fact; readonly members: Set<string> }>();
+function mergeClauses(facts: readonly TimelineEvent[]): readonly string[] {
+  const groups = new Map<string, { readonly fact: TimelineEvent; readonly members: Set<string> }>();
   for (const fact of facts) {
     const isResponse = "candidate" in fact || fact.kind === "follows";
     const key = JSON.stringify(isResponse ? { ...fact, member: "" } : fact);
@@ -170,8 +174,8 @@ function mergeClauses(facts: readonly Fact[]): readonly string[] {
 }
 
 /** Describes an event with `members` as the grammatical subject. */
-function describeEvent(fact: Fact, members: readonly string[]): string {
-  const subject = listed(members);
+function describeEvent(fact: TimelineEvent, members: readonly string[]): string {
+  const subject = formatList(members);
   const s = members.length === 1 ? "s" : "";
   if ("candidate" in fact) return `${subject} ${describeVoteResponse(fact, members.length === 1)}`;
   switch (fact.kind) {
@@ -222,7 +226,7 @@ function describeEvent(fact: Fact, members: readonly string[]): string {
 function describeMembership({
   voters,
   learners,
-}: Extract<Fact, { readonly kind: "reconfigured" }>): string {
+}: Extract<TimelineEvent, { readonly kind: "reconfigured" }>): string {
   return `voters ${voters.join(", ")}${learners.length === 0 ? "" : `; learners ${learners.join(", ")}`}`;
 }
 
@@ -235,7 +239,7 @@ const campaignPhrases = {
 function describeLinkChange({
   kind,
   to,
-}: Extract<Fact, { readonly kind: "cut" | "heal" }>): string {
+}: Extract<TimelineEvent, { readonly kind: "cut" | "heal" }>): string {
   if (to === null) return kind === "cut" ? "is partitioned" : "is reconnected";
   return `${kind === "cut" ? "loses" : "regains"} its link to ${to}`;
 }
@@ -248,18 +252,18 @@ const faultPhrases = {
 } as const;
 
 const describeTickAdvance = (ticks: number): string =>
-  `and its server advances its election timer by ${times(ticks, "tick")}`;
+  `and its server advances its election timer by ${pluralize(ticks, "tick")}`;
 
 function describeStepDownCause({
   by,
   term,
   newTerm,
-}: Extract<Fact, { readonly kind: "deposed" }>): string {
+}: Extract<TimelineEvent, { readonly kind: "deposed" }>): string {
   if (by !== null) return `, because of ${by.from}'s ${by.type} of term ${newTerm}`;
   return newTerm === term ? "" : `: the term is now ${newTerm}`;
 }
 
-type VoteResponse = Extract<Fact, { readonly candidate: string }>;
+type VoteResponse = Extract<TimelineEvent, { readonly candidate: string }>;
 
 function describeVoteResponse(
   { kind, candidate, term, isBehind, isPreVote }: VoteResponse,
@@ -280,7 +284,7 @@ function describeVoteResponse(
 }
 
 /** Formats a list as "a, b and c". A long list ends with "and N others". */
-export function listed(items: readonly string[]): string {
+export function formatList(items: readonly string[]): string {
   const omitted = items.length - maxListedNames;
   const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
   return names.length < 2
@@ -292,13 +296,13 @@ export function listed(items: readonly string[]): string {
 const maxListedNames = 9;
 
 /** Formats a count with a regular noun: "1 tick", "3 ticks". */
-export const times = (count: number, noun: string): string =>
+export const pluralize = (count: number, noun: string): string =>
   `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /**
  * Formats milliseconds in a suitable unit: "85 ms", "1.4 s", "95 s", "10 min", "12 h", "3 days".
  */
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
   const minutes = ms / 60_000;
@@ -307,9 +311,9 @@ export function duration(ms: number): string {
 }
 
 /** Describes the action of a trace step, given the state of its member after the step. */
-export function actionText(
+export function describeAction(
   { action, member, sent }: TraceStep,
-  state: Fields,
+  state: PartialMemberState,
   nameOf: (node: number) => string,
 ): string {
   if (action.kind === "propose") return `${member} receives a proposal`;
@@ -332,12 +336,12 @@ export function actionText(
 /** Detects a message from a stale leader. The response deposes that leader but is not logged. */
 const isFromStaleLeader = (
   { type, term }: Pick<Message, "type" | "term">,
-  state: Fields,
+  state: PartialMemberState,
 ): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
 
 /** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
-export function quietText({ moments }: Story, at: number, to: number): string {
-  const quiet = moments.slice(at, to + 1).filter((moment) => !isTold(moment));
+export function summarizeQuietSteps({ moments }: Timeline, at: number, to: number): string {
+  const quiet = moments.slice(at, to + 1).filter((moment) => !isNotableStep(moment));
   const arrived: string[] = [];
   const others: string[] = [];
   for (const { step, member, after, says } of quiet) {
@@ -349,7 +353,7 @@ export function quietText({ moments }: Story, at: number, to: number): string {
     } else others.push(says.slice(0, -1));
   }
   const arrivals = [...new Set(arrived)].map((noun) =>
-    times(arrived.filter((other) => other === noun).length, noun),
+    pluralize(arrived.filter((other) => other === noun).length, noun),
   );
   const commits = [...(quiet.at(-1)?.after ?? [])].flatMap(([name, { commit }]) =>
     commit === quiet[0]?.before.get(name)?.commit ? [] : [`${name} has committed up to ${commit}`],
@@ -358,7 +362,7 @@ export function quietText({ moments }: Story, at: number, to: number): string {
     ...describeTicks(quiet, moments),
     ...(arrivals.length === 0
       ? []
-      : [`${listed(arrivals)} arrive${arrived.length === 1 ? "s" : ""}`]),
+      : [`${formatList(arrivals)} arrive${arrived.length === 1 ? "s" : ""}`]),
     ...new Set(others),
     ...commits,
   ];
@@ -376,8 +380,8 @@ const messageNouns: Readonly<Record<string, string>> = {
 
 /** Counts ticks for the whole cluster if its clocks advance together, and otherwise per member. */
 function describeTicks(
-  quiet: readonly StoryMoment[],
-  all: readonly StoryMoment[],
+  quiet: readonly TimelineStep[],
+  all: readonly TimelineStep[],
 ): readonly string[] {
   const ticks = quiet.filter(({ step }) => step?.action.kind === "tick");
   const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>
@@ -386,13 +390,13 @@ function describeTicks(
   const counts = up.map((name) => ticks.filter(({ member }) => member === name).length);
   if (Math.max(...counts) - Math.min(...counts) <= 1) {
     const passed = ticks.reduce((sum, { at, tick }) => sum + tick - (all[at - 1]?.tick ?? 0), 0);
-    return passed === 0 ? [] : [`${times(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
+    return passed === 0 ? [] : [`${pluralize(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {
     const names = up.filter((_, at) => counts[at] === count);
     const repetitions = count === 1 ? "" : ` ${count} times`;
     return count === 0
       ? []
-      : [`${listed(names)} tick${names.length === 1 ? "s" : ""}${repetitions}`];
+      : [`${formatList(names)} tick${names.length === 1 ? "s" : ""}${repetitions}`];
   });
 }

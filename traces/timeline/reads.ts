@@ -1,31 +1,31 @@
 /** Describes the steps of a trace that belong to client reads (the ReadIndex protocol). */
 
 import type { Trace, TraceStep } from "../schema/documents.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
-import type { Fact } from "./timeline.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
+import type { TimelineEvent } from "./timeline.ts";
 
 /** Maps the context of each read request to a letter, in the order of the requests. */
-export type Requests = ReadonlyMap<string, string>;
+export type ReadRequestLabels = ReadonlyMap<string, string>;
 
-export function requestsIn({ steps }: Trace): Requests {
+export function labelReadRequests({ steps }: Trace): ReadRequestLabels {
   const contexts = steps.flatMap(({ action }) => ("context" in action ? [action.context] : []));
   return new Map([...new Set(contexts)].map((id, i) => [id, String.fromCharCode(65 + (i % 26))]));
 }
 
 /** Returns the read event of a step, or null if the step is not part of a read. */
-export function readFact(
+export function toReadEvent(
   { action, member, sent }: TraceStep,
-  [before, after]: readonly [Fields, Fields],
-  requests: Requests,
+  [before, after]: readonly [PartialMemberState, PartialMemberState],
+  requests: ReadRequestLabels,
   nameOf: (node: number) => string,
-): Fact | null {
+): TimelineEvent | null {
   const wasWaiting = action.kind === "read" || (before.reading?.waiting.length ?? 0) > 0;
   const isAnswered = wasWaiting && after.reading?.waiting.length === 0;
   const suffix =
     isAnswered && before.lead === after.lead
       ? `${describeSend(sent)}, and responds to the client`
       : describeSend(sent);
-  const toEvent = (says: string): Fact => ({ kind: "read", member, says: says + suffix });
+  const toEvent = (says: string): TimelineEvent => ({ kind: "read", member, says: says + suffix });
   if (action.kind === "read" || action.kind === "readAgain") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
     const isResend = before.reading?.waiting.includes(action.context) === true;

@@ -1,9 +1,9 @@
 /** The timeline: an execution as a sequence of annotated steps, built from a trace or from logs. */
 
 import type { TraceStep } from "../schema/documents.ts";
-import type { Fields, RaftFact } from "../logs/history/raft-events.ts";
+import type { PartialMemberState, ElectionEvent } from "../logs/history/raft-events.ts";
 
-export interface Story {
+export interface Timeline {
   readonly members: readonly { readonly name: string; readonly id: string }[];
   /** The election timeout in ticks, or null if it is unknown. */
   readonly electionTick: number | null;
@@ -11,9 +11,9 @@ export interface Story {
   readonly tickMs: number | null;
   /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
   readonly hasLeases: boolean;
-  readonly initial: MembersAt;
-  readonly moments: readonly StoryMoment[];
-  readonly arrows: readonly Arrow[];
+  readonly initial: MemberStatesByName;
+  readonly moments: readonly TimelineStep[];
+  readonly arrows: readonly MessageArrow[];
   /** Every known leader as "TERM NAME", such as "152 mn-0". Used to detect false leaders. */
   readonly led: ReadonlySet<string>;
   /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
@@ -21,10 +21,10 @@ export interface Story {
 }
 
 /** Member states by name, in the order of the timeline's members. */
-export type MembersAt = ReadonlyMap<string, Fields>;
+export type MemberStatesByName = ReadonlyMap<string, PartialMemberState>;
 
 /** One step of one member. */
-export interface StoryMoment {
+export interface TimelineStep {
   readonly at: number;
   readonly member: string;
   /** The highest tick count of any member after this step. Always 0 for logs. */
@@ -34,23 +34,23 @@ export interface StoryMoment {
    * never decreases from one step to the next, and is null if there is no timestamp.
    */
   readonly atMs: number | null;
-  readonly facts: readonly Fact[];
+  readonly facts: readonly TimelineEvent[];
   /** Describes the step in one sentence. */
   readonly says: string;
-  readonly lines: readonly StoryLine[];
-  readonly before: MembersAt;
-  readonly after: MembersAt;
+  readonly lines: readonly TimelineLogLine[];
+  readonly before: MemberStatesByName;
+  readonly after: MemberStatesByName;
   /** The underlying trace step, or null for logs. */
   readonly step: TraceStep | null;
 }
 
 /** A log line; `place` is null if the model printed it. */
-export interface StoryLine {
+export interface TimelineLogLine {
   readonly text: string;
-  readonly place: Place | null;
+  readonly place: LogLineLocation | null;
 }
 
-export interface Place {
+export interface LogLineLocation {
   readonly file: string;
   readonly line: number;
   /** The line's own timestamp, not corrected for clock skew. */
@@ -58,7 +58,7 @@ export interface Place {
 }
 
 /** A message in the sequence diagram. */
-export interface Arrow {
+export interface MessageArrow {
   readonly from: string;
   readonly to: string;
   readonly type: string;
@@ -79,8 +79,8 @@ export interface Arrow {
 }
 
 /** An event that is relevant to leader election. */
-export type Fact =
-  | RaftFact
+export type TimelineEvent =
+  | ElectionEvent
   | ({ readonly member: string } &
       /** These events occur only in traces, because servers do not log them. */
       (
@@ -97,4 +97,4 @@ export type Fact =
         | { readonly kind: "starts" | "stops"; readonly says: string }
       ));
 
-export type FactKind = Fact["kind"];
+export type TimelineEventKind = TimelineEvent["kind"];

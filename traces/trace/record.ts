@@ -1,33 +1,33 @@
 /**
- * Records a path of the model as a trace, and replays traces. The model is passed in as a `Machine`, because
+ * Records a path of the model as a trace, and replays traces. The model is passed in as a `StateMachine`, because
  * `traces/` runs nothing of the model itself.
  */
 
 import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Action, Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { Regime } from "../../model/cluster/config.ts";
-import type { Identity, Scenario } from "../../model/cluster/scenarios.ts";
-import type { Event } from "../../model/raft/events.ts";
+import type { SearchConfig } from "../../model/cluster/config.ts";
+import type { MemberIdentity, Scenario } from "../../model/cluster/scenarios.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Log, NodeId, Progress, EntryRun } from "../../model/raft/node.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { logLine } from "../logs/etcd/raft-lines.ts";
+import { formatRaftEvent } from "../logs/etcd/raft-lines.ts";
 import type {
-  Changed,
-  Changes,
+  FieldChanges,
+  StateChanges,
   InitialState,
   Trace,
   TraceKind,
   TraceStep,
 } from "../schema/documents.ts";
-import type { EnvironmentFields, MemberFields, SentMessage } from "../schema/model-schema.ts";
-import { differenceOf, same } from "../schema/parse-json.ts";
+import type { EnvironmentFields, MemberFields, TraceMessage } from "../schema/model-schema.ts";
+import { findJsonDifference, isJsonEqual } from "../schema/parse-json.ts";
 
 /** A system that can be stepped, as far as recording and replaying need it. */
-export interface Machine {
+export interface StateMachine {
   /** In the order of `parts`. */
-  readonly members: readonly Identity[];
+  readonly members: readonly MemberIdentity[];
   readonly initial: MachineState;
   readonly successors: (state: MachineState) => readonly MachineStep[];
   /** 12 hex digits that stand for the whole state. */
@@ -45,7 +45,7 @@ export interface MachineState {
 
 export interface MachineStep {
   readonly action: Action;
-  readonly events: readonly Event[];
+  readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
   readonly after: MachineState;
 }
@@ -54,7 +54,7 @@ export interface MachineStep {
 export interface TraceHeader {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   readonly scenario: Scenario;
-  readonly regime: Regime;
+  readonly regime: SearchConfig;
   readonly kind: TraceKind;
   readonly property: string;
   readonly reason: string;
@@ -63,7 +63,7 @@ export interface TraceHeader {
 /** `loop`: for a lasso, the index in `path` at which the cycle starts, which must follow twice. */
 export function recordTrace(
   header: TraceHeader,
-  machine: Machine,
+  machine: StateMachine,
   path: readonly MachineStep[],
   loop: number | null = null,
 ): Trace {
@@ -81,7 +81,7 @@ export function recordTrace(
     property,
     reason,
     members: machine.members,
-    initial: recordInitial(machine),
+    initial: recordInitialState(machine),
     steps: path.map((step, at) =>
       recordStep(path[at - 1]?.after ?? machine.initial, step, machine, wording),
     ),
@@ -89,9 +89,9 @@ export function recordTrace(
   };
 }
 
-export function recordInitial({ members, initial, hashOf }: Machine): InitialState {
-  const nameOf = namesOf(members);
-  const fields = initial.parts.map((part) => [nameOf(part.node.id), memberFields(part, nameOf)]);
+export function recordInitialState({ members, initial, hashOf }: StateMachine): InitialState {
+  const nameOf = createNameLookup(members);
+  const fields = initial.parts.map((part) => [nameOf(part.node.id), toMemberFields(part, nameOf)]);
   return {
     members: Object.fromEntries(fields) as InitialState["members"],
     environment: environmentFields(initial.shared),
@@ -102,27 +102,31 @@ export function recordInitial({ members, initial, hashOf }: Machine): InitialSta
 export function recordStep(
   before: MachineState,
   { action, events, sent, after }: MachineStep,
-  { members, hashOf }: Machine,
+  { members, hashOf }: StateMachine,
   wording: VersionRules["wording"],
 ): TraceStep {
-  const nameOf = namesOf(members);
+  const nameOf = createNameLookup(members);
   const idOf = (node: NodeId): string => (node === 0 ? "0" : identityOf(members, node).id);
-  const lines = events.flatMap((event) => logLine(event, wording, idOf) ?? []);
+  const lines = events.flatMap((event) => formatRaftEvent(event, wording, idOf) ?? []);
   return {
     action,
     member: nameOf(action.member),
     log: lines.filter(({ level }) => level !== "D").map(({ text }) => text),
     changes: changesBetween(before, after, nameOf),
-    sent: sent.map((message) => sentMessage(message, nameOf)),
+    sent: sent.map((message) => toTraceMessage(message, nameOf)),
     hash: hashOf(after),
   };
 }
 
-function changesBetween(before: MachineState, after: MachineState, nameOf: NameOf): Changes {
+function changesBetween(
+  before: MachineState,
+  after: MachineState,
+  nameOf: MemberNameLookup,
+): StateChanges {
   const ofMember = (part: Member, slot: number): readonly [string, object][] => {
     const earlier = before.parts[slot];
     if (earlier === undefined || earlier === part) return [];
-    const changed = changedFields(memberFields(earlier, nameOf), memberFields(part, nameOf));
+    const changed = changedFields(toMemberFields(earlier, nameOf), toMemberFields(part, nameOf));
     return Object.keys(changed).length === 0 ? [] : [[nameOf(part.node.id), changed]];
   };
   return {
@@ -131,31 +135,31 @@ function changesBetween(before: MachineState, after: MachineState, nameOf: NameO
   };
 }
 
-function changedFields<Fields extends object>(before: Fields, after: Fields): Changed<Fields> {
+function changedFields<Fields extends object>(before: Fields, after: Fields): FieldChanges<Fields> {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])] as (keyof Fields)[];
-  const changed = names.filter((name) => !same(before[name], after[name]));
+  const changed = names.filter((name) => !isJsonEqual(before[name], after[name]));
   const pairs: Readonly<Record<string, unknown>> = Object.fromEntries(
     changed.map((name) => [name, [before[name] ?? null, after[name] ?? null]]),
   );
-  return pairs as Changed<Fields>;
+  return pairs as FieldChanges<Fields>;
 }
 
-export const namesOf =
-  (members: readonly Identity[]): NameOf =>
+export const createNameLookup =
+  (members: readonly MemberIdentity[]): MemberNameLookup =>
   (node) =>
     identityOf(members, node).name;
 
-function identityOf(members: readonly Identity[], node: NodeId): Identity {
+function identityOf(members: readonly MemberIdentity[], node: NodeId): MemberIdentity {
   const found = members.find((member) => member.node === node);
   if (found === undefined) throw new Error(`the machine has no member ${node}`);
   return found;
 }
 
-export type NameOf = (node: NodeId) => string;
+export type MemberNameLookup = (node: NodeId) => string;
 
-export function memberFields(
+export function toMemberFields(
   { node, inbox, broken, ...server }: Member,
-  nameOf: NameOf,
+  nameOf: MemberNameLookup,
 ): MemberFields {
   const { id, log, ...state } = node;
   const nameOrNull = (other: NodeId): string | null => (other === 0 ? null : nameOf(other));
@@ -182,7 +186,7 @@ const environmentFields = ({ left, ...counts }: Environment): EnvironmentFields 
 });
 
 /** The base, where etcd has compacted the log, is in brackets. */
-function describeLog({ base, runs }: Log, nameOf: NameOf): string {
+function describeLog({ base, runs }: Log, nameOf: MemberNameLookup): string {
   const changes = { addVoter: "adds", addLearner: "adds the learner", remove: "removes" };
   const run = ({ term, last, change }: EntryRun): string =>
     `term ${term} up to ${last}` +
@@ -190,7 +194,7 @@ function describeLog({ base, runs }: Log, nameOf: NameOf): string {
   return [`(${run(base)})`, ...runs.map(run)].join(", ");
 }
 
-function describeProgress(peer: Progress, nameOf: NameOf): string {
+function describeProgress(peer: Progress, nameOf: MemberNameLookup): string {
   const { id, match, next, state, paused, recentActive, inflights } = peer;
   const flags = [state, ...(paused ? ["paused"] : []), ...(recentActive ? ["active"] : [])];
   const flight = inflights.length === 0 ? "" : `, in flight up to ${inflights.join(" ")}`;
@@ -198,14 +202,14 @@ function describeProgress(peer: Progress, nameOf: NameOf): string {
 }
 
 /** With members' names, without fields that are zero, false or empty. */
-export function sentMessage(message: Message, nameOf: NameOf): SentMessage {
+export function toTraceMessage(message: Message, nameOf: MemberNameLookup): TraceMessage {
   const { type, from, to, reject, entries, context, ...counts } = message;
   const given = Object.entries(counts).filter(([, count]) => count !== 0);
   return {
     type,
     from: nameOf(from),
     to: nameOf(to),
-    ...(Object.fromEntries(given) as Partial<SentMessage>),
+    ...(Object.fromEntries(given) as Partial<TraceMessage>),
     ...(reject ? { reject } : {}),
     ...(entries.length > 0 ? { entries } : {}),
     ...(context === "" ? {} : { context }),
@@ -214,7 +218,7 @@ export function sentMessage(message: Message, nameOf: NameOf): SentMessage {
 
 /* Replays a trace, and refuses it at the first step that does not fit. */
 
-export type Replayed =
+export type StepReplayResult =
   /** `states`: the initial one and one per step, so that the property can be evaluated again. */
   | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
   | ({ readonly ok: false } & Invalid);
@@ -226,7 +230,7 @@ interface Invalid {
 }
 
 /** The machine must be built from the trace's own rules, scenarioSettings and regime. */
-export function replay(trace: Trace, machine: Machine): Replayed {
+export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResult {
   const start = invalidStart(trace, machine);
   if (start !== null) return { ok: false, step: -1, why: start };
   const states = [machine.initial];
@@ -243,12 +247,12 @@ export function replay(trace: Trace, machine: Machine): Replayed {
 
 function invalidStart(
   { scenario, scenarioSettings: { name, own }, members, initial }: Trace,
-  machine: Machine,
+  machine: StateMachine,
 ): string | null {
   const computed = {
     scenario: own ?? name,
     members: machine.members,
-    initial: recordInitial(machine),
+    initial: recordInitialState(machine),
   };
   return differsFrom({ scenario, members, initial }, computed)?.slice(1) ?? null;
 }
@@ -261,11 +265,11 @@ type Retaken =
 function retake(
   recorded: TraceStep,
   before: MachineState,
-  machine: Machine,
+  machine: StateMachine,
   wording: Trace["rules"]["wording"],
 ): Retaken {
   const successors = machine.successors(before);
-  const taken = successors.filter(({ action }) => same(action, recorded.action));
+  const taken = successors.filter(({ action }) => isJsonEqual(action, recorded.action));
   const step = taken.find(({ after }) => machine.hashOf(after) === recorded.hash) ?? taken[0];
   if (step === undefined) {
     const refusals = machine.refusals(before);
@@ -278,7 +282,7 @@ function retake(
 /** A lasso's cycle must return to its start in every lap, and time must pass in each. */
 function invalidCycle(
   trace: Trace,
-  machine: Machine,
+  machine: StateMachine,
   states: readonly MachineState[],
 ): Invalid | null {
   const { kind, loop, loopIterations, steps } = trace;
@@ -314,7 +318,7 @@ function invalidCycle(
  */
 function withoutTick(
   { steps }: Trace,
-  { members }: Machine,
+  { members }: StateMachine,
   start: MachineState,
   from: number,
   to: number,
@@ -332,7 +336,7 @@ function withoutTick(
 
 /** Like `.term[1]: recorded 153, computed 152.`; null if they are equal. */
 function differsFrom(recorded: unknown, computed: unknown): string | null {
-  const found = differenceOf(recorded, computed);
+  const found = findJsonDifference(recorded, computed);
   if (found === null) return null;
   return `${found.path}: recorded ${asJson(found.left)}, computed ${asJson(found.right)}.`;
 }
@@ -356,7 +360,7 @@ function notEnabled(
   const message = messageOf(action);
   const why =
     message !== null &&
-    !ofSameKind.some((other) => differenceOf(messageOf(other), message) === null)
+    !ofSameKind.some((other) => findJsonDifference(messageOf(other), message) === null)
       ? `${member} has no such ${message.type} to ${action.kind}`
       : `${member} cannot ${action.kind} here`;
   const nearest = nearestTo(action, ofSameKind);
@@ -372,7 +376,7 @@ function nearestTo(action: Action, ofSameKind: readonly Action[]): string | null
     .sort((a, b) => b.shared - a.shared);
   const nearest = scored[0]?.other;
   if (nearest === undefined) return null;
-  const difference = differenceOf(action, nearest);
+  const difference = findJsonDifference(action, nearest);
   if (difference === null) return null;
   const { path, left, right } = difference;
   const values = `recorded ${asJson(left)}, enabled ${asJson(right)}`;

@@ -3,16 +3,16 @@
 import { useMemo } from "preact/hooks";
 
 import type { Reign } from "../schema/explanation.ts";
-import { duration } from "../timeline/narrate.ts";
-import type { FactKind, Story } from "../timeline/timeline.ts";
-import { runsOf } from "./sequence-diagram.tsx";
-import { stepAt, visible } from "./page-data.ts";
-import { SignIcon, signKinds, termClass, wordOf } from "./icons.tsx";
-import { timeScale } from "./time-scale.ts";
+import { formatDuration } from "../timeline/narrate.ts";
+import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
+import { groupIntoSpans } from "./sequence-diagram.tsx";
+import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
+import { EventIcon, iconKinds, termCssClass, iconLabel } from "./icons.tsx";
+import { createTimeScale } from "./time-scale.ts";
 import type { AxisBreak, AxisMark, TimeScale } from "./time-scale.ts";
 
 interface ChartProps {
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   readonly isNarrow: boolean;
   readonly selected: number;
   /** If empty, the chart has no "leader" row. */
@@ -21,8 +21,14 @@ interface ChartProps {
 }
 
 /** Draws the overview with a cursor at the selected step. A click selects the nearest step. */
-export function Chart({ timeline, isNarrow, selected, leadershipPeriods, onSelect }: ChartProps) {
-  const scale = useMemo(() => timeScale(timeline, isNarrow ? 3.5 : 9), [timeline, isNarrow]);
+export function OverviewChart({
+  timeline,
+  isNarrow,
+  selected,
+  leadershipPeriods,
+  onSelect,
+}: ChartProps) {
+  const scale = useMemo(() => createTimeScale(timeline, isNarrow ? 3.5 : 9), [timeline, isNarrow]);
   // Only the cursor moves when the selection changes.
   const strips = useMemo(
     () => (
@@ -49,13 +55,19 @@ export function Chart({ timeline, isNarrow, selected, leadershipPeriods, onSelec
       <div class="chart-names" aria-hidden="true">
         {leadershipPeriods.length > 0 && <span>leader</span>}
         {timeline.members.map(({ name }) => (
-          <span key={name}>{visible(name)}</span>
+          <span key={name}>{escapeInvisibleCharacters(name)}</span>
         ))}
       </div>
       <div class="chart-lanes" aria-hidden="true" onClick={selectNearest}>
         {strips}
         {scale.breaks.map(({ from, to, durationMs }) => (
-          <Bar key={from} kind="axis-break" from={from} to={to} label={duration(durationMs)} />
+          <Bar
+            key={from}
+            kind="axis-break"
+            from={from}
+            to={to}
+            label={formatDuration(durationMs)}
+          />
         ))}
         <Axis marks={scale.marks} />
         <i class="cursor" style={{ left: toPercent(scale.positions[selected] ?? 0) }} />
@@ -104,14 +116,14 @@ export function Bar({ kind, from, to, label, obstacles = [] }: BarProps) {
     padding: `0 ${toPercent(to - widest.to)} 0 ${toPercent(widest.from - from)}`,
   };
   return (
-    <b class={`bar ${kind}`} style={style} title={visible(label)}>
-      <span>{visible(label)}</span>
+    <b class={`bar ${kind}`} style={style} title={escapeInvisibleCharacters(label)}>
+      <span>{escapeInvisibleCharacters(label)}</span>
     </b>
   );
 }
 
 interface StripProps {
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   readonly scale: TimeScale;
 }
 
@@ -122,7 +134,7 @@ function LeaderStrip({
   leadershipPeriods,
 }: StripProps & Pick<ChartProps, "leadershipPeriods">) {
   const starts = leadershipPeriods.map(
-    ({ file, line }) => scale.positions[stepAt(timeline, file, line)] ?? 0,
+    ({ file, line }) => scale.positions[findStepForLogLine(timeline, file, line)] ?? 0,
   );
   const longestMs = Math.max(...leadershipPeriods.map(({ durationMs }) => durationMs ?? 0));
   return (
@@ -130,10 +142,12 @@ function LeaderStrip({
       {leadershipPeriods.map(({ leader, term, durationMs }, i) => {
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
         if (leader !== null)
-          return <Bar key={i} kind={`leader ${termClass(term)}`} label={leader} {...extent} />;
+          return <Bar key={i} kind={`leader ${termCssClass(term)}`} label={leader} {...extent} />;
         if (durationMs === null) return null;
         const kind = durationMs === longestMs ? "outage longest" : "outage";
-        return <Bar key={i} kind={kind} label={duration(durationMs)} {...extent} obstacles={[]} />;
+        return (
+          <Bar key={i} kind={kind} label={formatDuration(durationMs)} {...extent} obstacles={[]} />
+        );
       })}
     </div>
   );
@@ -156,7 +170,7 @@ interface MemberStripsProps extends StripProps {
   /** The minimum distance between icons, as a fraction of the axis. */
   readonly iconSpacing: number;
   /** The events to mark, most important first. By default, all that have an icon. */
-  readonly markedKinds?: readonly FactKind[];
+  readonly markedKinds?: readonly TimelineEventKind[];
   /** The position at which the strips end. By default, the end of the axis. */
   readonly end?: number;
 }
@@ -167,10 +181,10 @@ export function MemberStrips(props: MemberStripsProps) {
   const positionOf = (step: number): number =>
     step < 0 ? 0 : Math.max(0, scale.positions[step] ?? end);
   return timeline.members.map(({ name }) => {
-    const intervals = runsOf(timeline, name, ({ term, role, up }) => {
+    const intervals = groupIntoSpans(timeline, name, ({ term, role, up }) => {
       if (up === false) return { kind: "stopped", label: "" };
       return {
-        kind: `${role === "leader" ? "leader" : "running"} ${termClass(term)}`,
+        kind: `${role === "leader" ? "leader" : "running"} ${termCssClass(term)}`,
         label: String(term ?? ""),
       };
     });
@@ -195,11 +209,11 @@ export function MemberStrips(props: MemberStripsProps) {
           <span
             key={position}
             class="icons"
-            title={kinds.map(wordOf).join(", ")}
+            title={kinds.map(iconLabel).join(", ")}
             style={{ left: toPercent(position) }}
           >
             {kinds.map((kind) => (
-              <SignIcon key={kind} kind={kind} />
+              <EventIcon key={kind} kind={kind} />
             ))}
           </span>
         ))}
@@ -213,11 +227,14 @@ export function MemberStrips(props: MemberStripsProps) {
  * and a step-down that coincide are drawn side by side, because a short-lived leader needs both.
  */
 function placeIcons(
-  { timeline, scale, iconSpacing, markedKinds = signKinds }: MemberStripsProps,
+  { timeline, scale, iconSpacing, markedKinds = iconKinds }: MemberStripsProps,
   member: string,
 ) {
-  const groups: { readonly kinds: FactKind[]; readonly position: number; readonly step: number }[] =
-    [];
+  const groups: {
+    readonly kinds: TimelineEventKind[];
+    readonly position: number;
+    readonly step: number;
+  }[] = [];
   const steps = timeline.moments.filter((step) => step.member === member);
   for (const kind of markedKinds) {
     for (const { at: step, facts } of steps) {
@@ -240,4 +257,4 @@ function placeIcons(
   return groups;
 }
 
-const pairedKinds: ReadonlySet<FactKind> = new Set(["elected", "deposed", "lostQuorum"]);
+const pairedKinds: ReadonlySet<TimelineEventKind> = new Set(["elected", "deposed", "lostQuorum"]);

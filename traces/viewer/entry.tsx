@@ -2,13 +2,13 @@
 
 import { hydrate } from "preact";
 
-import { blockOf } from "./shell.tsx";
+import { readEmbeddedBlock } from "./shell.tsx";
 import { PageView } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
 
 async function main(): Promise<void> {
   const container = document.getElementById("page");
-  const text = await blockOf("data");
+  const text = await readEmbeddedBlock("data");
   if (container === null || text === null) throw new Error("the page has no embedded data");
   hydrate(<PageView data={JSON.parse(text) as PageData} />, container);
   document.documentElement.dataset["ready"] = "yes";

@@ -2,15 +2,15 @@
 
 import type { Cause, ExplainedEpisode, Explanation, ModelOdds } from "../schema/explanation.ts";
 import { worstFirst } from "../logs/diagnosis/render.ts";
-import { times } from "../timeline/narrate.ts";
-import type { Story } from "../timeline/timeline.ts";
-import { visible } from "./page-data.ts";
-import { Facts, stepAddress } from "./shell.tsx";
+import { pluralize } from "../timeline/narrate.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { DefinitionList, stepUrlHash } from "./shell.tsx";
 import { Legend } from "./icons.tsx";
 
 interface ExplanationProps {
   readonly explanation: Explanation;
-  readonly timeline: Story;
+  readonly timeline: Timeline;
 }
 
 const maxExpandedEpisodes = 3;
@@ -34,7 +34,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
           <h2>Actions</h2>
           <ol>
             {answer.actions.map(({ kind, message }) => (
-              <li key={kind}>{visible(message)}</li>
+              <li key={kind}>{escapeInvisibleCharacters(message)}</li>
             ))}
           </ol>
         </>
@@ -44,7 +44,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
       ))}
       {rest.length === 0 ? null : (
         <details>
-          <summary>{times(rest.length, "other episode")}</summary>
+          <summary>{pluralize(rest.length, "other episode")}</summary>
           {rest.map(({ number, began, message }) => (
             <Evidence key={number} message={message} place={began} steps={steps} />
           ))}
@@ -56,7 +56,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
         <p key={name} class="warning">{`${name} is violated: ${description}`}</p>
       ))}
       <h2>Settings</h2>
-      <Facts facts={describeSettings(explanation)} />
+      <DefinitionList facts={describeSettings(explanation)} />
       <Legend />
     </>
   );
@@ -90,7 +90,7 @@ function Episode({ episode, steps }: EpisodeProps) {
   const { message, began, causes, remedies } = episode;
   return (
     <section class="episode">
-      <h2>{visible(message)}</h2>
+      <h2>{escapeInvisibleCharacters(message)}</h2>
       <Evidence message={`Trigger: ${began.message}`} place={began} steps={steps} />
       {causes.length === 0 ? null : <h3>Causes</h3>}
       {causes.map((cause, at) => (
@@ -99,7 +99,7 @@ function Episode({ episode, steps }: EpisodeProps) {
       {remedies.map(({ message: remedy, model }) =>
         model === null ? null : (
           <p key={remedy}>
-            {visible(
+            {escapeInvisibleCharacters(
               `${remedy} Recovery time in the model: ${formatOdds(model.now)} before, ${formatOdds(model.then)} after.`,
             )}
           </p>
@@ -127,9 +127,9 @@ function CauseText({
 }) {
   return (
     <div class="cause">
-      <p>{visible(message)}</p>
+      <p>{escapeInvisibleCharacters(message)}</p>
       <details open={evidence.length <= maxExpandedEvidence}>
-        <summary>{`Evidence: ${times(evidence.length, "line")}`}</summary>
+        <summary>{`Evidence: ${pluralize(evidence.length, "line")}`}</summary>
         {evidence.map((evidence, at) => (
           <Evidence key={at} message={evidence.message} place={evidence} steps={steps} />
         ))}
@@ -147,12 +147,12 @@ interface EvidenceProps {
 /** Shows a piece of evidence with its location, linked to its step if that is displayed. */
 function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
   const at = steps.get(`${file}:${line}`);
-  const link = at === undefined ? {} : { href: stepAddress(at) };
+  const link = at === undefined ? {} : { href: stepUrlHash(at) };
   return (
     <p>
-      {visible(message)}{" "}
-      <a class="place" title={visible(file)} {...link}>
-        {visible(`${file.split("/").at(-1)}:${line}`)}
+      {escapeInvisibleCharacters(message)}{" "}
+      <a class="place" title={escapeInvisibleCharacters(file)} {...link}>
+        {escapeInvisibleCharacters(`${file.split("/").at(-1)}:${line}`)}
       </a>
     </p>
   );

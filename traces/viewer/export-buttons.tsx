@@ -4,9 +4,9 @@ import { useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
 import { markdownOf } from "../logs/diagnosis/render.ts";
-import type { RunData } from "./page-data.ts";
-import { headOf } from "./page-data.ts";
-import { Tool } from "./shell.tsx";
+import type { RunPageData } from "./page-data.ts";
+import { buildPageHeader } from "./page-data.ts";
+import { ToolbarButton } from "./shell.tsx";
 
 /** Formats the summary and the main episode only, which is short enough for a bug report. */
 function formatBugReport(explanation: Explanation): string {
@@ -15,7 +15,7 @@ function formatBugReport(explanation: Explanation): string {
   return markdownOf({ ...explanation, episodes: mainEpisodes });
 }
 
-export function CopyTool({ explanation }: { readonly explanation: Explanation }) {
+export function CopyButton({ explanation }: { readonly explanation: Explanation }) {
   const [label, setLabel] = useState("Copy as Markdown");
   const copy = (): void => {
     const showResult = (result: string) => () => setLabel(result);
@@ -24,9 +24,9 @@ export function CopyTool({ explanation }: { readonly explanation: Explanation })
       .then(showResult("Copied"), showResult("Clipboard access denied"));
   };
   return (
-    <Tool title="Copy the summary for a bug report" onClick={copy}>
+    <ToolbarButton title="Copy the summary for a bug report" onClick={copy}>
       {label}
-    </Tool>
+    </ToolbarButton>
   );
 }
 
@@ -39,19 +39,19 @@ export function download(fileName: string, content: Blob): void {
   URL.revokeObjectURL(link.href);
 }
 
-export function SaveTool({ data }: { readonly data: RunData }) {
+export function SaveButton({ data }: { readonly data: RunPageData }) {
   const save = async (): Promise<void> => {
     download("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
   };
   return (
-    <Tool title="Save as a standalone HTML report" onClick={() => void save()}>
+    <ToolbarButton title="Save as a standalone HTML report" onClick={() => void save()}>
       Save
-    </Tool>
+    </ToolbarButton>
   );
 }
 
 /** Returns a copy of this page that shows `data` instead of the file picker. */
-async function clonePageWithData(data: RunData): Promise<string> {
+async function clonePageWithData(data: RunPageData): Promise<string> {
   const page = document.documentElement.cloneNode(true) as HTMLElement;
   delete page.dataset["ready"];
   const findBlock = (id: string): Element | null => page.querySelector(`#${id}`);
@@ -59,7 +59,7 @@ async function clonePageWithData(data: RunData): Promise<string> {
   if (data.kind === "logs") findBlock("engine")?.remove();
   findBlock("page")?.replaceChildren();
   findBlock("data")?.replaceChildren(await encodeBlock(JSON.stringify(data)));
-  page.querySelector("title")?.replaceChildren(headOf(data).title);
+  page.querySelector("title")?.replaceChildren(buildPageHeader(data).title);
   return `<!doctype html>${page.outerHTML}\n`;
 }
 

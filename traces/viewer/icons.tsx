@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from "preact";
 
-import type { Fact, FactKind } from "../timeline/timeline.ts";
-import { Facts } from "./shell.tsx";
+import type { TimelineEvent, TimelineEventKind } from "../timeline/timeline.ts";
+import { DefinitionList } from "./shell.tsx";
 
 interface Icon {
   readonly label: string;
@@ -20,7 +20,7 @@ const star = "M0 -9L2.6 -3.2L9 -2.6L4.2 1.6L5.7 8L0 4.6L-5.7 8L-4.2 1.6L-9 -2.6L
 const cross = "M-8 -5L-5 -8L0 -3L5 -8L8 -5L3 0L8 5L5 8L0 3L-5 8L-8 5L-3 0Z";
 
 /** Icons in descending order of importance. */
-const icons: Partial<Readonly<Record<FactKind, Icon>>> = {
+const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   violated: { label: "violation", path: triangle, tone: "bad" },
   panicked: { label: "panic", path: triangle, tone: "bad" },
   deposed: { label: "step-down", path: down, tone: "bad" },
@@ -38,16 +38,16 @@ const icons: Partial<Readonly<Record<FactKind, Icon>>> = {
   preCampaign: { label: "pre-vote", path: "M-5 0A5 5 0 0 0 5 0A5 5 0 0 0 -5 0Z", tone: "plain" },
 };
 
-export const signKinds = Object.keys(icons) as FactKind[];
+export const iconKinds = Object.keys(icons) as TimelineEventKind[];
 
 /** Returns the distinct icons of these events, most important first. */
-export const signsOf = (facts: readonly Fact[]): readonly FactKind[] =>
-  signKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
+export const iconsForEvents = (facts: readonly TimelineEvent[]): readonly TimelineEventKind[] =>
+  iconKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
 
-export const wordOf = (kind: FactKind): string => icons[kind]?.label ?? "";
+export const iconLabel = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
 
 /** Draws an icon inside an existing SVG element. */
-export function SignShape({ kind, x, y }: { kind: FactKind; x: number; y: number }) {
+export function IconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
   const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
     <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-sign={kind}>
@@ -57,20 +57,20 @@ export function SignShape({ kind, x, y }: { kind: FactKind; x: number; y: number
   );
 }
 
-export function SignIcon({ kind }: { kind: FactKind }) {
+export function EventIcon({ kind }: { kind: TimelineEventKind }) {
   return (
     <svg viewBox="-12 -12 24 24" width="16" height="16" aria-hidden="true">
-      <SignShape kind={kind} x={0} y={0} />
+      <IconShape kind={kind} x={0} y={0} />
     </svg>
   );
 }
 
 /** Shows an icon with its label, for use in text. */
-export function Chip({ kind }: { kind: FactKind }) {
+export function EventChip({ kind }: { kind: TimelineEventKind }) {
   return (
     <span class={`chip ${icons[kind]?.tone}`}>
-      <SignIcon kind={kind} />
-      <span class="word">{wordOf(kind)}</span>
+      <EventIcon kind={kind} />
+      <span class="word">{iconLabel(kind)}</span>
     </span>
   );
 }
@@ -89,9 +89,9 @@ export const termColours = [
 ] as const;
 
 /** The opacity of a non-leader's band, in percent. */
-export const bandShare = 55;
+export const followerBandOpacityPercent = 55;
 
-export const termClass = (term: number | null | undefined): string =>
+export const termCssClass = (term: number | null | undefined): string =>
   term == null ? "term-none" : `term-${term % termColours.length}`;
 
 export const paletteCss = (): string =>
@@ -99,7 +99,7 @@ export const paletteCss = (): string =>
     .map(
       (colour, i) =>
         `.term-${i}{--term:${colour};--on-term:${i === 0 ? "#fff" : "#000"};` +
-        `--band:color-mix(in srgb,${colour} ${bandShare}%,var(--ground))}`,
+        `--band:color-mix(in srgb,${colour} ${followerBandOpacityPercent}%,var(--ground))}`,
     )
     .join("");
 
@@ -110,7 +110,7 @@ export function TermChip({
   term: number | undefined;
   children?: ComponentChildren;
 }) {
-  return <span class={`term-chip ${termClass(term)}`}>{children ?? term ?? "?"}</span>;
+  return <span class={`term-chip ${termCssClass(term)}`}>{children ?? term ?? "?"}</span>;
 }
 
 const legendEntries: readonly (readonly [means: string, shape: ComponentChildren])[] = [
@@ -134,8 +134,8 @@ const shortcuts = {
   "/": "search; Enter selects the next match",
 };
 
-const isFirstWithLabel = (kind: FactKind, i: number): boolean =>
-  signKinds.findIndex((other) => wordOf(other) === wordOf(kind)) === i;
+const isFirstWithLabel = (kind: TimelineEventKind, i: number): boolean =>
+  iconKinds.findIndex((other) => iconLabel(other) === iconLabel(kind)) === i;
 
 export function Legend() {
   return (
@@ -150,13 +150,13 @@ export function Legend() {
             {meaning}
           </li>
         ))}
-        {signKinds.filter(isFirstWithLabel).map((kind) => (
+        {iconKinds.filter(isFirstWithLabel).map((kind) => (
           <li key={kind}>
-            <SignIcon kind={kind} /> {wordOf(kind)}
+            <EventIcon kind={kind} /> {iconLabel(kind)}
           </li>
         ))}
       </ul>
-      <Facts facts={shortcuts} />
+      <DefinitionList facts={shortcuts} />
     </details>
   );
 }

@@ -3,14 +3,14 @@
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
-import { duration, times } from "../timeline/narrate.ts";
-import type { FactKind, Story } from "../timeline/timeline.ts";
-import { storyOfLog, storyOfTrace } from "../timeline/build.ts";
+import { formatDuration, pluralize } from "../timeline/narrate.ts";
+import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
+import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
 import { Axis, Bar, MemberStrips, toPercent } from "./chart.tsx";
-import { explainedRun, stepAt, visible } from "./page-data.ts";
+import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
-import { SignIcon, wordOf } from "./icons.tsx";
-import { roundUpInterval, timeText } from "./time-scale.ts";
+import { EventIcon, iconLabel } from "./icons.tsx";
+import { roundUpInterval, formatStepTime } from "./time-scale.ts";
 import type { AxisMark } from "./time-scale.ts";
 
 /** The content of the report. The caller computes every verdict; the page only presents them. */
@@ -63,39 +63,39 @@ export interface ReportTrace {
 export function IncidentReportView({ report }: { readonly report: IncidentReport }) {
   return (
     <main class="report">
-      <h1>{visible(report.title)}</h1>
+      <h1>{escapeInvisibleCharacters(report.title)}</h1>
       <div class="columns">
         <section>
           <h2>Root cause</h2>
-          <p class="lede">{visible(report.causeSummary)}</p>
+          <p class="lede">{escapeInvisibleCharacters(report.causeSummary)}</p>
           <ol class="phases">
             {report.cause.map(({ time, text }) => (
               <li key={text}>
-                <code>{visible(time)}</code> {visible(text)}
+                <code>{escapeInvisibleCharacters(time)}</code> {escapeInvisibleCharacters(text)}
               </li>
             ))}
           </ol>
           <h2>Fix</h2>
-          <p class="fix">{visible(report.fix)}</p>
+          <p class="fix">{escapeInvisibleCharacters(report.fix)}</p>
         </section>
         <section>
           <h2>Model checking results</h2>
           <Verdicts {...report.verdicts} />
           {report.bounds.map(({ label, text, command }) => (
             <p key={text} class="bounds">
-              <b>{`${visible(label)}:`}</b> {visible(text)}{" "}
-              {command !== undefined && <code>{visible(command)}</code>}
+              <b>{`${escapeInvisibleCharacters(label)}:`}</b> {escapeInvisibleCharacters(text)}{" "}
+              {command !== undefined && <code>{escapeInvisibleCharacters(command)}</code>}
             </p>
           ))}
         </section>
       </div>
       <h2>Timelines</h2>
-      <p>{visible(report.reproduction)}</p>
+      <p>{escapeInvisibleCharacters(report.reproduction)}</p>
       <Comparison report={report} />
       {report.otherTraces.length > 0 && <h2>More traces</h2>}
       {report.otherTraces.map(({ name, title }) => (
         <p key={name} class="track-head">
-          <span>{visible(title)}</span>
+          <span>{escapeInvisibleCharacters(title)}</span>
           <Links links={linkToTrace(name)} />
         </p>
       ))}
@@ -110,7 +110,7 @@ function Verdicts({ caption, columns, rows }: VerdictTable) {
         <tr>
           {[caption, ...columns].map((heading) => (
             <th key={heading} scope="col">
-              {visible(heading)}
+              {escapeInvisibleCharacters(heading)}
             </th>
           ))}
         </tr>
@@ -118,10 +118,10 @@ function Verdicts({ caption, columns, rows }: VerdictTable) {
       <tbody>
         {rows.map(({ label, cells }) => (
           <tr key={label}>
-            <th scope="row">{visible(label)}</th>
+            <th scope="row">{escapeInvisibleCharacters(label)}</th>
             {cells.map(({ text, status }, i) => (
               <td key={i} class={status}>
-                {visible(text)}
+                {escapeInvisibleCharacters(text)}
               </td>
             ))}
           </tr>
@@ -149,7 +149,7 @@ const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
 /** One timeline of the comparison. */
 interface Track {
   readonly title: string;
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   /** The step at which the outage starts. Earlier events are not counted. */
   readonly firstStep: number;
   /** The time on the timeline's own clock that is drawn at 0. */
@@ -164,10 +164,10 @@ function buildTracks({
   matching,
   preVote,
 }: IncidentReport): readonly Track[] {
-  const log = storyOfLog(explainedRun(history, explanation).run);
+  const log = buildLogTimeline(buildLogPageData(history, explanation).run);
   const { finding } = explanation;
-  const firstStep = finding === null ? 0 : stepAt(log, finding.file, finding.line);
-  const startTime = timeText(log, firstStep);
+  const firstStep = finding === null ? 0 : findStepForLogLine(log, finding.file, finding.line);
+  const startTime = formatStepTime(log, firstStep);
   const tracks: Track[] = [
     {
       title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
@@ -180,7 +180,7 @@ function buildTracks({
   for (const { name, title, trace } of [matching, preVote].filter((entry) => entry !== null)) {
     tracks.push({
       title,
-      timeline: storyOfTrace(trace),
+      timeline: buildTraceTimeline(trace),
       firstStep: 0,
       originMs: 0,
       links: linkToTrace(name),
@@ -189,7 +189,7 @@ function buildTracks({
   return tracks;
 }
 
-const markedKinds: readonly FactKind[] = ["deposed", "elected", "campaign", "preCampaign"];
+const markedKinds: readonly TimelineEventKind[] = ["deposed", "elected", "campaign", "preCampaign"];
 
 /** Draws all tracks on one linear time axis. */
 function Comparison({ report }: { readonly report: IncidentReport }) {
@@ -222,7 +222,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
         <ul class="legend">
           {markedKinds.toReversed().map((kind) => (
             <li key={kind}>
-              <SignIcon kind={kind} /> {wordOf(kind)}
+              <EventIcon kind={kind} /> {iconLabel(kind)}
             </li>
           ))}
           <li>
@@ -256,7 +256,7 @@ function TrackView({
   positionOf,
 }: TrackProps) {
   const steps = timeline.moments.slice(firstStep);
-  const stepsWith = (kind: FactKind) =>
+  const stepsWith = (kind: TimelineEventKind) =>
     steps.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
   const positions = timeline.moments.map(({ at, atMs }) =>
     at < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
@@ -269,23 +269,23 @@ function TrackView({
     election !== undefined && winner?.role === "leader" && timeline.loop === null;
   const outageMs = (election?.atMs ?? originMs) - originMs;
   const summary = [
-    times(stepsWith("campaign").length, "election round"),
-    times(stepsWith("deposed").length, "step-down"),
+    pluralize(stepsWith("campaign").length, "election round"),
+    pluralize(stepsWith("deposed").length, "step-down"),
   ];
   if (hasRecovered)
-    summary.push(`${election.member} leads term ${winner.term} after ${duration(outageMs)}`);
+    summary.push(`${election.member} leads term ${winner.term} after ${formatDuration(outageMs)}`);
   return (
     <section class="track">
       <div class="track-head">
-        <h3>{visible(title)}</h3>
-        <span class="soft">{visible(summary.join(", "))}</span>
+        <h3>{escapeInvisibleCharacters(title)}</h3>
+        <span class="soft">{escapeInvisibleCharacters(summary.join(", "))}</span>
         <Links links={links} />
       </div>
       <div class="chart" aria-hidden="true">
         <div class="chart-names">
           {hasRecovered && <span>leader</span>}
           {timeline.members.map(({ name }) => (
-            <span key={name}>{visible(name)}</span>
+            <span key={name}>{escapeInvisibleCharacters(name)}</span>
           ))}
         </div>
         <div class="chart-lanes">
@@ -298,7 +298,7 @@ function TrackView({
                 kind="outage"
                 from={positionOf(0)}
                 to={positionOf(outageMs)}
-                label={duration(outageMs)}
+                label={formatDuration(outageMs)}
               />
               <Bar kind="recovered" from={positionOf(outageMs)} to={1} label={election.member} />
             </div>

@@ -3,14 +3,14 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import type { Trace, TraceStep } from "../schema/documents.ts";
-import { times } from "../timeline/narrate.ts";
-import { storyOfTrace } from "../timeline/build.ts";
-import type { Story } from "../timeline/timeline.ts";
-import { Tool, numberOf, workerOf } from "./shell.tsx";
-import { visible } from "./page-data.ts";
+import { pluralize } from "../timeline/narrate.ts";
+import { buildTraceTimeline } from "../timeline/build.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { ToolbarButton, toStepNumber, startEmbeddedWorker } from "./shell.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
 
 /** A request to the model, which runs in a worker (checker/browser/live.ts). */
-export interface LiveQuestion {
+export interface NextStepsRequest {
   readonly trace: Trace;
   /** The number of trace steps before the branch. */
   readonly after: number;
@@ -21,7 +21,7 @@ export interface LiveQuestion {
 }
 
 /** The model's response. */
-export interface Here {
+export interface NextStepsResponse {
   /** The steps taken after the branch. */
   readonly taken: readonly TraceStep[];
   /** The steps that are enabled in the resulting state. */
@@ -31,9 +31,9 @@ export interface Here {
 }
 
 interface LiveProps {
-  readonly live: Live;
+  readonly live: LiveModel;
   readonly trace: Trace;
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   /** The index of the selected step. */
   readonly selected: number;
 }
@@ -45,19 +45,19 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
   const { after, chosen } = request;
   const since = after === 0 ? "the start" : `step ${after} of the trace`;
   const describeStep = (step: TraceStep): string =>
-    storyOfTrace({ ...withoutLoop(trace), steps: [step] }, timeline).moments[0]?.says ?? "";
+    buildTraceTimeline({ ...withoutLoop(trace), steps: [step] }, timeline).moments[0]?.says ?? "";
   return (
     <>
       <h2>Explore</h2>
-      <p>{`${times(taken.length, "step")} taken since ${since}.`}</p>
+      <p>{`${pluralize(taken.length, "step")} taken since ${since}.`}</p>
       <div class="buttons">
-        <Tool
+        <ToolbarButton
           disabled={taken.length === 0}
           onClick={() => send({ ...request, chosen: chosen.slice(0, -1) })}
         >
           Undo
-        </Tool>
-        <Tool onClick={end}>Back to the trace</Tool>
+        </ToolbarButton>
+        <ToolbarButton onClick={end}>Back to the trace</ToolbarButton>
       </div>
       <h3>Enabled steps</h3>
       <ol class="choices">
@@ -68,8 +68,8 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
               class="choice"
               onClick={() => send({ ...request, chosen: [...chosen, i] })}
             >
-              {visible(describeStep(choice))}
-              <span class="follows">{visible(describeEffects(choice))}</span>
+              {escapeInvisibleCharacters(describeStep(choice))}
+              <span class="follows">{escapeInvisibleCharacters(describeEffects(choice))}</span>
             </button>
           </li>
         ))}
@@ -112,30 +112,30 @@ function BranchControls({ live, trace, selected }: Omit<LiveProps, "timeline">) 
         Allow message loss, crashes, partitions and client writes
       </label>
       <div class="buttons">
-        <Tool
+        <ToolbarButton
           class="tool strong"
           onClick={branchAfter(selected + 1)}
-        >{`Branch after step ${numberOf(selected)}`}</Tool>
-        <Tool onClick={branchAfter(0)}>Branch from the initial state</Tool>
+        >{`Branch after step ${toStepNumber(selected)}`}</ToolbarButton>
+        <ToolbarButton onClick={branchAfter(0)}>Branch from the initial state</ToolbarButton>
       </div>
-      <p role="status">{visible(live.failure)}</p>
+      <p role="status">{escapeInvisibleCharacters(live.failure)}</p>
     </>
   );
 }
 
-export interface Live {
+export interface LiveModel {
   /** The current branch, or null while the original trace is shown. */
-  readonly state: (Here & { readonly request: LiveQuestion }) | null;
+  readonly state: (NextStepsResponse & { readonly request: NextStepsRequest }) | null;
   /** The latest error message, or "". */
   readonly failure: string;
-  readonly send: (request: LiveQuestion) => void;
+  readonly send: (request: NextStepsRequest) => void;
   /** Discards the branch and stops the worker. */
   readonly end: () => void;
 }
 
 /** Runs the embedded model in a worker, which starts on the first request. */
-export function useLive(): Live {
-  const [state, setState] = useState<Live["state"]>(null);
+export function useLiveModel(): LiveModel {
+  const [state, setState] = useState<LiveModel["state"]>(null);
   const [failure, setFailure] = useState("");
   const engine = useRef<Promise<Worker> | null>(null);
   const end = (): void => {
@@ -147,11 +147,12 @@ export function useLive(): Live {
     end();
     setFailure(`The model failed: ${message}`);
   };
-  const send = (request: LiveQuestion): void => {
-    engine.current ??= workerOf("engine");
+  const send = (request: NextStepsRequest): void => {
+    engine.current ??= startEmbeddedWorker("engine");
     engine.current
       .then((worker) => {
-        worker.onmessage = ({ data }: MessageEvent<Here>) => setState({ ...data, request });
+        worker.onmessage = ({ data }: MessageEvent<NextStepsResponse>) =>
+          setState({ ...data, request });
         worker.onerror = ({ message }) => fail(message);
         worker.postMessage(request);
       })
@@ -162,9 +163,9 @@ export function useLive(): Live {
 }
 
 /** Returns the trace up to the branch, followed by the steps that the user chose. */
-export const livedTrace = (
+export const extendTraceWithLiveSteps = (
   trace: Trace,
-  { request, taken }: NonNullable<Live["state"]>,
+  { request, taken }: NonNullable<LiveModel["state"]>,
 ): Trace => ({
   ...withoutLoop(trace),
   steps: [...trace.steps.slice(0, request.after), ...taken],

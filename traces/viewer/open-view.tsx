@@ -2,15 +2,15 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-import type { Read } from "../schema/parse-json.ts";
-import { Facts, Shell, Tool, workerOf } from "./shell.tsx";
-import { visible } from "./page-data.ts";
-import type { Head, RunData } from "./page-data.ts";
+import type { Result } from "../schema/parse-json.ts";
+import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "./shell.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import type { PageHeader, RunPageData } from "./page-data.ts";
 import { RunView } from "./run-view.tsx";
-import { SaveTool } from "./export-buttons.tsx";
+import { SaveButton } from "./export-buttons.tsx";
 
 /** The data embedded in a page: an execution to show, or the file picker with its example log. */
-export type PageData = RunData | OpenData;
+export type PageData = RunPageData | OpenData;
 interface OpenData {
   readonly kind: "open";
   readonly example: { readonly name: string; readonly text: string };
@@ -20,7 +20,7 @@ export const PageView = ({ data }: { readonly data: PageData }) =>
   data.kind === "open" ? <OpenView {...data} /> : <RunView data={data} />;
 
 /** The header of the file picker. */
-export const opening: Head = {
+export const dropPageHeader: PageHeader = {
   title: "Analyze etcd logs",
   paragraphs: [
     {
@@ -36,7 +36,7 @@ type LoadState =
   | { readonly kind: "reading"; readonly share: number }
   | { readonly kind: "failed"; readonly why: string }
   /** The counter serves as a key, which resets the viewer's state for each set of files. */
-  | { readonly kind: "read"; readonly data: RunData; readonly number: number };
+  | { readonly kind: "read"; readonly data: RunPageData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
   const { reading, open, close } = useFileLoader();
@@ -46,32 +46,32 @@ function OpenView({ example: { name, text } }: OpenData) {
     const { data, number } = reading;
     const tools = (
       <>
-        <SaveTool data={data} />
-        <Tool onClick={close}>Open other files</Tool>
+        <SaveButton data={data} />
+        <ToolbarButton onClick={close}>Open other files</ToolbarButton>
       </>
     );
     return <RunView key={number} data={data} tools={tools} />;
   }
   const openExample = (): void => void open([{ name, file: new File([text], name) }]);
   return (
-    <Shell {...opening}>
+    <PageLayout {...dropPageHeader}>
       <main class="opener">
         <div class={`drop${isOver ? " over" : ""}`}>
           <LoadStatus reading={reading} />
           <p class="buttons">
             <FileButton label="Choose files" onFiles={open} />
             <FileButton label="Choose a folder" isFolder onFiles={open} />
-            <Tool onClick={openExample}>Show an example</Tool>
+            <ToolbarButton onClick={openExample}>Show an example</ToolbarButton>
           </p>
         </div>
         <h2>Collecting logs</h2>
-        <Facts facts={logLocations} />
+        <DefinitionList facts={logLocations} />
         <p>
           One log is enough, but logs from all members give the best result. You can also open a
           trace file.
         </p>
       </main>
-    </Shell>
+    </PageLayout>
   );
 }
 
@@ -112,7 +112,7 @@ function LoadStatus({ reading }: { readonly reading: LoadState }) {
     case "failed":
       return (
         <p class="warning" role="alert">
-          {visible(reading.why)}
+          {escapeInvisibleCharacters(reading.why)}
         </p>
       );
     default:
@@ -197,20 +197,20 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly NamedFile[]> 
 }
 
 /** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
-export type ReaderTold =
+export type ReaderWorkerMessage =
   | { readonly kind: "progress"; readonly share: number }
-  | { readonly kind: "read"; readonly read: Read<RunData> };
+  | { readonly kind: "read"; readonly read: Result<RunPageData> };
 
 /** Parses the files in a worker, so that the page stays responsive. */
 async function readFiles(
   files: readonly NamedFile[],
   onProgress: (share: number) => void,
-): Promise<Read<RunData>> {
-  const worker = await workerOf("reader");
+): Promise<Result<RunPageData>> {
+  const worker = await startEmbeddedWorker("reader");
   try {
-    return await new Promise<Read<RunData>>((resolve) => {
+    return await new Promise<Result<RunPageData>>((resolve) => {
       worker.onerror = ({ message }) => resolve({ ok: false, error: `Reading failed: ${message}` });
-      worker.onmessage = ({ data }: MessageEvent<ReaderTold>) => {
+      worker.onmessage = ({ data }: MessageEvent<ReaderWorkerMessage>) => {
         if (data.kind === "progress") onProgress(data.share);
         else resolve(data.read);
       };

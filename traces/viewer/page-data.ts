@@ -4,26 +4,26 @@ import type { Explanation } from "../schema/explanation.ts";
 import { sentencesOf } from "../logs/diagnosis/render.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
-import type { Moment } from "../logs/history/causal-order.ts";
-import { storyOf } from "../logs/history/member-summary.ts";
-import type { LogStory } from "../logs/history/member-summary.ts";
-import { loggedRun } from "../timeline/from-logs.ts";
+import type { HistoryEvent } from "../logs/history/causal-order.ts";
+import { analyzeHistory } from "../logs/history/member-summary.ts";
+import type { LogAnalysis } from "../logs/history/member-summary.ts";
+import { buildLoggedRun } from "../timeline/from-logs.ts";
 import type { LoggedRun } from "../timeline/from-logs.ts";
-import { times } from "../timeline/narrate.ts";
-import type { Story } from "../timeline/timeline.ts";
-import { describeModel, titleOf } from "../timeline/build.ts";
+import { pluralize } from "../timeline/narrate.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import { describeModel, formatTraceTitle } from "../timeline/build.ts";
 
-export type RunData =
-  | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: Frame }
+export type RunPageData =
+  | { readonly kind: "trace"; readonly trace: Trace; readonly frame?: PageFrame }
   | {
       readonly kind: "logs";
       readonly explanation: Explanation;
       readonly run: LoggedRun;
-      readonly frame?: Frame;
+      readonly frame?: PageFrame;
     };
 
 /** Optional context for a page that is part of a larger report. */
-export interface Frame {
+export interface PageFrame {
   readonly title?: string;
   readonly says?: string;
   readonly links?: readonly PageLink[];
@@ -37,12 +37,12 @@ export interface PageLink {
 }
 
 /** Builds the page data for logs: their diagnosis and their steps. */
-export function explainedRun(
+export function buildLogPageData(
   history: History,
   explanation: Explanation,
-): Extract<RunData, { kind: "logs" }> {
-  const analysis = storyOf(history);
-  return { kind: "logs", explanation, run: loggedRun(analysis, selectLines(analysis)) };
+): Extract<RunPageData, { kind: "logs" }> {
+  const analysis = analyzeHistory(history);
+  return { kind: "logs", explanation, run: buildLoggedRun(analysis, selectLines(analysis)) };
 }
 
 /** The maximum number of log lines in a report. */
@@ -50,9 +50,9 @@ const maxLines = 10_000;
 const contextLines = 20;
 
 /** Selects all lines or, if there are too many, those around the earliest election events. */
-function selectLines({ moments: { all }, facts }: LogStory): readonly Moment[] {
+function selectLines({ moments: { all }, facts }: LogAnalysis): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
-  const shown = new Set<Moment>();
+  const shown = new Set<HistoryEvent>();
   for (const {
     moment: { position },
   } of facts) {
@@ -63,7 +63,7 @@ function selectLines({ moments: { all }, facts }: LogStory): readonly Moment[] {
 }
 
 /** Returns the step that contains a log line, or else the nearest earlier line of the same file. */
-export function stepAt({ moments }: Story, file: string, line: number): number {
+export function findStepForLogLine({ moments }: Timeline, file: string, line: number): number {
   let [found, nearest] = [0, -1];
   for (const { at, lines } of moments) {
     for (const { place } of lines) {
@@ -74,7 +74,7 @@ export function stepAt({ moments }: Story, file: string, line: number): number {
   return found;
 }
 
-export interface Head {
+export interface PageHeader {
   readonly title: string;
   /** The paragraphs below the title. A label may be empty. */
   readonly paragraphs: readonly { readonly label: string; readonly text: string }[];
@@ -83,12 +83,12 @@ export interface Head {
   readonly links?: readonly PageLink[];
 }
 
-export const headOf = (data: RunData): Head =>
+export const buildPageHeader = (data: RunPageData): PageHeader =>
   data.kind === "trace"
     ? buildTraceHeader(data.trace, data.frame)
     : { ...buildLogHeader(data.explanation), links: data.frame?.links ?? [] };
 
-function buildLogHeader(explanation: Explanation): Head {
+function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
   const [first, ...says] = sentencesOf(explanation);
   const names = members.map(({ name, version }) =>
@@ -101,19 +101,19 @@ function buildLogHeader(explanation: Explanation): Head {
   };
 }
 
-function buildTraceHeader(trace: Trace, frame?: Frame): Head {
+function buildTraceHeader(trace: Trace, frame?: PageFrame): PageHeader {
   const { scenario, steps, reason, property, members } = trace;
   const { loop } = trace;
   const length =
     loop === undefined
-      ? times(steps.length, "step")
-      : `${times(loop, "step")}, then a cycle of ${times((steps.length - loop) / 2, "step")}`;
+      ? pluralize(steps.length, "step")
+      : `${pluralize(loop, "step")}, then a cycle of ${pluralize((steps.length - loop) / 2, "step")}`;
   const detail = reason.replace(`${property}: `, "");
   const isNamed = members.some(({ name }) => detail.startsWith(name));
   const finding = `${isNamed ? detail.charAt(0) : detail.charAt(0).toUpperCase()}${detail.slice(1)}.`;
   const texts = frame?.says === undefined ? [finding] : [frame.says, finding];
   return {
-    title: frame?.title ?? titleOf(trace),
+    title: frame?.title ?? formatTraceTitle(trace),
     paragraphs: texts.map((text) => ({ label: "", text })),
     links: frame?.links ?? [],
     subtitle: `Model: ${trace.variant}. Scenario: ${scenario}. Network: ${describeModel(trace).network}. ${length}.`,
@@ -121,7 +121,7 @@ function buildTraceHeader(trace: Trace, frame?: Frame): Head {
 }
 
 /** Replaces control, invisible and bidirectional characters with their code points. */
-export const visible = (text: string): string =>
+export const escapeInvisibleCharacters = (text: string): string =>
   text.replaceAll(
     // eslint-disable-next-line no-control-regex -- these are the characters that are meant
     /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff\ufff9-\ufffb]/g,

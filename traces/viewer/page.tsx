@@ -12,25 +12,27 @@ import { renderToString } from "preact-render-to-string";
 
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
-import type { Read } from "../schema/parse-json.ts";
-import { documentText, writeWhole } from "../schema/write.ts";
+import type { Result } from "../schema/parse-json.ts";
+import { serializeDocument, writeFileAtomic } from "../schema/write.ts";
 import type { History } from "../logs/history/history.ts";
-import type { WorkerName } from "./shell.tsx";
+import type { EmbeddedWorkerName } from "./shell.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
-import { PageView, opening } from "./open-view.tsx";
+import { PageView, dropPageHeader } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
-import { explainedRun, headOf } from "./page-data.ts";
-import type { Frame } from "./page-data.ts";
+import { buildLogPageData, buildPageHeader } from "./page-data.ts";
+import type { PageFrame } from "./page-data.ts";
 import { paletteCss } from "./icons.tsx";
 
 /** Renders the HTML report of a trace, with the model embedded for interactive exploration. */
-export const tracePage = (trace: Trace, frame?: Frame): Promise<string> =>
+export const renderTracePage = (trace: Trace, frame?: PageFrame): Promise<string> =>
   renderInteractivePage({ kind: "trace", trace, ...(frame && { frame }) }, ["engine"]);
 
 /** Renders the HTML report of logs and their diagnosis. */
-export const explanationPage = (history: History, explanation: Explanation): Promise<string> =>
-  renderInteractivePage(explainedRun(history, explanation), []);
+export const renderExplanationPage = (
+  history: History,
+  explanation: Explanation,
+): Promise<string> => renderInteractivePage(buildLogPageData(history, explanation), []);
 
 /**
  * Writes the incident report to `folder`: index.html, logs.html, and each trace as JSON and HTML.
@@ -40,7 +42,7 @@ export const explanationPage = (history: History, explanation: Explanation): Pro
 export async function writeIncidentReport(
   folder: string,
   report: IncidentReport,
-): Promise<Read<string>> {
+): Promise<Result<string>> {
   const links = [{ text: "← Incident report", href: "index.html" }];
   const files = new Map<string, string>();
   const traces = [report.matching, report.preVote, ...report.otherTraces].filter(
@@ -48,21 +50,24 @@ export async function writeIncidentReport(
   );
   for (const { name, trace } of traces) {
     const jsonName = `${name}.trace.json`;
-    files.set(jsonName, documentText(trace));
-    files.set(`${name}.html`, await tracePage(trace, { links, jsonPath: join(folder, jsonName) }));
+    files.set(jsonName, serializeDocument(trace));
+    files.set(
+      `${name}.html`,
+      await renderTracePage(trace, { links, jsonPath: join(folder, jsonName) }),
+    );
   }
-  const logs = explainedRun(report.history, report.explanation);
+  const logs = buildLogPageData(report.history, report.explanation);
   files.set("logs.html", await renderInteractivePage({ ...logs, frame: { links } }, []));
   for (const [name, text] of files) {
-    const written = writeWhole(folder, name, text);
+    const written = writeFileAtomic(folder, name, text);
     if (!written.ok) return written;
   }
   const body = renderToString(<IncidentReportView report={report} />);
-  return writeWhole(folder, "index.html", await renderDocument(report.title, body, "", []));
+  return writeFileAtomic(folder, "index.html", await renderDocument(report.title, body, "", []));
 }
 
 /** Renders quorate.html, which opens logs and traces locally and offers `example` as a demo. */
-export const openPage = (example: {
+export const renderFileDropPage = (example: {
   readonly name: string;
   readonly text: string;
 }): Promise<string> => renderInteractivePage({ kind: "open", example }, ["reader", "engine"]);
@@ -72,9 +77,9 @@ export const openPage = (example: {
  */
 async function renderInteractivePage(
   data: PageData,
-  workers: readonly WorkerName[],
+  workers: readonly EmbeddedWorkerName[],
 ): Promise<string> {
-  const { title } = data.kind === "open" ? opening : headOf(data);
+  const { title } = data.kind === "open" ? dropPageHeader : buildPageHeader(data);
   const embedded = await Promise.all(
     workers.map(async (name) => embedBlock(name, await loadBundle(name))),
   );
@@ -132,7 +137,7 @@ function buildSecurityPolicy(script: string): string {
 
 /* Index of known bugs. */
 
-export interface ExhibitOnPage {
+export interface KnownBugEntry {
   /** The bug's name, which is also the anchor of its section. */
   readonly name: string;
   readonly title: string;
@@ -152,7 +157,7 @@ export interface ExhibitOnPage {
 }
 
 interface KnownBugsProps {
-  readonly exhibits: readonly ExhibitOnPage[];
+  readonly exhibits: readonly KnownBugEntry[];
   /** The titles of bugs that were not checked. */
   readonly missing: readonly string[];
 }
@@ -189,7 +194,7 @@ const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
   </main>
 );
 
-export const museumPage = (props: KnownBugsProps): Promise<string> =>
+export const renderKnownBugsPage = (props: KnownBugsProps): Promise<string> =>
   renderDocument("Known Raft bugs", renderToString(<KnownBugsView {...props} />), "", []);
 
 /* Scripts and style. */

@@ -2,17 +2,17 @@
 
 import { explain } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
-import { refused } from "../schema/parse-json.ts";
-import type { Read } from "../schema/parse-json.ts";
+import { err } from "../schema/parse-json.ts";
+import type { Result } from "../schema/parse-json.ts";
 import { readLogs } from "../logs/ingest/read-logs.ts";
-import { storyOfTrace } from "../timeline/build.ts";
-import type { NamedFile, ReaderTold } from "./open-view.tsx";
-import { explainedRun } from "./page-data.ts";
-import type { RunData } from "./page-data.ts";
+import { buildTraceTimeline } from "../timeline/build.ts";
+import type { NamedFile, ReaderWorkerMessage } from "./open-view.tsx";
+import { buildLogPageData } from "./page-data.ts";
+import type { RunPageData } from "./page-data.ts";
 
-const send = (message: ReaderTold): void => postMessage(message);
+const send = (message: ReaderWorkerMessage): void => postMessage(message);
 
-async function read(files: readonly NamedFile[]): Promise<Read<RunData>> {
+async function read(files: readonly NamedFile[]): Promise<Result<RunPageData>> {
   const [first] = files;
   if (first !== undefined && files.length === 1 && (await isTrace(first.file)))
     return parseTrace(first);
@@ -25,7 +25,10 @@ async function read(files: readonly NamedFile[]): Promise<Read<RunData>> {
   const sources = files.map(({ name, file }) => ({ name, pieces: streamChunks(file, onBytes) }));
   const history = await readLogs(sources);
   if (!history.ok) return history;
-  return { ok: true, value: explainedRun(history.value, explain(history.value, { ask: null })) };
+  return {
+    ok: true,
+    value: buildLogPageData(history.value, explain(history.value, { ask: null })),
+  };
 }
 
 async function* streamChunks(
@@ -45,20 +48,18 @@ const isTrace = async (file: File): Promise<boolean> =>
 /**
  * Parses a trace. The page has no schema validator, so it accepts any trace that it can display.
  */
-async function parseTrace({ name, file }: NamedFile): Promise<Read<RunData>> {
+async function parseTrace({ name, file }: NamedFile): Promise<Result<RunPageData>> {
   try {
     const trace = JSON.parse(await file.text()) as Trace;
-    storyOfTrace(trace);
+    buildTraceTimeline(trace);
     return { ok: true, value: { kind: "trace", trace } };
   } catch {
-    return refused(
-      `${name}: invalid or truncated trace. Run "quorate replay ${name}" for details.`,
-    );
+    return err(`${name}: invalid or truncated trace. Run "quorate replay ${name}" for details.`);
   }
 }
 
 addEventListener("message", ({ data }: MessageEvent<readonly NamedFile[]>) => {
   read(data)
-    .catch((error: unknown) => refused(`Reading failed: ${String(error)}`))
+    .catch((error: unknown) => err(`Reading failed: ${String(error)}`))
     .then((result) => send({ kind: "read", read: result }));
 });

@@ -4,30 +4,39 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
-import { storyOfLog, storyOfTrace } from "../timeline/build.ts";
-import type { Story } from "../timeline/timeline.ts";
-import { Shell, Tool, addressedStep, useIsNarrow, useKeys, useStepAddress } from "./shell.tsx";
-import { Chart } from "./chart.tsx";
+import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
+import type { Timeline } from "../timeline/timeline.ts";
+import {
+  PageLayout,
+  ToolbarButton,
+  readStepFromUrl,
+  useIsNarrow,
+  useKeyboardShortcuts,
+  useStepInUrl,
+} from "./shell.tsx";
+import { OverviewChart } from "./chart.tsx";
 import { ExplanationPanel } from "./explanation-panel.tsx";
-import { CopyTool } from "./export-buttons.tsx";
-import { LivePanel, livedTrace, useLive } from "./live-panel.tsx";
-import { headOf, stepAt } from "./page-data.ts";
-import type { RunData } from "./page-data.ts";
+import { CopyButton } from "./export-buttons.tsx";
+import { LivePanel, extendTraceWithLiveSteps, useLiveModel } from "./live-panel.tsx";
+import { buildPageHeader, findStepForLogLine } from "./page-data.ts";
+import type { RunPageData } from "./page-data.ts";
 import { StepPanel, TracePanel } from "./step-panel.tsx";
-import { Timeline, rowsOf } from "./timeline.tsx";
+import { TimelineView, buildTimelineRows } from "./timeline.tsx";
 
 interface ViewProps {
-  readonly data: RunData;
+  readonly data: RunPageData;
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
 }
 
 export function RunView({ data, tools }: ViewProps) {
-  const live = useLive();
+  const live = useLiveModel();
   const taken = live.state?.taken;
   const timeline = useMemo(() => {
-    if (data.kind === "logs") return storyOfLog(data.run);
-    return storyOfTrace(live.state === null ? data.trace : livedTrace(data.trace, live.state));
+    if (data.kind === "logs") return buildLogTimeline(data.run);
+    return buildTraceTimeline(
+      live.state === null ? data.trace : extendTraceWithLiveSteps(data.trace, live.state),
+    );
   }, [data, taken]);
   const isNarrow = useIsNarrow();
   const explanation = data.kind === "logs" ? data.explanation : null;
@@ -45,13 +54,13 @@ export function RunView({ data, tools }: ViewProps) {
     return <LivePanel live={live} trace={data.trace} timeline={timeline} selected={selected} />;
   };
   return (
-    <Shell
-      {...headOf(data)}
-      tools={[explanation && <CopyTool key="copy" {...{ explanation }} />, tools]}
+    <PageLayout
+      {...buildPageHeader(data)}
+      tools={[explanation && <CopyButton key="copy" {...{ explanation }} />, tools]}
       isFitted
     >
       <main class="stage">
-        <Chart
+        <OverviewChart
           timeline={timeline}
           {...{ isNarrow, selected }}
           leadershipPeriods={explanation?.leadershipPeriods ?? []}
@@ -60,7 +69,7 @@ export function RunView({ data, tools }: ViewProps) {
         <div class="split">
           <section class="steps">
             <Toolbar navigation={navigation} />
-            <Timeline {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
+            <TimelineView {...{ timeline, rows, isNarrow, selected, found }} onSelect={showStep} />
           </section>
           <Tabs
             navigation={navigation}
@@ -70,7 +79,7 @@ export function RunView({ data, tools }: ViewProps) {
           </Tabs>
         </div>
       </main>
-    </Shell>
+    </PageLayout>
   );
 }
 
@@ -78,18 +87,21 @@ type Tab = "Summary" | "Step" | "Explore";
 type Navigation = ReturnType<typeof useNavigation>;
 
 /** Holds the selected step, the active tab and the search. Logs open at their main finding. */
-function useNavigation(timeline: Story, finding: Explanation["finding"]) {
+function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
   const last = timeline.moments.length - 1;
   const first = useMemo(
-    () => (finding === null ? 0 : stepAt(timeline, finding.file, finding.line)),
+    () => (finding === null ? 0 : findStepForLogLine(timeline, finding.file, finding.line)),
     [timeline],
   );
-  const [selected, select] = useStepAddress(last + 1, first);
+  const [selected, select] = useStepInUrl(last + 1, first);
   const [tab, setTab] = useState<Tab>("Summary");
   const [showsEveryStep, setShowsEveryStep] = useState(false);
   const [query, setQuery] = useState("");
-  const rows = useMemo(() => rowsOf(timeline, showsEveryStep), [timeline, showsEveryStep]);
-  const found = useMemo(() => momentsWith(timeline, query), [timeline, query]);
+  const rows = useMemo(
+    () => buildTimelineRows(timeline, showsEveryStep),
+    [timeline, showsEveryStep],
+  );
+  const found = useMemo(() => searchSteps(timeline, query), [timeline, query]);
   /** Selects a step and opens its details. */
   const showStep = (at: number): void => {
     select(at);
@@ -101,9 +113,9 @@ function useNavigation(timeline: Story, finding: Explanation["finding"]) {
   const toggleEveryStep = (): void => setShowsEveryStep(!showsEveryStep);
   const searchBox = useRef<HTMLInputElement>(null);
   useEffect(() => {
-    if (addressedStep() !== null) setTab("Step");
+    if (readStepFromUrl() !== null) setTab("Step");
   }, []);
-  useKeys({
+  useKeyboardShortcuts({
     j: selectNext,
     ArrowRight: selectNext,
     ArrowDown: selectNext,
@@ -138,7 +150,7 @@ function useNavigation(timeline: Story, finding: Explanation["finding"]) {
 /**
  * Returns the steps whose description, log lines, member or messages contain `text`, ignoring case.
  */
-export function momentsWith({ moments }: Story, text: string): readonly number[] {
+export function searchSteps({ moments }: Timeline, text: string): readonly number[] {
   const needle = text.trim().toLowerCase();
   if (needle === "") return [];
   return moments.flatMap(({ at, says, member, lines, step }) => {
@@ -177,15 +189,15 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
   };
   return (
     <div class="toolbar" role="toolbar" aria-label="Step navigation">
-      <Tool title="Previous (k)" aria-label="Previous" onClick={selectPrevious}>
+      <ToolbarButton title="Previous (k)" aria-label="Previous" onClick={selectPrevious}>
         ←
-      </Tool>
-      <Tool title="Next (j)" aria-label="Next" onClick={selectNext}>
+      </ToolbarButton>
+      <ToolbarButton title="Next (j)" aria-label="Next" onClick={selectNext}>
         →
-      </Tool>
-      <Tool title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>
+      </ToolbarButton>
+      <ToolbarButton title="Every step (e)" aria-pressed={showsEveryStep} onClick={toggleEveryStep}>
         Every step
-      </Tool>
+      </ToolbarButton>
       <input
         ref={searchBox}
         type="search"

@@ -2,16 +2,16 @@
  * The sequence diagram: one lane per member and one arrow per message, drawn beside the step list.
  */
 
-import { same } from "../schema/parse-json.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
-import type { Arrow, Story } from "../timeline/timeline.ts";
+import { isJsonEqual } from "../schema/parse-json.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
+import type { MessageArrow, Timeline } from "../timeline/timeline.ts";
 import { placeLabels } from "./label-layout.ts";
 import type { Box, Label } from "./label-layout.ts";
-import { visible } from "./page-data.ts";
-import { SignShape, signsOf, termClass } from "./icons.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { IconShape, iconsForEvents, termCssClass } from "./icons.tsx";
 
 /** Dimensions of the diagram, in pixels. */
-export interface Geometry {
+export interface DiagramGeometry {
   /** The space left of the lanes, for time labels and the cycle bracket. */
   readonly gutter: number;
   /** The distance between the centres of adjacent lanes. */
@@ -20,19 +20,19 @@ export interface Geometry {
   readonly isNarrow: boolean;
 }
 
-export function geometryFor(isNarrow: boolean, members: number): Geometry {
+export function computeDiagramGeometry(isNarrow: boolean, members: number): DiagramGeometry {
   const availableWidth = isNarrow ? 180 : 520;
   const lane = Math.max(28, Math.min(isNarrow ? 60 : 124, availableWidth / Math.max(1, members)));
   return { lane, isNarrow, gutter: isNarrow ? 16 : 84, band: isNarrow ? 22 : 26 };
 }
 
-export const lanesWidth = ({ gutter, lane }: Geometry, members: number): number =>
+export const lanesWidth = ({ gutter, lane }: DiagramGeometry, members: number): number =>
   gutter + lane * members + 6;
 
 interface DrawingProps {
-  readonly timeline: Story;
-  readonly lanes: readonly Lane[];
-  readonly geometry: Geometry;
+  readonly timeline: Timeline;
+  readonly lanes: readonly MemberLane[];
+  readonly geometry: DiagramGeometry;
   /** The steps to draw: `from` inclusive, `to` exclusive. */
   readonly from: number;
   readonly to: number;
@@ -43,15 +43,15 @@ interface DrawingProps {
   readonly times: readonly { readonly at: number; readonly label: string }[];
 }
 
-export function Drawing(props: DrawingProps) {
+export function SequenceDiagram(props: DrawingProps) {
   const { timeline, lanes, geometry, from, to, height, y } = props;
-  const isShown = (run: Stretch<unknown>): boolean => run.to >= from && run.from < to;
+  const isShown = (run: StepSpan<unknown>): boolean => run.to >= from && run.from < to;
   const arrows = timeline.arrows
     .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // The row beside the diagram lists all events of a step; the lane shows the most important one.
   const icons = timeline.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
-    const [kind] = signsOf(facts);
+    const [kind] = iconsForEvents(facts);
     const lane = lanes.findIndex(({ name }) => name === member);
     return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
   });
@@ -88,7 +88,7 @@ export function Drawing(props: DrawingProps) {
         <ArrowShape key={i} {...route} />
       ))}
       {icons.map((icon, i) => (
-        <SignShape key={i} {...icon} />
+        <IconShape key={i} {...icon} />
       ))}
       {labels.map((label, i) => (
         <text key={i} class={`label ${label.kind}`} x={label.x} y={label.y}>
@@ -122,7 +122,8 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   ));
 }
 
-export const laneX = ({ gutter, lane }: Geometry, at: number): number => gutter + lane * (at + 0.5);
+export const laneX = ({ gutter, lane }: DiagramGeometry, at: number): number =>
+  gutter + lane * (at + 0.5);
 
 /** Draws a bracket for each iteration of a lasso's cycle. */
 function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
@@ -143,10 +144,15 @@ function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
   });
 }
 
-type LaneShapeProps<Value> = DrawingProps & { readonly run: Stretch<Value>; readonly x: number };
+type LaneShapeProps<Value> = DrawingProps & { readonly run: StepSpan<Value>; readonly x: number };
 
 /** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
-function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: LaneShapeProps<Band>) {
+function BandShape({
+  run: { from, to, value },
+  x,
+  geometry: { band },
+  y,
+}: LaneShapeProps<RoleBand>) {
   const { term, role, isUp, isCut } = value;
   const [top, bottom] = [y(from), y(to)];
   if (!isUp) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
@@ -155,7 +161,7 @@ function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: LaneS
   const isCampaigning = role === "candidate" || role === "preCandidate";
   const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
   return (
-    <g class={termClass(term)}>
+    <g class={termCssClass(term)}>
       <rect class={`band ${role ?? ""}`} {...box} />
       {isCampaigning ? <rect class="striped" fill="url(#stripes)" {...box} /> : null}
       {isCut ? (
@@ -166,7 +172,7 @@ function BandShape({ run: { from, to, value }, x, geometry: { band }, y }: LaneS
 }
 
 /** Draws a line beside a lane while the member knows a leader. */
-function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<Lead>) {
+function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<KnownLeader>) {
   const { isFalse, hasLease } = value;
   const [top, bottom] = [y(from) + 1, y(to) - 1];
   const side = x + geometry.band / 2 + 4;
@@ -175,7 +181,7 @@ function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<
 }
 
 /** The fraction of the distance to the receiver that an arrow covers. */
-const reachByOutcome: Readonly<Record<Arrow["fate"], number>> = {
+const reachByOutcome: Readonly<Record<MessageArrow["fate"], number>> = {
   delivered: 1,
   ignored: 1,
   lost: 0.62,
@@ -185,7 +191,7 @@ const reachByOutcome: Readonly<Record<Arrow["fate"], number>> = {
 
 /** A message with its end points, in pixels. */
 interface ArrowRoute {
-  readonly arrow: Arrow;
+  readonly arrow: MessageArrow;
   readonly isSelected: boolean;
   readonly x1: number;
   readonly y1: number;
@@ -195,7 +201,7 @@ interface ArrowRoute {
 
 /** Computes the end points of a message, or returns null if it does not connect two lanes. */
 function routeArrow(
-  arrow: Arrow,
+  arrow: MessageArrow,
   { lanes, geometry, selected, y }: DrawingProps,
 ): ArrowRoute | null {
   const { fate, sentAt, endsAt } = arrow;
@@ -214,7 +220,7 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
   const { from, to, fate, isRoutine, isSendInferred, type, term } = arrow;
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
   const tip = fate === "lost" || fate === "gone" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
-  const classes = ["arrow", fate, termClass(term === 0 ? null : term)];
+  const classes = ["arrow", fate, termCssClass(term === 0 ? null : term)];
   if (isRoutine) classes.push("routine");
   if (isSelected) classes.push("selected");
   return (
@@ -223,7 +229,9 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
       <path class="tip" d={tip} transform={`translate(${x2} ${y2}) rotate(${degrees})`} />
       {isSendInferred && <circle class="inferred" cx={x1} cy={y1} r="3.5" />}
       <title>
-        {visible(`${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`)}
+        {escapeInvisibleCharacters(
+          `${type} ${from} → ${to}${isSendInferred ? " (send time inferred)" : ""}`,
+        )}
       </title>
     </g>
   );
@@ -237,7 +245,7 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
       const candidates = [9, 20, 44]
         .map((offset) => ({ x: laneX(geometry, lane), y: y(from) + offset }))
         .filter((point) => point.y + 6 <= y(to));
-      return [{ text: String(term), kind: `term ${role ?? ""} ${termClass(term)}`, candidates }];
+      return [{ text: String(term), kind: `term ${role ?? ""} ${termCssClass(term)}`, candidates }];
     }),
   );
 }
@@ -246,7 +254,10 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
  * Requests a label on each selected or non-routine message, selected ones first. Positions are tried
  * from the receiver's end, where the arrows of a broadcast are furthest apart.
  */
-function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): readonly Label[] {
+function labelArrows(
+  routes: readonly ArrowRoute[],
+  { lane, band }: DiagramGeometry,
+): readonly Label[] {
   return routes
     .filter(({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.fate !== "gone"))
     .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
@@ -263,31 +274,35 @@ function labelArrows(routes: readonly ArrowRoute[], { lane, band }: Geometry): r
           return { x: x1 + (x2 - x1) * fraction, y: y1 + (y2 - y1) * fraction - lift };
         }),
       );
-      return { text: visible(arrow.type.replace(/^Msg/, "")), kind: "message", candidates };
+      return {
+        text: escapeInvisibleCharacters(arrow.type.replace(/^Msg/, "")),
+        kind: "message",
+        candidates,
+      };
     });
 }
 
-export interface Lane {
+export interface MemberLane {
   readonly name: string;
-  readonly bands: readonly Stretch<Band>[];
-  readonly leads: readonly Stretch<Lead>[];
+  readonly bands: readonly StepSpan<RoleBand>[];
+  readonly leads: readonly StepSpan<KnownLeader>[];
 }
 
 /** A value that holds from step `from` (-1 for the initial state) until step `to` changes it. */
-export interface Stretch<Value> {
+export interface StepSpan<Value> {
   readonly from: number;
   readonly to: number;
   readonly value: Value;
 }
 
-export interface Band {
+export interface RoleBand {
   readonly term: number | null;
-  readonly role: NonNullable<Fields["role"]> | null;
+  readonly role: NonNullable<PartialMemberState["role"]> | null;
   readonly isUp: boolean;
   readonly isCut: boolean;
 }
 
-export interface Lead {
+export interface KnownLeader {
   /** The member that is believed to be the leader. */
   readonly lead: string;
   /** True if that member was not elected in this term. */
@@ -296,7 +311,7 @@ export interface Lead {
   readonly hasLease: boolean;
 }
 
-export const lanesOf = (timeline: Story): readonly Lane[] =>
+export const buildMemberLanes = (timeline: Timeline): readonly MemberLane[] =>
   timeline.members.map(({ name }) => {
     const falseLeads = new Set(
       timeline.moments.flatMap(({ facts }) =>
@@ -305,19 +320,23 @@ export const lanesOf = (timeline: Story): readonly Lane[] =>
         ),
       ),
     );
-    const leads = runsOf(timeline, name, (fields) => leadOf(fields, timeline, falseLeads));
+    const leads = groupIntoSpans(timeline, name, (fields) => leadOf(fields, timeline, falseLeads));
     return {
       name,
-      bands: runsOf(timeline, name, bandOf),
+      bands: groupIntoSpans(timeline, name, bandOf),
       leads: leads.flatMap(({ value, ...run }) => (value === null ? [] : [{ ...run, value }])),
     };
   });
 
-function bandOf({ term, role, up = true, cut = false }: Fields): Band {
+function bandOf({ term, role, up = true, cut = false }: PartialMemberState): RoleBand {
   return { term: term ?? null, role: role ?? null, isUp: up, isCut: cut };
 }
 
-function leadOf(fields: Fields, timeline: Story, falseLeads: ReadonlySet<string>): Lead | null {
+function leadOf(
+  fields: PartialMemberState,
+  timeline: Timeline,
+  falseLeads: ReadonlySet<string>,
+): KnownLeader | null {
   const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
   if (lead == null || !up) return null;
   const isWithinTimeout = electionElapsed < (timeline.electionTick ?? 0);
@@ -329,12 +348,12 @@ function leadOf(fields: Fields, timeline: Story, falseLeads: ReadonlySet<string>
 }
 
 /** Splits a member's history into maximal spans in which `valueOf` is constant. */
-export function runsOf<Value>(
-  { initial, moments }: Story,
+export function groupIntoSpans<Value>(
+  { initial, moments }: Timeline,
   name: string,
-  valueOf: (fields: Fields) => Value,
-): readonly Stretch<Value>[] {
-  const runs: Stretch<Value>[] = [];
+  valueOf: (fields: PartialMemberState) => Value,
+): readonly StepSpan<Value>[] {
+  const runs: StepSpan<Value>[] = [];
   let fields = initial.get(name) ?? {};
   let [from, value] = [-1, valueOf(fields)];
   for (const { at, after } of moments) {
@@ -342,7 +361,7 @@ export function runsOf<Value>(
     if (now === fields) continue;
     fields = now;
     const next = valueOf(now);
-    if (same(value, next)) continue;
+    if (isJsonEqual(value, next)) continue;
     runs.push({ from, to: at, value });
     [from, value] = [at, next];
   }

@@ -3,10 +3,10 @@
 import type { ComponentChildren, ComponentProps } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { visible } from "./page-data.ts";
-import type { Head } from "./page-data.ts";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import type { PageHeader } from "./page-data.ts";
 
-interface ShellProps extends Head {
+interface ShellProps extends PageHeader {
   /** Buttons beside the title. */
   readonly tools?: ComponentChildren;
   readonly children: ComponentChildren;
@@ -14,7 +14,7 @@ interface ShellProps extends Head {
   readonly isFitted?: boolean;
 }
 
-export function Shell({
+export function PageLayout({
   title,
   paragraphs,
   subtitle,
@@ -31,19 +31,19 @@ export function Shell({
             <nav>
               {links.map(({ text, href }) => (
                 <a key={href} href={href}>
-                  {visible(text)}
+                  {escapeInvisibleCharacters(text)}
                 </a>
               ))}
             </nav>
           )}
-          <h1>{visible(title)}</h1>
+          <h1>{escapeInvisibleCharacters(title)}</h1>
           {paragraphs.map(({ label, text }) => (
             <p key={text} class="answer">
               {label === "" ? null : <b>{label}</b>}
-              <span>{visible(text)}</span>
+              <span>{escapeInvisibleCharacters(text)}</span>
             </p>
           ))}
-          <p class="subtitle">{visible(subtitle)}</p>
+          <p class="subtitle">{escapeInvisibleCharacters(subtitle)}</p>
         </div>
         <div class="tools">{tools}</div>
       </header>
@@ -52,22 +52,22 @@ export function Shell({
   );
 }
 
-export const Tool = (props: ComponentProps<"button">) => (
+export const ToolbarButton = (props: ComponentProps<"button">) => (
   <button type="button" class="tool" {...props} />
 );
 
 /** Renders name-value pairs as a definition list. */
-export const Facts = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (
+export const DefinitionList = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (
   <dl class="facts">
     {Object.entries(facts).map(([name, value]) => [
-      <dt key={name}>{visible(name)}</dt>,
-      <dd key={`${name} value`}>{visible(value)}</dd>,
+      <dt key={name}>{escapeInvisibleCharacters(name)}</dt>,
+      <dd key={`${name} value`}>{escapeInvisibleCharacters(value)}</dd>,
     ])}
   </dl>
 );
 
 /** Decompresses the embedded block with this element ID, or returns null if there is none. */
-export async function blockOf(id: string): Promise<string | null> {
+export async function readEmbeddedBlock(id: string): Promise<string | null> {
   const block = document.getElementById(id)?.textContent ?? null;
   if (block === null) return null;
   const bytes = Uint8Array.from(atob(block.trim()), (character) => character.charCodeAt(0));
@@ -75,11 +75,11 @@ export async function blockOf(id: string): Promise<string | null> {
   return await new Response(stream).text();
 }
 
-export type WorkerName = "engine" | "reader";
+export type EmbeddedWorkerName = "engine" | "reader";
 
 /** Starts a web worker from a script that is embedded in the page. */
-export async function workerOf(name: WorkerName): Promise<Worker> {
-  const code = await blockOf(name);
+export async function startEmbeddedWorker(name: EmbeddedWorkerName): Promise<Worker> {
+  const code = await readEmbeddedBlock(name);
   if (code === null) throw new Error(`the page has no embedded ${name} script`);
   const url = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
   const worker = new Worker(url);
@@ -88,23 +88,23 @@ export async function workerOf(name: WorkerName): Promise<Worker> {
 }
 
 /** Converts a step index to the 1-based number used in text and URLs. */
-export const numberOf = (index: number): number => index + 1;
-export const stepAddress = (index: number): string => `#step=${numberOf(index)}`;
+export const toStepNumber = (index: number): number => index + 1;
+export const stepUrlHash = (index: number): string => `#step=${toStepNumber(index)}`;
 
 /** Returns the index of the step in the URL fragment, or null if there is none. */
-export const addressedStep = (): number | null => {
+export const readStepFromUrl = (): number | null => {
   const [, digits] = /^#step=(\d{1,9})$/.exec(location.hash) ?? [];
   return digits === undefined ? null : Number(digits) - 1;
 };
 
 /** Keeps the selected step, initially `first`, in sync with the URL fragment. */
-export function useStepAddress(
+export function useStepInUrl(
   count: number,
   first: number,
 ): readonly [number, (index: number) => void] {
   const [step, setStep] = useState(first);
   useEffect(() => {
-    const sync = (): void => setStep((before) => addressedStep() ?? before);
+    const sync = (): void => setStep((before) => readStepFromUrl() ?? before);
     sync();
     addEventListener("hashchange", sync);
     return () => removeEventListener("hashchange", sync);
@@ -112,13 +112,13 @@ export function useStepAddress(
   const clamp = (index: number): number => Math.max(0, Math.min(count - 1, index));
   const select = (index: number): void => {
     setStep(clamp(index));
-    history.replaceState(null, "", stepAddress(clamp(index)));
+    history.replaceState(null, "", stepUrlHash(clamp(index)));
   };
   return [clamp(step), select];
 }
 
 /** Binds actions to `KeyboardEvent.key` values. They are disabled while an input has the focus. */
-export function useKeys(actions: Readonly<Record<string, () => void>>): void {
+export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);
   latest.current = actions;
   useEffect(() => {

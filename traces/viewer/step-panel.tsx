@@ -1,19 +1,19 @@
 /** The side panel's tabs for the details of a step and for the summary of a trace. */
 
 import type { Trace } from "../schema/documents.ts";
-import { times } from "../timeline/narrate.ts";
-import type { Fields } from "../logs/history/raft-events.ts";
-import type { Arrow, Story, StoryMoment } from "../timeline/timeline.ts";
+import { pluralize } from "../timeline/narrate.ts";
+import type { PartialMemberState } from "../logs/history/raft-events.ts";
+import type { MessageArrow, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeModel } from "../timeline/build.ts";
 import { download } from "./export-buttons.tsx";
-import { visible } from "./page-data.ts";
-import { Facts, Tool, numberOf, stepAddress } from "./shell.tsx";
-import { Legend, SignIcon, TermChip, signKinds, wordOf } from "./icons.tsx";
-import { PlaceText } from "./timeline.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { DefinitionList, ToolbarButton, toStepNumber, stepUrlHash } from "./shell.tsx";
+import { Legend, EventIcon, TermChip, iconKinds, iconLabel } from "./icons.tsx";
+import { SourceLocationLabel } from "./timeline.tsx";
 import { Topology } from "./topology.tsx";
 
 interface StepProps {
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   /** The first and last step that are shown. */
   readonly at: number;
   readonly to: number;
@@ -34,7 +34,9 @@ export function StepPanel({ timeline, at, to }: StepProps) {
   return (
     <div class="step-panel">
       <h2>
-        {at === to ? `Step ${numberOf(at)}` : `Steps ${numberOf(at)} to ${numberOf(to)}`}
+        {at === to
+          ? `Step ${toStepNumber(at)}`
+          : `Steps ${toStepNumber(at)} to ${toStepNumber(to)}`}
         <span class="of">{when}</span>
       </h2>
       {moments.slice(0, maxDescribedSteps).map((moment) => (
@@ -52,16 +54,16 @@ export function StepPanel({ timeline, at, to }: StepProps) {
 }
 
 /** Shows the description of a step and its log lines, with their original timestamps. */
-function StepDescription({ moment: { says, lines } }: { readonly moment: StoryMoment }) {
+function StepDescription({ moment: { says, lines } }: { readonly moment: TimelineStep }) {
   return (
     <>
-      <p class="description">{visible(says)}</p>
+      <p class="description">{escapeInvisibleCharacters(says)}</p>
       {lines.length === 0 ? null : (
         <div class="log-lines">
           {lines.map(({ text, place }, at) => (
             <p key={at}>
-              <span class="place">{place?.stamp}</span> <PlaceText place={place} />{" "}
-              <code>{visible(text)}</code>
+              <span class="place">{place?.stamp}</span> <SourceLocationLabel place={place} />{" "}
+              <code>{escapeInvisibleCharacters(text)}</code>
             </p>
           ))}
         </div>
@@ -70,7 +72,7 @@ function StepDescription({ moment: { says, lines } }: { readonly moment: StoryMo
   );
 }
 
-const outcomeLabels: Readonly<Record<Arrow["fate"], string>> = {
+const outcomeLabels: Readonly<Record<MessageArrow["fate"], string>> = {
   delivered: "delivered in",
   ignored: "ignored in",
   lost: "lost in",
@@ -84,7 +86,7 @@ function Messages({
   first,
   last,
 }: {
-  readonly timeline: Story;
+  readonly timeline: Timeline;
   readonly first: number;
   readonly last: number;
 }) {
@@ -96,13 +98,13 @@ function Messages({
   if (arrows.length === 0) return null;
   return (
     <details open={first === last}>
-      <summary>{times(arrows.length, "message")}</summary>
+      <summary>{pluralize(arrows.length, "message")}</summary>
       <ul class="messages">
         {arrows.map((arrow, i) => {
           const { from, to, type, term, reject, endsAt, fate } = arrow;
           return (
             <li key={i}>
-              {visible(
+              {escapeInvisibleCharacters(
                 `${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `,
               )}
               <SendTime {...arrow} />
@@ -116,7 +118,7 @@ function Messages({
   );
 }
 
-function SendTime({ sentAt, endsAt, isSendInferred }: Arrow) {
+function SendTime({ sentAt, endsAt, isSendInferred }: MessageArrow) {
   if (sentAt < 0) return <>in flight in the initial state</>;
   if (isSendInferred && sentAt === endsAt) return <>send time not logged</>;
   return (
@@ -128,10 +130,10 @@ function SendTime({ sentAt, endsAt, isSendInferred }: Arrow) {
 }
 
 const StepLink = ({ at }: { readonly at: number }) => (
-  <a href={stepAddress(at)}>{`step ${numberOf(at)}`}</a>
+  <a href={stepUrlHash(at)}>{`step ${toStepNumber(at)}`}</a>
 );
 
-type FieldFormatter = (fields: Fields, timeline: Story) => string;
+type FieldFormatter = (fields: PartialMemberState, timeline: Timeline) => string;
 
 const mainFields: Readonly<Record<string, FieldFormatter>> = {
   role: ({ role = "?", up, cut }) =>
@@ -150,13 +152,13 @@ const mainFields: Readonly<Record<string, FieldFormatter>> = {
 };
 
 function formatLease(
-  { lead, electionElapsed, role }: Fields,
-  { hasLeases, electionTick }: Story,
+  { lead, electionElapsed, role }: PartialMemberState,
+  { hasLeases, electionTick }: Timeline,
 ): string {
   if (electionElapsed === undefined || electionTick === null) return "?";
   if (!hasLeases || lead == null || role === "leader") return "none";
   const left = electionTick - electionElapsed;
-  return left > 0 ? `${times(left, "tick")} left` : "expired";
+  return left > 0 ? `${pluralize(left, "tick")} left` : "expired";
 }
 
 function formatValue(value: unknown): string {
@@ -165,7 +167,7 @@ function formatValue(value: unknown): string {
   return typeof value === "object" ? JSON.stringify(value) : String(value);
 }
 
-type StateProps = Pick<StoryMoment, "before" | "after"> & { readonly timeline: Story };
+type StateProps = Pick<TimelineStep, "before" | "after"> & { readonly timeline: Timeline };
 
 /** Shows every member's state, highlighting changed fields with their previous values. */
 function StateTable({ timeline, before, after }: StateProps) {
@@ -174,7 +176,7 @@ function StateTable({ timeline, before, after }: StateProps) {
   const [first = {}] = after.values();
   const all = Object.keys(first).map((field): readonly [string, FieldFormatter] => [
     field,
-    (fields) => formatValue(fields[field as keyof Fields]),
+    (fields) => formatValue(fields[field as keyof PartialMemberState]),
   ]);
   return (
     <>
@@ -200,7 +202,7 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
             <td />
             {timeline.members.map(({ name }) => (
               <th key={name} scope="col">
-                {visible(name)}
+                {escapeInvisibleCharacters(name)}
               </th>
             ))}
           </tr>
@@ -215,11 +217,16 @@ function Rows({ timeline, before, after, rows }: RowsProps) {
                   format(before.get(member.name) ?? {}, timeline),
                   format(state, timeline),
                 ];
-                const shown = name === "term" ? <TermChip term={state.term} /> : visible(newValue);
+                const shown =
+                  name === "term" ? (
+                    <TermChip term={state.term} />
+                  ) : (
+                    escapeInvisibleCharacters(newValue)
+                  );
                 if (oldValue === newValue) return <td key={member.name}>{shown}</td>;
                 return (
                   <td key={member.name} class="changed">
-                    <del>{visible(oldValue)}</del> <ins>{shown}</ins>
+                    <del>{escapeInvisibleCharacters(oldValue)}</del> <ins>{shown}</ins>
                   </td>
                 );
               })}
@@ -236,7 +243,7 @@ export function TracePanel({
   trace,
   timeline,
   jsonPath,
-}: ReplayProps & { readonly timeline: Story }) {
+}: ReplayProps & { readonly timeline: Timeline }) {
   return (
     <>
       <h2>Events</h2>
@@ -244,14 +251,14 @@ export function TracePanel({
       <Events timeline={timeline} />
       <InitialState timeline={timeline} />
       <h3>Model</h3>
-      <Facts facts={describeModel(trace)} />
+      <DefinitionList facts={describeModel(trace)} />
       <Replay {...{ trace, jsonPath }} />
       <Legend />
     </>
   );
 }
 
-function InitialState({ timeline }: { readonly timeline: Story }) {
+function InitialState({ timeline }: { readonly timeline: Timeline }) {
   return (
     <>
       <Topology title="Initial network" members={timeline.initial} />
@@ -277,13 +284,13 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   return (
     <>
       <h3>Replay</h3>
-      <Tool onClick={save}>Download JSON</Tool>
-      <code class="command">{visible(`quorate replay ${argument}`)}</code>
+      <ToolbarButton onClick={save}>Download JSON</ToolbarButton>
+      <code class="command">{escapeInvisibleCharacters(`quorate replay ${argument}`)}</code>
     </>
   );
 }
 
-function Cycle({ timeline: { loop } }: { readonly timeline: Story }) {
+function Cycle({ timeline: { loop } }: { readonly timeline: Timeline }) {
   if (loop === null) return null;
   return (
     <p>
@@ -295,19 +302,19 @@ function Cycle({ timeline: { loop } }: { readonly timeline: Story }) {
 }
 
 /** Counts each kind of event and links to its first occurrence. */
-function Events({ timeline }: { readonly timeline: Story }) {
+function Events({ timeline }: { readonly timeline: Timeline }) {
   if (timeline.moments.every(({ facts }) => facts.length === 0))
     return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
-      {signKinds.map((kind) => {
+      {iconKinds.map((kind) => {
         const occurrences = timeline.moments.filter(({ facts }) =>
           facts.some((fact) => fact.kind === kind),
         );
         const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>
-            <SignIcon kind={kind} /> {`${occurrences.length} × ${wordOf(kind)}, first in `}
+            <EventIcon kind={kind} /> {`${occurrences.length} × ${iconLabel(kind)}, first in `}
             <StepLink at={first.at} />
           </li>
         );

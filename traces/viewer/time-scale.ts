@@ -1,6 +1,6 @@
 /** Maps the steps of a timeline to positions on a horizontal axis. */
 
-import type { Story } from "../timeline/timeline.ts";
+import type { Timeline } from "../timeline/timeline.ts";
 
 /** A horizontal axis. Every position is a fraction of its width, from 0 to 1. */
 export interface TimeScale {
@@ -29,12 +29,12 @@ const margin = 0.035;
  * Builds a linear time axis with at most about `maxMarks` labels at round times. Idle periods become
  * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
  */
-export function timeScale(timeline: Story, maxMarks: number): TimeScale {
+export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale {
   const steps = timeline.moments;
-  const gapsMs = steps.map((_, i) => msBefore(timeline, i));
+  const gapsMs = steps.map((_, i) => msSincePreviousStep(timeline, i));
   if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
 
-  const isIdle = (gapMs: number): boolean => gapMs > pauseMsOf(timeline);
+  const isIdle = (gapMs: number): boolean => gapMs > idleGapThresholdMs(timeline);
   const firstMs =
     timeline.tickMs === null ? (steps.find(({ atMs }) => atMs !== null)?.atMs ?? 0) : 0;
   const activeMs = gapsMs.reduce((sum, gapMs) => (isIdle(gapMs) ? sum : sum + gapMs), 0);
@@ -103,7 +103,7 @@ export function roundUpInterval(value: number): number {
 }
 
 /** Returns the milliseconds between a step and the previous one, or 0 if either has no time. */
-export function msBefore({ moments: steps, tickMs }: Story, index: number): number {
+export function msSincePreviousStep({ moments: steps, tickMs }: Timeline, index: number): number {
   const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.atMs;
   const currentMs = steps[index]?.atMs;
   return previousMs == null || currentMs == null ? 0 : currentMs - previousMs;
@@ -113,12 +113,12 @@ export function msBefore({ moments: steps, tickMs }: Story, index: number): numb
  * Returns the gap above which the cluster counts as idle: four election timeouts, of 1 s if unknown.
  * A member without a leader would have campaigned by then.
  */
-export function pauseMsOf({ electionTick, tickMs }: Story): number {
+export function idleGapThresholdMs({ electionTick, tickMs }: Timeline): number {
   return 4 * (electionTick === null || tickMs === null ? 1000 : electionTick * tickMs);
 }
 
 /** Formats a time as seconds since the start of a trace, or as the time of day in a log. */
-function formatTime({ tickMs }: Story, ms: number): string {
+function formatTime({ tickMs }: Timeline, ms: number): string {
   return tickMs === null ? new Date(ms).toISOString().slice(11, 19) : `${(ms / 1000).toFixed(1)} s`;
 }
 
@@ -128,7 +128,7 @@ function formatTime({ tickMs }: Story, ms: number): string {
  * A step from a log is labelled only if its own timestamp agrees with the skew-corrected time. Every
  * label can therefore be found in the log, and labels never run backwards.
  */
-export function timeText(timeline: Story, index: number): string {
+export function formatStepTime(timeline: Timeline, index: number): string {
   const step = timeline.moments[index];
   if (step?.atMs == null) return "";
   const label = formatTime(timeline, step.atMs);

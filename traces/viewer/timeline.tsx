@@ -2,50 +2,59 @@
 
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import type { FactKind, Place, Story } from "../timeline/timeline.ts";
-import { duration, isTold, narrate } from "../timeline/narrate.ts";
-import type { Passage } from "../timeline/narrate.ts";
-import { msBefore, pauseMsOf, timeText } from "./time-scale.ts";
-import { Drawing, geometryFor, laneX, lanesOf, lanesWidth } from "./sequence-diagram.tsx";
-import type { Geometry } from "./sequence-diagram.tsx";
-import { visible } from "./page-data.ts";
-import { addressedStep, stepAddress } from "./shell.tsx";
-import { Chip, TermChip, signsOf } from "./icons.tsx";
+import type { TimelineEventKind, LogLineLocation, Timeline } from "../timeline/timeline.ts";
+import { formatDuration, isNotableStep, narrate } from "../timeline/narrate.ts";
+import type { NarratedPassage } from "../timeline/narrate.ts";
+import { msSincePreviousStep, idleGapThresholdMs, formatStepTime } from "./time-scale.ts";
+import {
+  SequenceDiagram,
+  computeDiagramGeometry,
+  laneX,
+  buildMemberLanes,
+  lanesWidth,
+} from "./sequence-diagram.tsx";
+import type { DiagramGeometry } from "./sequence-diagram.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { readStepFromUrl, stepUrlHash } from "./shell.tsx";
+import { EventChip, TermChip, iconsForEvents } from "./icons.tsx";
 
-export interface Row extends Passage {
-  readonly signs: readonly FactKind[];
-  readonly place: Place | null;
+export interface TimelineRow extends NarratedPassage {
+  readonly signs: readonly TimelineEventKind[];
+  readonly place: LogLineLocation | null;
   /** The length of the idle period before this row of a log, or 0 if there was none. */
   readonly pauseMs: number;
 }
 
 /** Builds one row per passage, or one per step if `showsEveryStep` is set. */
-export function rowsOf(timeline: Story, showsEveryStep: boolean): readonly Row[] {
+export function buildTimelineRows(
+  timeline: Timeline,
+  showsEveryStep: boolean,
+): readonly TimelineRow[] {
   const passages = showsEveryStep
-    ? timeline.moments.map((moment): Passage => {
+    ? timeline.moments.map((moment): NarratedPassage => {
         const { at, says } = moment;
-        return { at, to: at, says, kind: isTold(moment) ? "event" : "quiet" };
+        return { at, to: at, says, kind: isNotableStep(moment) ? "event" : "quiet" };
       })
     : narrate(timeline);
   return passages.map((passage) => {
     const { at, to } = passage;
     const rowSteps = timeline.moments.slice(at, to + 1);
-    const ms = timeline.tickMs === null ? msBefore(timeline, at) : 0;
+    const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, at) : 0;
     return {
       ...passage,
       // The sentence already names the campaign.
-      signs: signsOf(rowSteps.flatMap(({ facts }) => facts)).filter(
+      signs: iconsForEvents(rowSteps.flatMap(({ facts }) => facts)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
       place: rowSteps[0]?.lines[0]?.place ?? null,
-      pauseMs: ms > pauseMsOf(timeline) ? ms : 0,
+      pauseMs: ms > idleGapThresholdMs(timeline) ? ms : 0,
     };
   });
 }
 
 interface TimelineProps {
-  readonly timeline: Story;
-  readonly rows: readonly Row[];
+  readonly timeline: Timeline;
+  readonly rows: readonly TimelineRow[];
   readonly isNarrow: boolean;
   readonly selected: number;
   readonly found: readonly number[];
@@ -55,9 +64,16 @@ interface TimelineProps {
 /** The page size of the list. Rendering more rows at once makes navigation slow. */
 const maxRows = 200;
 
-export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }: TimelineProps) {
-  const lanes = useMemo(() => lanesOf(timeline), [timeline]);
-  const geometry = geometryFor(isNarrow, lanes.length);
+export function TimelineView({
+  timeline,
+  rows,
+  isNarrow,
+  selected,
+  found,
+  onSelect,
+}: TimelineProps) {
+  const lanes = useMemo(() => buildMemberLanes(timeline), [timeline]);
+  const geometry = computeDiagramGeometry(isNarrow, lanes.length);
   const current = rows.findIndex(({ to }) => selected <= to);
   const start = current - (current % maxRows);
   const shown = useMemo(() => rows.slice(start, start + maxRows), [rows, start]);
@@ -69,7 +85,7 @@ export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }
   const from = shown[0]?.at ?? 0;
   const y = (at: number): number => (at < from ? 0 : (ys[at - from] ?? height));
   const times = shown
-    .map(({ at }) => ({ at, label: timeText(timeline, at) }))
+    .map(({ at }) => ({ at, label: formatStepTime(timeline, at) }))
     .filter(({ label }) => label !== "")
     .filter(({ label }, i, labelled) => label !== labelled[i - 1]?.label);
   const [before, after] = [rows[start - 1], rows[start + maxRows]];
@@ -77,12 +93,12 @@ export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
       <LaneHeaders timeline={timeline} geometry={geometry} selected={selected} />
       {before === undefined ? null : (
-        <a class="more" href={stepAddress(before.at)}>
+        <a class="more" href={stepUrlHash(before.at)}>
           Earlier steps
         </a>
       )}
       <div class="canvas">
-        <Drawing
+        <SequenceDiagram
           {...{ timeline, lanes, geometry, from, selected, height, y, times }}
           to={from + ys.length}
         />
@@ -97,14 +113,14 @@ export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }
           {shown.map((row) => (
             <RowItem
               key={`${row.at} ${row.to}`}
-              time={isNarrow ? timeText(timeline, row.at) : ""}
+              time={isNarrow ? formatStepTime(timeline, row.at) : ""}
               {...{ row, selected, found, onSelect }}
             />
           ))}
         </ol>
       </div>
       {after === undefined ? null : (
-        <a class="more" href={stepAddress(after.at)}>
+        <a class="more" href={stepUrlHash(after.at)}>
           Later steps
         </a>
       )}
@@ -116,7 +132,7 @@ export function Timeline({ timeline, rows, isNarrow, selected, found, onSelect }
 function scrollToRow(row: Element | null): void {
   const steps = row?.closest(".timeline");
   if (row === null || steps == null) return;
-  if (addressedStep() !== null) row.scrollIntoView({ block: "nearest" });
+  if (readStepFromUrl() !== null) row.scrollIntoView({ block: "nearest" });
   else
     steps.scrollTop +=
       row.getBoundingClientRect().top - steps.getBoundingClientRect().top - headerHeight;
@@ -128,7 +144,7 @@ const headerHeight = 60;
 /** Measures the vertical position of each step, in pixels. Steps are spread evenly within a row. */
 function useStepPositions(
   list: { readonly current: HTMLOListElement | null },
-  shown: readonly Row[],
+  shown: readonly TimelineRow[],
 ) {
   const [heights, setHeights] = useState<{ ys: readonly number[]; height: number }>({
     ys: [],
@@ -163,7 +179,7 @@ const maxRowHeight = 340;
 const maxQuietHeight = 64;
 
 type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
-  readonly row: Row;
+  readonly row: TimelineRow;
   /** The time label, if the diagram is too narrow to show it; otherwise "". */
   readonly time: string;
 };
@@ -180,32 +196,38 @@ function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
     <li
       class={`row ${kind}${isFound ? " found" : ""}${signs.includes("violated") ? " wrong" : ""}`}
     >
-      {pauseMs === 0 ? null : <p class="pause">{`${duration(pauseMs)} later`}</p>}
+      {pauseMs === 0 ? null : <p class="pause">{`${formatDuration(pauseMs)} later`}</p>}
       <a
-        href={stepAddress(at)}
+        href={stepUrlHash(at)}
         onClick={() => onSelect(at)}
         style={{ minHeight: `${minHeight}px` }}
         {...(isCurrent ? { "aria-current": "step" } : {})}
       >
         {time !== "" && kind === "event" && <span class="row-time">{`${time} `}</span>}
         {signs.map((sign) => (
-          <Chip key={sign} kind={sign} />
+          <EventChip key={sign} kind={sign} />
         ))}
-        <span class="description">{visible(says)}</span> <PlaceText place={place} />
+        <span class="description">{escapeInvisibleCharacters(says)}</span>{" "}
+        <SourceLocationLabel place={place} />
       </a>
     </li>
   );
 }
 
-export function PlaceText({ place }: { readonly place: Place | null }) {
+export function SourceLocationLabel({ place }: { readonly place: LogLineLocation | null }) {
   if (place === null) return null;
   const name = place.file.split("/").at(-1) ?? place.file;
-  return <span class="place" title={visible(place.file)}>{`${visible(name)}:${place.line}`}</span>;
+  return (
+    <span
+      class="place"
+      title={escapeInvisibleCharacters(place.file)}
+    >{`${escapeInvisibleCharacters(name)}:${place.line}`}</span>
+  );
 }
 
 interface LaneHeadersProps {
-  readonly timeline: Story;
-  readonly geometry: Geometry;
+  readonly timeline: Timeline;
+  readonly geometry: DiagramGeometry;
   readonly selected: number;
 }
 
@@ -220,7 +242,7 @@ function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
         const left = laneX(geometry, at) - geometry.lane / 2;
         return (
           <div key={name} style={{ left: `${left}px`, width: `${geometry.lane}px` }}>
-            <b>{visible(name)}</b>
+            <b>{escapeInvisibleCharacters(name)}</b>
             <TermChip term={term}>{up === false ? "down" : `${star}${term ?? "?"}`}</TermChip>
           </div>
         );

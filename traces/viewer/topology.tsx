@@ -1,10 +1,10 @@
 /** Draws the network as a graph when links are broken or a member is partitioned. */
 
-import type { MembersAt } from "../timeline/timeline.ts";
-import { visible } from "./page-data.ts";
+import type { MemberStatesByName } from "../timeline/timeline.ts";
+import { escapeInvisibleCharacters } from "./page-data.ts";
 
 /** Returns true if messages from `from` to `to` are dropped. Either end may record a two-way failure. */
-function isBlocked(members: MembersAt, from: string, to: string): boolean {
+function isBlocked(members: MemberStatesByName, from: string, to: string): boolean {
   const [sender, receiver] = [members.get(from), members.get(to)];
   if (sender?.cut === true || receiver?.cut === true) return true;
   return (
@@ -19,7 +19,7 @@ export function Topology({
   members,
 }: {
   readonly title: string;
-  readonly members: MembersAt;
+  readonly members: MemberStatesByName;
 }) {
   const nodes = [...members.keys()].map((name, i) => {
     const angle = (2 * Math.PI * i) / members.size;
@@ -46,12 +46,16 @@ export function Topology({
         {nodes.map(({ name, x, y }) => (
           <g key={name} transform={`translate(${x} ${y})`}>
             <rect x="-33" y="-12" width="66" height="24" rx="12" />
-            <text class="label">{visible(name.length > 9 ? `…${name.slice(-8)}` : name)}</text>
+            <text class="label">
+              {escapeInvisibleCharacters(name.length > 9 ? `…${name.slice(-8)}` : name)}
+            </text>
           </g>
         ))}
       </svg>
       <p class="soft">
-        {visible(`Broken links (dashed): ${broken.map(({ name }) => name).join(", ")}.`)}
+        {escapeInvisibleCharacters(
+          `Broken links (dashed): ${broken.map(({ name }) => name).join(", ")}.`,
+        )}
       </p>
     </section>
   );

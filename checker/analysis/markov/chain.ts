@@ -3,49 +3,50 @@
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { Interner } from "../../explore/kernel-host.ts";
-import { hasUsableLeader } from "../../properties/invariants.ts";
-import { canReach } from "./distribution.ts";
-import type { Chain, Transition } from "./distribution.ts";
-import { connected, turn } from "./schedule.ts";
-import type { TurnOutcome } from "./schedule.ts";
+import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
+import { findStatesReaching } from "./distribution.ts";
+import type { MarkovChain, MarkovTransition } from "./distribution.ts";
+import { connectRestartedMembers, tickAndDeliverAll } from "./schedule.ts";
+import type { TickOutcome } from "./schedule.ts";
 
-export interface Rounds {
+export interface MarkovChainBuilder {
   /** The chain in which members tick in this order of slots. `isCut`: some states were not followed. */
-  readonly chain: (order: readonly number[]) => Chain & { readonly isCut: boolean };
+  readonly chain: (order: readonly number[]) => MarkovChain & { readonly isCut: boolean };
   /** The bounds that canonical forms hit; probabilities are then not exact. */
   readonly hits: () => readonly string[];
 }
 
 /** Each turn is computed once for all orders. A chain has at most `mostStates` states. */
-export function roundsOf(cluster: Cluster, mostStates: number): Rounds {
-  const states = statesOf(cluster);
-  const numbered = (outcomes: readonly TurnOutcome[]): readonly Transition[] =>
+export function createMarkovChainBuilder(cluster: Cluster, mostStates: number): MarkovChainBuilder {
+  const states = createCanonicalStateTable(cluster);
+  const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
     outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
-  const turns = new Map<number, readonly Transition[]>();
-  const turnFrom = (state: number, slot: number): readonly Transition[] => {
+  const turns = new Map<number, readonly MarkovTransition[]>();
+  const turnFrom = (state: number, slot: number): readonly MarkovTransition[] => {
     const key = state * cluster.slots + slot;
-    const ways = turns.get(key) ?? numbered(turn(cluster, states.membersOf(state), slot));
+    const ways =
+      turns.get(key) ?? numbered(tickAndDeliverAll(cluster, states.membersOf(state), slot));
     turns.set(key, ways);
     return ways;
   };
   const [{ parts }] = cluster.initial;
   const initial = states.numberOf(parts);
-  const begun = numbered(connected(cluster, parts));
+  const begun = numbered(connectRestartedMembers(cluster, parts));
   const stay = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
-  const roundFrom = (state: number, order: readonly number[]): readonly Transition[] =>
-    order.reduce<readonly Transition[]>(
+  const roundFrom = (state: number, order: readonly number[]): readonly MarkovTransition[] =>
+    order.reduce<readonly MarkovTransition[]>(
       (reached, slot) =>
         merged(reached.flatMap((way) => turnFrom(way.to, slot).map((next) => joined(way, next)))),
       state === initial ? begun : [{ ...stay, to: state }],
     );
-  const hasLeader = (state: number): boolean => hasUsableLeader(states.membersOf(state));
+  const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
   return {
     chain: (order) => chainFrom(initial, mostStates, hasLeader, (state) => roundFrom(state, order)),
     hits: states.hits,
   };
 }
 
-const joined = (first: Transition, second: Transition): Transition => ({
+const joined = (first: MarkovTransition, second: MarkovTransition): MarkovTransition => ({
   to: second.to,
   probability: first.probability * second.probability,
   elections: first.elections + second.elections,
@@ -54,9 +55,9 @@ const joined = (first: Transition, second: Transition): Transition => ({
 });
 
 /** Outcomes that end in the same state are merged, unless only one has an election. */
-function merged(ways: readonly Transition[]): readonly Transition[] {
+function merged(ways: readonly MarkovTransition[]): readonly MarkovTransition[] {
   if (ways.length < 2) return ways;
-  const byEnd = new Map<number, Transition>();
+  const byEnd = new Map<number, MarkovTransition>();
   for (const way of ways) {
     const end = way.to * 2 + (way.elections > 0 ? 1 : 0);
     const other = byEnd.get(end);
@@ -65,7 +66,7 @@ function merged(ways: readonly Transition[]): readonly Transition[] {
   return [...byEnd.values()];
 }
 
-function averaged(one: Transition, other: Transition): Transition {
+function averaged(one: MarkovTransition, other: MarkovTransition): MarkovTransition {
   const probability = one.probability + other.probability;
   const average = (count: "elections" | "campaigns" | "stepDowns"): number =>
     (one[count] * one.probability + other[count] * other.probability) / probability;
@@ -87,8 +88,8 @@ function chainFrom(
   initial: number,
   mostStates: number,
   hasLeader: (state: number) => boolean,
-  roundFrom: (state: number) => readonly Transition[],
-): ReturnType<Rounds["chain"]> {
+  roundFrom: (state: number) => readonly MarkovTransition[],
+): ReturnType<MarkovChainBuilder["chain"]> {
   const positions = new Map([[initial, 0]]);
   const states = [initial];
   const positionOf = (state: number): number => {
@@ -97,7 +98,7 @@ function chainFrom(
     positions.set(state, states.length);
     return states.push(state) - 1;
   };
-  const transitions: (readonly Transition[])[] = [];
+  const transitions: (readonly MarkovTransition[])[] = [];
   for (let at = 0; at < Math.min(states.length, mostStates); at += 1) {
     const ways = roundFrom(states[at] ?? initial);
     transitions.push(ways.map((way) => ({ ...way, to: positionOf(way.to) })));
@@ -107,11 +108,11 @@ function chainFrom(
     const isDisturbed = leaving.some(({ elections, stepDowns }) => elections + stepDowns > 0);
     return leaving.length === 0 || isDisturbed || !hasLeader(states[at] ?? initial);
   });
-  const isGoal = canReach(transitions, isUnsettled).map((reaches) => !reaches);
+  const isGoal = findStatesReaching(transitions, isUnsettled).map((reaches) => !reaches);
   return { initial: 0, transitions, isGoal, isCut: states.length > mostStates };
 }
 
-export interface States {
+export interface CanonicalStateTable {
   /** Of its canonical form. */
   readonly numberOf: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
@@ -121,7 +122,7 @@ export interface States {
 }
 
 /** Canonical states, numbered as they are found. Equal members are the same object, with one number. */
-export function statesOf({ canonical, partKey }: Cluster): States {
+export function createCanonicalStateTable({ canonical, partKey }: Cluster): CanonicalStateTable {
   const members = new Interner(partKey);
   const states = new Interner((ids: readonly number[]) => ids.join(" "));
   const hits = new Set<string>();

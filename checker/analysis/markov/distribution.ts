@@ -1,18 +1,20 @@
 /** Distributions of ticks, and their chains: mean, quantiles and tails are exact, or null. */
 
 /** By ascending ticks, without those of probability 0; and the probabilities without ticks. */
-export interface Distribution {
+export interface TickDistribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
   readonly neverStableProbability: number;
   readonly truncatedProbability: number;
 }
 
 /** Rounding loses so much; if more is cut off, the answer says so. */
-export const exactness = 1e-9;
+export const probabilityTolerance = 1e-9;
 
 /** A mixture of equally likely cases. */
-export function mixed(cases: readonly LastElection[]): LastElection {
-  const average = (valueOf: (one: LastElection) => number): number =>
+export function mixDistributions(
+  cases: readonly LastElectionDistribution[],
+): LastElectionDistribution {
+  const average = (valueOf: (one: LastElectionDistribution) => number): number =>
     cases.reduce((sum, one) => sum + valueOf(one), 0) / cases.length;
   const longest = Math.max(...cases.map(({ distribution }) => distribution.length));
   return {
@@ -26,11 +28,11 @@ export function mixed(cases: readonly LastElection[]): LastElection {
   };
 }
 
-export const distributionOf = ({
+export const toTickDistribution = ({
   distribution,
   neverStableProbability,
   truncatedProbability,
-}: LastElection): Distribution => ({
+}: LastElectionDistribution): TickDistribution => ({
   pairs: distribution.flatMap((probability, ticks) =>
     probability > 0 ? [[ticks, probability]] : [],
   ),
@@ -39,15 +41,15 @@ export const distributionOf = ({
 });
 
 /** Was every execution followed to its end, and does each have one? */
-export const isWhole = ({
+export const isCompleteDistribution = ({
   neverStableProbability,
   truncatedProbability,
-}: Omit<Distribution, "pairs">): boolean =>
-  neverStableProbability <= exactness && truncatedProbability <= exactness;
+}: Omit<TickDistribution, "pairs">): boolean =>
+  neverStableProbability <= probabilityTolerance && truncatedProbability <= probabilityTolerance;
 
 /** null if some executions never end, as the mean is then infinite, or if some were cut off. */
-export const meanOf = (distribution: Distribution): number | null =>
-  isWhole(distribution)
+export const computeMeanTicks = (distribution: TickDistribution): number | null =>
+  isCompleteDistribution(distribution)
     ? distribution.pairs.reduce((sum, [ticks, probability]) => sum + ticks * probability, 0)
     : null;
 
@@ -55,22 +57,22 @@ export const meanOf = (distribution: Distribution): number | null =>
  * The least ticks within which `share` of all executions end; null if fewer ever end, or if what was cut
  * off could change the answer.
  */
-export function quantileOf(
-  { pairs, truncatedProbability }: Distribution,
+export function computeQuantileTicks(
+  { pairs, truncatedProbability }: TickDistribution,
   share: number,
 ): number | null {
   let [ended, latest, earliest] = [0, null as number | null, null as number | null];
   for (const [ticks, probability] of pairs) {
     ended += probability;
-    if (ended + truncatedProbability >= share - exactness) earliest ??= ticks;
-    if (ended >= share - exactness) latest ??= ticks;
+    if (ended + truncatedProbability >= share - probabilityTolerance) earliest ??= ticks;
+    if (ended >= share - probabilityTolerance) latest ??= ticks;
   }
-  return truncatedProbability <= exactness || latest === earliest ? latest : null;
+  return truncatedProbability <= probabilityTolerance || latest === earliest ? latest : null;
 }
 
 /** The probability of so many ticks or more, with executions that never end or were cut off. */
-export const atLeast = (
-  { pairs, neverStableProbability, truncatedProbability }: Distribution,
+export const probabilityOfAtLeast = (
+  { pairs, neverStableProbability, truncatedProbability }: TickDistribution,
   least: number,
 ): number =>
   Math.min(
@@ -81,8 +83,8 @@ export const atLeast = (
   );
 
 /** The first tick that ends no earlier than this time. */
-export const ticksFrom = (seconds: number, tickMs: number): number =>
-  Math.ceil((seconds * 1000) / tickMs - exactness);
+export const secondsToTicks = (seconds: number, tickMs: number): number =>
+  Math.ceil((seconds * 1000) / tickMs - probabilityTolerance);
 
 /* The odds of a long election timeout, from those of a shorter one. */
 
@@ -90,7 +92,11 @@ export const ticksFrom = (seconds: number, tickMs: number): number =>
  * The distribution for an election timeout of `to` ticks, from that for `from`. All timeouts grow with the
  * election timeout, and so do the times that they add up to. The finer the ticks, the better this fits.
  */
-export function scaled(found: LastElection, from: number, to: number): LastElection {
+export function scaleDistribution(
+  found: LastElectionDistribution,
+  from: number,
+  to: number,
+): LastElectionDistribution {
   const [atOnce = 0, ...later] = found.distribution;
   const endedBy = later.reduce<number[]>((sums, part) => [...sums, (sums.at(-1) ?? 0) + part], [0]);
   const within = (ticks: number): number => {
@@ -108,8 +114,11 @@ export function scaled(found: LastElection, from: number, to: number): LastElect
 }
 
 /** The relative difference of two means. */
-export function meanError(one: LastElection, other: LastElection): number {
-  const mean = ({ distribution }: LastElection): number =>
+export function relativeMeanError(
+  one: LastElectionDistribution,
+  other: LastElectionDistribution,
+): number {
+  const mean = ({ distribution }: LastElectionDistribution): number =>
     distribution.reduce((sum, part, ticks) => sum + part * ticks, 0);
   return mean(other) === 0 ? 0 : Math.abs(mean(one) / mean(other) - 1);
 }
@@ -120,16 +129,16 @@ export function meanError(one: LastElection, other: LastElection): number {
  * by round.
  */
 
-export interface Chain {
+export interface MarkovChain {
   readonly initial: number;
   /** By state. A state without transitions that is not a goal was not followed further. */
-  readonly transitions: readonly (readonly Transition[])[];
+  readonly transitions: readonly (readonly MarkovTransition[])[];
   /** States after which nothing counts: no transition leaves them or has anything that is counted. */
   readonly isGoal: readonly boolean[];
 }
 
 /** The probabilities of a state's transitions add up to 1. Each transition takes one round. */
-export interface Transition {
+export interface MarkovTransition {
   readonly to: number;
   readonly probability: number;
   /** The mean for this transition; whether it has an election is certain. */
@@ -138,7 +147,7 @@ export interface Transition {
   readonly stepDowns: number;
 }
 
-export interface LastElection {
+export interface LastElectionDistribution {
   /**
    * By round: the probability that the last election is in it. Round 0: there is none after the initial
    * state.
@@ -164,7 +173,7 @@ const tolerance = 1e-9;
  * depends only on the state at the end of its round (`calmOf`). So each election counts with the
  * probability that none follows, in whatever round it is.
  */
-export function lastElectionOf(chain: Chain): LastElection {
+export function computeLastElectionDistribution(chain: MarkovChain): LastElectionDistribution {
   const { initial, transitions, isGoal } = chain;
   const states = transitions.length;
   const flat = flattened(chain);
@@ -227,7 +236,7 @@ interface Flat {
   readonly isElection: Uint8Array;
 }
 
-function flattened({ transitions }: Chain): Flat {
+function flattened({ transitions }: MarkovChain): Flat {
   const all = transitions.flat();
   const first = new Int32Array(transitions.length + 1);
   transitions.forEach(
@@ -243,7 +252,7 @@ function flattened({ transitions }: Chain): Flat {
 
 /** By state: the probability of reaching a goal without an election on the way. */
 function calmOf(
-  { transitions, isGoal }: Chain,
+  { transitions, isGoal }: MarkovChain,
   { first, to, probability, isElection }: Flat,
 ): Float64Array {
   const calm = Float64Array.from(isGoal, (goal) => (goal ? 1 : 0));
@@ -266,12 +275,12 @@ function calmOf(
 }
 
 /** States from which neither a goal nor an unfollowed state can be reached. */
-function hopeless({ transitions, isGoal }: Chain): readonly boolean[] {
+function hopeless({ transitions, isGoal }: MarkovChain): readonly boolean[] {
   const ends = transitions.map((leaving, state) => isGoal[state] === true || leaving.length === 0);
-  return canReach(transitions, ends).map((reaches) => !reaches);
+  return findStatesReaching(transitions, ends).map((reaches) => !reaches);
 }
 
-function checked(found: LastElection): LastElection {
+function checked(found: LastElectionDistribution): LastElectionDistribution {
   const ended = found.distribution.reduce((sum, part) => sum + part, 0);
   const total = ended + found.neverStableProbability + found.truncatedProbability;
   if (Math.abs(total - 1) <= tolerance) return found;
@@ -279,7 +288,7 @@ function checked(found: LastElection): LastElection {
 }
 
 /** By state: is it marked, or does a path lead from it to a marked one? */
-export function canReach(
+export function findStatesReaching(
   successors: readonly (readonly { readonly to: number }[])[],
   isMarked: readonly boolean[],
 ): readonly boolean[] {

@@ -4,19 +4,23 @@
  */
 
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { worstCase } from "../worst-case.ts";
-import { flagWhatReaches, flagWhereEdge, sharedComponents } from "../scc.ts";
-import { AnyOrder, settled, turnsOf } from "./random-tick-order.ts";
-import type { IsSettled, Rounds, OrderStart } from "./random-tick-order.ts";
-import { meanOf, quantileOf } from "./distribution.ts";
-import type { Distribution } from "./distribution.ts";
-import { carriesTo, formsOf, timerOf } from "./timer-abstraction.ts";
-import type { Sized, Timer } from "./timer-abstraction.ts";
-import { isClosed } from "../paths.ts";
+import { findWorstCase } from "../worst-case.ts";
+import { flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "../scc.ts";
+import {
+  RandomTickOrderExplorer,
+  stableStateId,
+  createTickTransitionTable,
+} from "./random-tick-order.ts";
+import type { StabilityPredicate, TickRoundGraph, WeightedTimers } from "./random-tick-order.ts";
+import { computeMeanTicks, computeQuantileTicks } from "./distribution.ts";
+import type { TickDistribution } from "./distribution.ts";
+import { canDeliverBetween, createTimerAbstraction, electionTimerOf } from "./timer-abstraction.ts";
+import type { ClusterFactory, ElectionTimer } from "./timer-abstraction.ts";
+import { isFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 
-export interface SettlingTimes {
+export interface StabilizationTimes {
   /** The most rounds until the last election, in any execution; null: unknown. */
   readonly worst: number | "unbounded" | null;
   /** On average, and in 99 of 100 executions; null: unknown, or some never settle. */
@@ -32,34 +36,34 @@ export interface SettlingTimes {
 /** If there is no worst case, the search for a mean ends after so many states. */
 const statesForMean = 8_000;
 
-export function settlingTimes(
-  sized: Sized,
+export function computeStabilizationTimes(
+  sized: ClusterFactory,
   electionTick: number,
-  statesMax: number,
-): SettlingTimes {
+  maxStates: number,
+): StabilizationTimes {
   const cluster = sized(electionTick, "none");
   const [{ parts }] = cluster.initial;
-  const members = withoutBystanders(parts);
+  const members = markUnreachableMembersDown(parts);
   const up = [...members.keys()].filter((slot) => members[slot]?.up === true);
-  const forms = formsOf(sized, members);
-  const turns = turnsOf(forms, cluster.slots, cluster.rules);
-  const search = new AnyOrder(
+  const forms = createTimerAbstraction(sized, members);
+  const turns = createTickTransitionTable(forms, cluster.slots, cluster.rules);
+  const search = new RandomTickOrderExplorer(
     forms,
     turns,
-    settledForms(forms.membersOf, turns.timerAt, cluster.rules),
+    createStabilityPredicate(forms.membersOf, turns.timerAt, cluster.rules),
     up,
   );
   search.begin(forms.formOf(members), startsOf(cluster, electionTick));
-  for (let count = Math.min(statesForMean, statesMax); ; count = Math.min(2 * count, statesMax)) {
+  for (let count = Math.min(statesForMean, maxStates); ; count = Math.min(2 * count, maxStates)) {
     search.expand(count);
     const { rounds, isWhole } = search;
     const worst = worstOf(rounds);
-    if (!isWhole && worst !== "unbounded" && count < statesMax) continue;
+    if (!isWhole && worst !== "unbounded" && count < maxStates) continue;
     return {
       worst,
       ...timesOf(rounds),
       states: rounds.graph.states,
-      isWhole: isClosed(rounds.graph),
+      isWhole: isFullyExplored(rounds.graph),
     };
   }
 }
@@ -72,8 +76,8 @@ export function settlingTimes(
 function startsOf(
   { initial: [{ parts }], slots }: Cluster,
   electionTick: number,
-): readonly OrderStart[] {
-  const timers = parts.map(({ node }) => timerOf(node));
+): readonly WeightedTimers[] {
+  const timers = parts.map(({ node }) => electionTimerOf(node));
   const leader = parts.findIndex(({ node }) => node.role === "leader");
   return Array.from({ length: electionTick << slots }, (_, at) => {
     const [sinceCount, after] = [at >> slots, at & ((1 << slots) - 1)];
@@ -91,11 +95,11 @@ function startsOf(
 
 const factorial = (of: number): number => (of < 2 ? 1 : of * factorial(of - 1));
 
-function worstOf({ graph, lengths }: Rounds): SettlingTimes["worst"] {
+function worstOf({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"] {
   const weights = (_edge: number, source: number): number => lengths[source] as number;
-  const found = worstCase(graph, { weights, until: null, endsWith: 0 });
+  const found = findWorstCase(graph, { weights, until: null, endsWith: 0 });
   if (found.kind === "unbounded") return "unbounded";
-  return isClosed(graph) ? found.worst : null;
+  return isFullyExplored(graph) ? found.worst : null;
 }
 
 /* The distribution: probability moves along the edges, round by round. */
@@ -105,17 +109,17 @@ const negligible = 1e-12;
 /** A mean is reported only if no more than this share of the executions was cut off. */
 const unseenMost = 1e-3;
 
-function timesOf(rounds: Rounds): Pick<SettlingTimes, "mean" | "p99" | "never"> {
+function timesOf(rounds: TickRoundGraph): Pick<StabilizationTimes, "mean" | "p99" | "never"> {
   const found = distributionOf(rounds);
   const isSeen = found.truncatedProbability <= unseenMost;
   return {
-    mean: meanOf(isSeen ? { ...found, truncatedProbability: 0 } : found),
-    p99: quantileOf(found, 0.99),
+    mean: computeMeanTicks(isSeen ? { ...found, truncatedProbability: 0 } : found),
+    p99: computeQuantileTicks(found, 0.99),
     never: found.neverStableProbability,
   };
 }
 
-function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution {
+function distributionOf({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
   const { states, starts, targets } = graph;
   const maySettle = whatMaySettle(graph);
   const span = 1 + lengths.reduce((most, length) => Math.max(most, length), 0);
@@ -134,10 +138,10 @@ function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution
       for (let edge = starts[state] as number; edge < (starts[state + 1] as number); edge += 1) {
         const to = targets[edge] as number;
         const part = here * (probabilities[edge] as number);
-        const isOpen = to < states && to !== settled && maySettle[to] === 1;
+        const isOpen = to < states && to !== stableStateId && maySettle[to] === 1;
         if (isOpen) next[to] = (next[to] as number) + part;
         else moving -= part;
-        if (to === settled) ended[then] = (ended[then] ?? 0) + part;
+        if (to === stableStateId) ended[then] = (ended[then] ?? 0) + part;
         else if (to >= states) truncatedProbability += part;
         else if (!isOpen) neverStableProbability += part;
       }
@@ -154,9 +158,13 @@ function distributionOf({ graph, lengths, probabilities }: Rounds): Distribution
 }
 
 /** 1 for each state from which a settled state, or an unfollowed one, can be reached. */
-function whatMaySettle(graph: Rounds["graph"]): Uint8Array {
-  const flags = flagWhereEdge(graph, 0, (_marks, to) => to === settled || to >= graph.states);
-  flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
+function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
+  const flags = flagStatesWithEdge(
+    graph,
+    0,
+    (_marks, to) => to === stableStateId || to >= graph.states,
+  );
+  flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
   return flags;
 }
 
@@ -175,17 +183,17 @@ function whatMaySettle(graph: Rounds["graph"]): Uint8Array {
  */
 
 /** The slots that are linked both ways with a majority, themselves included. */
-export const couldLead = (members: readonly Member[]): readonly number[] =>
+export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
   members.flatMap((_, slot) =>
     groupOf(members, slot).length >= quorumOf(members.length) ? [slot] : [],
   );
 
 /** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
-export function withoutBystanders(members: readonly Member[]): readonly Member[] {
-  const reached = new Set(couldLead(members));
+export function markUnreachableMembersDown(members: readonly Member[]): readonly Member[] {
+  const reached = new Set(findQuorumConnectedMembers(members));
   for (const from of reached) {
     for (const to of members.keys()) {
-      if (carriesTo(members, to, from)) reached.add(to);
+      if (canDeliverBetween(members, to, from)) reached.add(to);
     }
   }
   return members.map((member, slot) => (reached.has(slot) ? member : { ...member, up: false }));
@@ -202,11 +210,11 @@ export function withoutBystanders(members: readonly Member[]): readonly Member[]
  *  - A member that is not linked both ways with the leader cannot answer it, so it cannot tell it of a
  *    higher term.
  */
-export function settledForms(
+export function createStabilityPredicate(
   membersOf: (form: number) => readonly Member[],
-  timerAt: (code: number) => Timer,
+  timerAt: (code: number) => ElectionTimer,
   { electionTick }: Rules,
-): IsSettled {
+): StabilityPredicate {
   const known = new Map<number, Leading | null>();
   const leadingIn = (form: number): Leading | null => {
     const found = known.get(form);
@@ -219,7 +227,7 @@ export function settledForms(
     const found = leadingIn(form);
     if (found === null) return false;
     const { leader, followers, hasHeardQuorum } = found;
-    const timerOf = (slot: number): Timer => timerAt(codes[slot] as number);
+    const timerOf = (slot: number): ElectionTimer => timerAt(codes[slot] as number);
     const hasTicked = (slot: number): number => (ticked >> slot) & 1;
     const isHeard = hasHeardQuorum || timerOf(leader).elapsed + 1 < electionTick;
     return (
@@ -264,7 +272,8 @@ function leadingOf(members: readonly Member[]): Leading | null {
 const groupOf = (members: readonly Member[], slot: number): readonly number[] =>
   [...members.keys()].filter(
     (other) =>
-      other === slot || (carriesTo(members, slot, other) && carriesTo(members, other, slot)),
+      other === slot ||
+      (canDeliverBetween(members, slot, other) && canDeliverBetween(members, other, slot)),
   );
 
 const quorumOf = (members: number): number => Math.floor(members / 2) + 1;

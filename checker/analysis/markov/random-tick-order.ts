@@ -4,18 +4,24 @@
  * which member is which are one, and rounds in which all timers only count are skipped.
  */
 
-import type { Graph } from "../../explore/graph.ts";
-import { beyond, carried, chanceOf, standInOf, standIns } from "./timer-abstraction.ts";
-import type { Forms, StandIn, Timer } from "./timer-abstraction.ts";
+import type { StateGraph } from "../../explore/graph.ts";
+import {
+  outOfBoundsStateId,
+  concretizeTimer,
+  nextTickExpiryProbability,
+  timerRegionOf,
+  timerRegions,
+} from "./timer-abstraction.ts";
+import type { TimerAbstraction, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 
 /** State 0 is before the start, and this one stands for all settled states. */
-export const settled = 1;
+export const stableStateId = 1;
 /** No state has this number: edges to it lead to states that were not followed. */
 const unknown = 2 ** 31 - 1;
 
-export interface Rounds {
-  readonly graph: Graph;
+export interface TickRoundGraph {
+  readonly graph: StateGraph;
   /** By state: how many rounds each of its edges takes. */
   readonly lengths: readonly number[];
   /** By edge. */
@@ -23,13 +29,17 @@ export interface Rounds {
 }
 
 /** The members' timers at the end of a round, with the probability of that. */
-export interface OrderStart {
-  readonly timers: readonly Timer[];
+export interface WeightedTimers {
+  readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
 
 /** See link-failures.ts. `codes`: each slot's timer; `ticked`: a bit for each slot that ticked in this round. */
-export type IsSettled = (form: number, codes: readonly number[], ticked: number) => boolean;
+export type StabilityPredicate = (
+  form: number,
+  codes: readonly number[],
+  ticked: number,
+) => boolean;
 
 /** By state. */
 type Chances = Map<number, number>;
@@ -38,10 +48,10 @@ function add(chances: Chances | undefined, state: number, probability: number): 
   chances?.set(state, (chances.get(state) ?? 0) + probability);
 }
 
-export class AnyOrder {
-  readonly #forms: Forms;
-  readonly #turns: Turns;
-  readonly #isSettled: IsSettled;
+export class RandomTickOrderExplorer {
+  readonly #forms: TimerAbstraction;
+  readonly #turns: TickTransitionTable;
+  readonly #isSettled: StabilityPredicate;
   /** The slots that are up, and the same as bits. */
   readonly #slots: readonly number[];
   readonly #everyone: number;
@@ -55,7 +65,12 @@ export class AnyOrder {
   readonly #lengths: number[] = [];
   readonly #probabilities: number[] = [];
 
-  constructor(forms: Forms, turns: Turns, isSettled: IsSettled, slots: readonly number[]) {
+  constructor(
+    forms: TimerAbstraction,
+    turns: TickTransitionTable,
+    isSettled: StabilityPredicate,
+    slots: readonly number[],
+  ) {
     this.#forms = forms;
     this.#turns = turns;
     this.#isSettled = isSettled;
@@ -64,7 +79,7 @@ export class AnyOrder {
     this.#within = Array.from({ length: this.#everyone + 1 }, () => new Map<number, number>());
   }
 
-  get rounds(): Rounds {
+  get rounds(): TickRoundGraph {
     const starts = Int32Array.from(this.#starts);
     const targets = Int32Array.from(this.#targets);
     const marks = new Uint8Array(targets.length);
@@ -76,7 +91,7 @@ export class AnyOrder {
     return this.#lengths.length === this.#states.length;
   }
 
-  begin(form: number, starts: readonly OrderStart[]): void {
+  begin(form: number, starts: readonly WeightedTimers[]): void {
     const ends: Chances = new Map();
     for (const { timers, probability } of starts) {
       add(ends, this.#ended(form, timers.map(this.#turns.codeOf)), probability);
@@ -142,8 +157,8 @@ export class AnyOrder {
       const inRound = after === this.#everyone ? 0 : after;
       each(form, codes, slot, (next, nextCodes, chance) => {
         const part = (probability * chance) / left.length;
-        if (next === beyond) add(ends, unknown, part);
-        else if (this.#isSettled(next, nextCodes, inRound)) add(ends, settled, part);
+        if (next === outOfBoundsStateId) add(ends, unknown, part);
+        else if (this.#isSettled(next, nextCodes, inRound)) add(ends, stableStateId, part);
         else add(this.#within[after], pack(next, nextCodes), part);
       });
     }
@@ -151,7 +166,7 @@ export class AnyOrder {
 
   /** The number of a state at the end of a round. */
   #ended(form: number, codes: readonly number[]): number {
-    if (this.#isSettled(form, codes, 0)) return settled;
+    if (this.#isSettled(form, codes, 0)) return stableStateId;
     const { pack } = this.#turns;
     let least = pack(form, codes);
     const renamed: number[] = [];
@@ -171,9 +186,9 @@ export class AnyOrder {
  * and its stand-ins.
  */
 
-export interface Turns {
-  readonly codeOf: (timer: Timer) => number;
-  readonly timerAt: (code: number) => Timer;
+export interface TickTransitionTable {
+  readonly codeOf: (timer: ElectionTimer) => number;
+  readonly timerAt: (code: number) => ElectionTimer;
   /** One number for a form and the timer of each slot. */
   readonly pack: (form: number, codes: readonly number[]) => number;
   /** Writes the timers' codes, and returns the form. */
@@ -196,15 +211,19 @@ interface Way {
   readonly after: readonly Int32Array[];
 }
 
-const stands = Object.keys(standIns) as readonly StandIn[];
+const stands = Object.keys(timerRegions) as readonly TimerRegion[];
 const expiring = stands.indexOf("expiring");
 
-export function turnsOf(forms: Forms, slots: number, { electionTick }: Rules): Turns {
+export function createTickTransitionTable(
+  forms: TimerAbstraction,
+  slots: number,
+  { electionTick }: Rules,
+): TickTransitionTable {
   const { timers, codeOf } = codesOf(electionTick);
   const standingOf = (ticks: boolean): readonly number[] =>
-    timers.map((timer) => stands.indexOf(standInOf(timer, electionTick, ticks)));
+    timers.map((timer) => stands.indexOf(timerRegionOf(timer, electionTick, ticks)));
   const [standing, ticking] = [standingOf(false), standingOf(true)];
-  const chances = timers.map((timer) => chanceOf(timer, electionTick));
+  const chances = timers.map((timer) => nextTickExpiryProbability(timer, electionTick));
   const idle = timers.map(({ elapsed, timeout }) => timeout - 1 - elapsed);
   const afterIdle = timers.map((timer, code) =>
     idle[code] === 0 ? -1 : codeOf({ ...timer, elapsed: timer.elapsed + 1 }),
@@ -214,7 +233,7 @@ export function turnsOf(forms: Forms, slots: number, { electionTick }: Rules): T
   return {
     ...packingOf(slots, timers.length),
     codeOf,
-    timerAt: (code) => timers[code] as Timer,
+    timerAt: (code) => timers[code] as ElectionTimer,
     idleTicks: (form, slot, code) => (forms.leads(form, slot) ? 0 : (idle[code] as number)),
     afterIdle: (code) => afterIdle[code] as number,
     each: (form, codes, slot, visit) => {
@@ -246,7 +265,10 @@ export function turnsOf(forms: Forms, slots: number, { electionTick }: Rules): T
   };
 }
 
-const packingOf = (slots: number, codesInAll: number): Pick<Turns, "pack" | "unpack"> => ({
+const packingOf = (
+  slots: number,
+  codesInAll: number,
+): Pick<TickTransitionTable, "pack" | "unpack"> => ({
   pack: (form, codes) => codes.reduce((packed, code) => packed * codesInAll + code, form),
   unpack: (packed, codes) => {
     let rest = packed;
@@ -262,10 +284,10 @@ const packingOf = (slots: number, codesInAll: number): Pick<Turns, "pack" | "unp
 /** Every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
 function codesOf(
   electionTick: number,
-): Pick<Turns, "codeOf"> & { readonly timers: readonly Timer[] } {
-  const timers: Timer[] = [];
+): Pick<TickTransitionTable, "codeOf"> & { readonly timers: readonly ElectionTimer[] } {
+  const timers: ElectionTimer[] = [];
   const codes = new Map<number, number>();
-  const keyOf = ({ elapsed, timeout, isOpen }: Timer): number =>
+  const keyOf = ({ elapsed, timeout, isOpen }: ElectionTimer): number =>
     (timeout * 2 * electionTick + elapsed) * 2 + (isOpen ? 1 : 0);
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
     for (let elapsed = 0; elapsed < timeout; elapsed += 1) {
@@ -287,20 +309,25 @@ function codesOf(
 
 /** `standCode`: the stand-in of each slot, in two bits each. */
 function waysFrom(
-  forms: Forms,
+  forms: TimerAbstraction,
   slots: number,
   electionTick: number,
-  timers: readonly Timer[],
-  codeOf: Turns["codeOf"],
+  timers: readonly ElectionTimer[],
+  codeOf: TickTransitionTable["codeOf"],
 ): (form: number, slot: number, standCode: number) => readonly Way[] {
   const tables = new Map<string, Int32Array>();
-  const tableOf = (after: Timer, stand: StandIn): Int32Array => {
+  const tableOf = (after: ElectionTimer, stand: TimerRegion): Int32Array => {
     const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${stand}`;
     const found = tables.get(key);
     if (found !== undefined) return found;
     const table = Int32Array.from(timers, (before) => {
       // A stand-in stands only for some timers.
-      const { elapsed, timeout, isOpen } = carried(after, standIns[stand], before, electionTick);
+      const { elapsed, timeout, isOpen } = concretizeTimer(
+        after,
+        timerRegions[stand],
+        before,
+        electionTick,
+      );
       const isOne = elapsed < timeout && timeout >= electionTick && timeout < 2 * electionTick;
       return isOne ? codeOf({ elapsed, timeout, isOpen }) : -1;
     });

@@ -6,11 +6,11 @@
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { OpenInput } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
 import type { Message } from "../../../model/raft/message.ts";
 
 /** One outcome of some steps, and what happened in them. */
-export interface TurnOutcome {
+export interface TickOutcome {
   readonly members: readonly Member[];
   readonly probability: number;
   readonly elections: number;
@@ -19,16 +19,16 @@ export interface TurnOutcome {
 }
 
 /** Messages in flight, the first sent first. */
-interface Branch extends TurnOutcome {
+interface Branch extends TickOutcome {
   readonly queue: readonly Message[];
 }
 
 /** One member's tick and everything that follows from it; a member that is down does nothing. */
-export function turn(
+export function tickAndDeliverAll(
   cluster: Cluster,
   members: readonly Member[],
   slot: number,
-): readonly TurnOutcome[] {
+): readonly TickOutcome[] {
   const start = started(members);
   if (members[slot]?.up !== true) return [start];
   return ticked(cluster, start, slot).flatMap((branch) => delivered(cluster, branch));
@@ -38,8 +38,11 @@ export function turn(
  * The ticks that restarted members make up pass now, as their peers connect at once. Then all messages that
  * this sent are delivered.
  */
-export function connected(cluster: Cluster, members: readonly Member[]): readonly TurnOutcome[] {
-  let outcomes: readonly TurnOutcome[] = [started(members)];
+export function connectRestartedMembers(
+  cluster: Cluster,
+  members: readonly Member[],
+): readonly TickOutcome[] {
+  let outcomes: readonly TickOutcome[] = [started(members)];
   for (const [slot, member] of members.entries()) {
     const { owedTicks, up, cut } = member;
     if (!up || cut || owedTicks === 0) continue;
@@ -75,7 +78,7 @@ function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch
   const { role, electionElapsed, timeout, timeoutOpen } = node;
   const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
   const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
-  const chanceOf = runsOn ? chanceOfRunning : chanceToRunOut;
+  const chanceOf = runsOn ? freeRunningExpiryProbability : timeoutExpiryProbability;
   const chance = isReached ? chanceOf(timeout, rules.electionTick) : 0;
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
     probability === 0 ? [] : taken(cluster, branch, slot, { kind: "tick", fires }, probability);
@@ -96,7 +99,7 @@ function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch
  *    does b. The next question is again asked at b.
  *  - Resets draw independently, and nothing else in the cluster depends on an open draw.
  */
-export const chanceToRunOut = (timeout: number, electionTick: number): number =>
+export const timeoutExpiryProbability = (timeout: number, electionTick: number): number =>
   1 / (2 * electionTick - timeout);
 
 /**
@@ -104,7 +107,7 @@ export const chanceToRunOut = (timeout: number, electionTick: number): number =>
  * message comes, such a timer is anywhere in its run: it has r ticks left with a probability in proportion
  * to that of a run of r ticks or more. If they are too few, another run follows.
  */
-export function chanceOfRunning(timeout: number, electionTick: number): number {
+export function freeRunningExpiryProbability(timeout: number, electionTick: number): number {
   const runs = Array.from({ length: electionTick }, (_, more) => electionTick + more);
   const chances = new Map<number, number>();
   const add = (ticks: number, chance: number): void =>
@@ -125,9 +128,9 @@ export function chanceOfRunning(timeout: number, electionTick: number): number {
 const mostDeliveries = 100_000;
 
 /** Delivers everything, including what the deliveries send. */
-function delivered(cluster: Cluster, branch: Branch): readonly TurnOutcome[] {
+function delivered(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
   const open = [branch];
-  const done: TurnOutcome[] = [];
+  const done: TickOutcome[] = [];
   for (let count = 0; count < mostDeliveries; count += 1) {
     const next = open.pop();
     if (next === undefined) return done;
@@ -155,7 +158,7 @@ function taken(
   { steps, carries }: Cluster,
   branch: Branch,
   slot: number,
-  input: OpenInput,
+  input: InputWithoutDraws,
   chance: number,
 ): readonly Branch[] {
   const member = memberAt(branch, slot);
@@ -178,7 +181,7 @@ function taken(
   });
 }
 
-function memberAt({ members }: TurnOutcome, slot: number): Member {
+function memberAt({ members }: TickOutcome, slot: number): Member {
   const member = members[slot];
   if (member === undefined) throw new Error(`there is no slot ${slot}`);
   return member;

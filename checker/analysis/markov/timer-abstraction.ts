@@ -10,11 +10,11 @@
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { byObject, statesOf } from "./chain.ts";
-import { chanceToRunOut, turn } from "./schedule.ts";
+import { byObject, createCanonicalStateTable } from "./chain.ts";
+import { timeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
 
 /** A member's election timer, as in `NodeState`: while it is open, the timeout is at least `timeout`. */
-export interface Timer {
+export interface ElectionTimer {
   readonly elapsed: number;
   readonly timeout: number;
   readonly isOpen: boolean;
@@ -23,18 +23,22 @@ export interface Timer {
 interface Turned {
   /** `beyond`: a bound was hit, so what follows is unknown. */
   readonly form: number;
-  readonly timers: readonly Timer[];
+  readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
 
-export const beyond = -1;
+export const outOfBoundsStateId = -1;
 
-export interface Forms {
+export interface TimerAbstraction {
   readonly formOf: (members: readonly Member[]) => number;
   readonly membersOf: (form: number) => readonly Member[];
   readonly leads: (form: number, slot: number) => boolean;
   /** One member's tick and everything that follows from it, with given stand-ins. */
-  readonly turnOf: (form: number, slot: number, stands: readonly StandIn[]) => readonly Turned[];
+  readonly turnOf: (
+    form: number,
+    slot: number,
+    stands: readonly TimerRegion[],
+  ) => readonly Turned[];
   readonly renamings: readonly Renaming[];
 }
 
@@ -47,8 +51,8 @@ interface Renaming {
 
 /** The election timeout while stand-ins are used; the other numbers here are above or below it. */
 const standingTick = 8;
-const fresh: Timer = { elapsed: 0, timeout: standingTick, isOpen: true };
-export const standIns = {
+const fresh: ElectionTimer = { elapsed: 0, timeout: standingTick, isOpen: true };
+export const timerRegions = {
   /** Below the election timeout, also after one more tick. */
   young: { elapsed: 3, timeout: 13, isOpen: true },
   /** Its next tick reaches the election timeout, but not its own. */
@@ -58,15 +62,18 @@ export const standIns = {
   /** Its next tick reaches its own timeout, and it campaigns. */
   expiring: { elapsed: 10, timeout: 11, isOpen: false },
 } as const;
-export type StandIn = keyof typeof standIns;
+export type TimerRegion = keyof typeof timerRegions;
 
 /** The cluster with this election timeout, with or without renamings. */
-export type Sized = (electionTick: number, symmetry: "none" | "members") => Cluster;
+export type ClusterFactory = (electionTick: number, symmetry: "none" | "members") => Cluster;
 
 /** `first`: the members at the start; those that are down stay down. */
-export function formsOf(sized: Sized, first: readonly Member[]): Forms {
+export function createTimerAbstraction(
+  sized: ClusterFactory,
+  first: readonly Member[],
+): TimerAbstraction {
   const cluster = sized(standingTick, "none");
-  const states = statesOf(cluster);
+  const states = createCanonicalStateTable(cluster);
   const formOf = (members: readonly Member[]): number => states.numberOf(members.map(atRest));
   const leaders: (readonly boolean[])[] = [];
   const leadersIn = (form: number): readonly boolean[] =>
@@ -80,9 +87,9 @@ export function formsOf(sized: Sized, first: readonly Member[]): Forms {
       const begun = states
         .membersOf(form)
         .map((member, at) => begunAs[stands[at] ?? "young"](member));
-      return turn(cluster, begun, slot).map(({ members, probability }) => ({
-        form: states.hitOf(members.map(atRest)) === null ? formOf(members) : beyond,
-        timers: members.map(({ node }) => timerOf(node)),
+      return tickAndDeliverAll(cluster, begun, slot).map(({ members, probability }) => ({
+        form: states.hitOf(members.map(atRest)) === null ? formOf(members) : outOfBoundsStateId,
+        timers: members.map(({ node }) => electionTimerOf(node)),
         probability,
       }));
     },
@@ -95,21 +102,21 @@ const atRest = byObject((member: Member): Member => {
   return { ...others, node: { ...node, votes: [] } };
 });
 
-const beginning = (timer: Timer): ((member: Member) => Member) =>
+const beginning = (timer: ElectionTimer): ((member: Member) => Member) =>
   byObject((member) => withTimer(member, timer));
 
-const begunAs: Readonly<Record<StandIn, (member: Member) => Member>> = {
-  young: beginning(standIns.young),
-  due: beginning(standIns.due),
-  old: beginning(standIns.old),
-  expiring: beginning(standIns.expiring),
+const begunAs: Readonly<Record<TimerRegion, (member: Member) => Member>> = {
+  young: beginning(timerRegions.young),
+  due: beginning(timerRegions.due),
+  old: beginning(timerRegions.old),
+  expiring: beginning(timerRegions.expiring),
 };
 
 function renamingsOf(
   { canonical }: Cluster,
   first: readonly Member[],
-  formOf: Forms["formOf"],
-  membersOf: Forms["membersOf"],
+  formOf: TimerAbstraction["formOf"],
+  membersOf: TimerAbstraction["membersOf"],
 ): readonly Renaming[] {
   const all = [...first.keys()];
   return (canonical?.symmetries ?? []).flatMap(({ slots, apply }) => {
@@ -117,7 +124,7 @@ function renamingsOf(
       const named = slots?.[from] ?? from;
       const isUp = first[from]?.up === true;
       const carries = (to: number): boolean =>
-        carriesTo(first, from, to) === carriesTo(first, named, slots?.[to] ?? to);
+        canDeliverBetween(first, from, to) === canDeliverBetween(first, named, slots?.[to] ?? to);
       return (isUp || named === from) && all.every(carries);
     };
     if (slots === undefined || !all.every(isKept)) return [];
@@ -135,19 +142,31 @@ function renamingsOf(
 }
 
 /** The probability that the timeout of a member that does not lead expires with its next tick. */
-export function chanceOf({ elapsed, timeout, isOpen }: Timer, electionTick: number): number {
+export function nextTickExpiryProbability(
+  { elapsed, timeout, isOpen }: ElectionTimer,
+  electionTick: number,
+): number {
   if (elapsed + 1 < timeout) return 0;
-  return isOpen ? chanceToRunOut(timeout, electionTick) : 1;
+  return isOpen ? timeoutExpiryProbability(timeout, electionTick) : 1;
 }
 
 /** For the member that ticks, the ticks after its tick count; for the others, the present ones. */
-export function standInOf({ elapsed }: Timer, electionTick: number, ticks: boolean): StandIn {
+export function timerRegionOf(
+  { elapsed }: ElectionTimer,
+  electionTick: number,
+  ticks: boolean,
+): TimerRegion {
   if (elapsed >= electionTick) return "old";
   return ticks && elapsed + 1 >= electionTick ? "due" : "young";
 }
 
 /** What happened to the stand-in also happens to the timer. */
-export function carried(after: Timer, stoodIn: Timer, before: Timer, electionTick: number): Timer {
+export function concretizeTimer(
+  after: ElectionTimer,
+  stoodIn: ElectionTimer,
+  before: ElectionTimer,
+  electionTick: number,
+): ElectionTimer {
   const elapsed = after.elapsed === 0 ? 0 : before.elapsed + after.elapsed - stoodIn.elapsed;
   if (after.timeout === standingTick) return atLeast(electionTick, elapsed, electionTick);
   const isKnown = !after.isOpen;
@@ -157,25 +176,29 @@ export function carried(after: Timer, stoodIn: Timer, before: Timer, electionTic
   return isSurvived ? atLeast(elapsed + 1, elapsed, electionTick) : { ...before, elapsed };
 }
 
-const atLeast = (timeout: number, elapsed: number, electionTick: number): Timer => ({
+const atLeast = (timeout: number, elapsed: number, electionTick: number): ElectionTimer => ({
   elapsed,
   timeout,
   isOpen: timeout < 2 * electionTick - 1,
 });
 
-export const timerOf = ({ electionElapsed, timeout, timeoutOpen }: Member["node"]): Timer => ({
+export const electionTimerOf = ({
+  electionElapsed,
+  timeout,
+  timeoutOpen,
+}: Member["node"]): ElectionTimer => ({
   elapsed: electionElapsed,
   timeout,
   isOpen: timeoutOpen,
 });
 
-const withTimer = (member: Member, { elapsed, timeout, isOpen }: Timer): Member => ({
+const withTimer = (member: Member, { elapsed, timeout, isOpen }: ElectionTimer): Member => ({
   ...member,
   node: { ...member.node, electionElapsed: elapsed, timeout, timeoutOpen: isOpen },
 });
 
 /** Does a message from one slot reach another? */
-export function carriesTo(members: readonly Member[], from: number, to: number): boolean {
+export function canDeliverBetween(members: readonly Member[], from: number, to: number): boolean {
   const [sender, receiver] = [members[from], members[to]];
   if (sender === undefined || receiver === undefined || !sender.up || !receiver.up) return false;
   const isCut = sender.broken?.some((link) => link.to === receiver.node.id) === true;

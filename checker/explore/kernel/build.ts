@@ -45,7 +45,7 @@ function compiled(words: number, folder: string): Buffer {
 }
 
 /** The first line of `binaries.ts`: it names the sources by their hash, since to compile them takes long. */
-export function firstLine(): string {
+export function sourceHashHeader(): string {
   const hash = createHash("sha256");
   for (const name of ["kernel.ts", "layout.ts", "build.ts"])
     hash.update(readFileSync(join(here, name)));
@@ -53,15 +53,15 @@ export function firstLine(): string {
 }
 
 /** The text of `binaries.ts`. The modules are nearly the same, so together they are as short as one. */
-export function generated(): string {
+export function generateWasmModuleSource(): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-kernel-"));
   const modules = Array.from({ length: wordsMax }, (_, at) => compiled(at + 1, folder));
   rmSync(folder, { recursive: true });
   const text = deflateRawSync(Buffer.concat(modules), { level: 9 }).toString("base64");
   const lines = text.match(new RegExp(`.{1,${columns}}`, "g")) ?? [];
-  return `${firstLine()}\n\nexport const binaries = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
+  return `${sourceHashHeader()}\n\nexport const binaries = [\n${lines.map((line) => `  "${line}",\n`).join("")}].join("");\n`;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  writeFileSync(join(here, "binaries.ts"), generated());
+  writeFileSync(join(here, "binaries.ts"), generateWasmModuleSource());
 }

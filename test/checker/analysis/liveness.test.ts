@@ -4,13 +4,13 @@ import test from "node:test";
 import fc from "fast-check";
 
 import {
-  alwaysEventually,
-  alwaysEventuallyPossible,
-  stableStates,
+  checkAlwaysEventually,
+  checkAlwaysReachable,
+  findStableStates,
 } from "../../../checker/analysis/liveness.ts";
-import { isClosed } from "../../../checker/analysis/paths.ts";
-import type { Eventually } from "../../../checker/analysis/liveness.ts";
-import type { Graph } from "../../../checker/explore/graph.ts";
+import { isFullyExplored } from "../../../checker/analysis/paths.ts";
+import type { EventuallyResult } from "../../../checker/analysis/liveness.ts";
+import type { StateGraph } from "../../../checker/explore/graph.ts";
 import {
   assertLasso,
   assertWalk,
@@ -41,7 +41,7 @@ test("a cycle in which time passes, outside the good states, refutes that they c
     [2, 3, time],
     [3, 3, time],
   ]);
-  const found = alwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), marks);
   const stem = { states: [0, 1], edges: [0] };
   const cycle = { states: [1, 2, 1], edges: [2, 3] };
   const lasso = { stem, cycle };
@@ -55,7 +55,7 @@ test("steps without time may be repeated, but not for ever", () => {
     [1, 2, time],
     [2, 2, time],
   ]);
-  const found = alwaysEventually(graph, Uint8Array.of(0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 1), marks);
   assert.deepEqual(found, { kind: "holds" });
 });
 
@@ -64,7 +64,7 @@ test("faults make no cycle, as they do not go on for ever", () => {
     [0, 0, time | fault],
     [0, 1, time],
   ]);
-  const found = alwaysEventually(graph, Uint8Array.of(0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 1), marks);
   assert.deepEqual(found, { kind: "holds" });
 });
 
@@ -78,7 +78,7 @@ test("a deadlock, a halt until something fails and steps in no time are all stuc
     [3, 4, 0],
     [4, 3, 0],
   ]);
-  const found = alwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), marks);
   const stuck = { states: 4, path: { states: [0, 1], edges: [0] } };
   assert.deepEqual(found, { kind: "stuck", ...stuck });
 });
@@ -90,15 +90,15 @@ test("a good state stays possible unless only a fault leads there", () => {
     [1, 2, fault],
   ]);
   const good = Uint8Array.of(0, 0, 1);
-  const holds = alwaysEventuallyPossible(graph, good, { without: 0 });
+  const holds = checkAlwaysReachable(graph, good, { without: 0 });
   assert.deepEqual(holds, { kind: "holds" });
-  const found = alwaysEventuallyPossible(graph, good, { without: fault });
+  const found = checkAlwaysReachable(graph, good, { without: fault });
   const path = { states: [0, 1], edges: [0] };
   assert.deepEqual(found, { kind: "violated", canReach: Uint8Array.of(1, 0, 1), states: 1, path });
 });
 
 /** The same by brute force, over pairs of states. */
-function plainly(graph: Graph, good: Uint8Array): { isViolated: boolean; isStuck: boolean[] } {
+function plainly(graph: StateGraph, good: Uint8Array): { isViolated: boolean; isStuck: boolean[] } {
   const edges = edgesOf(graph);
   const isBad = (state: number): boolean => state < graph.states && good[state] === 0;
   const reaches = reachability(graph.states, edges, ([source, target, bits]) => {
@@ -119,7 +119,7 @@ function plainly(graph: Graph, good: Uint8Array): { isViolated: boolean; isStuck
   return { isViolated, isStuck };
 }
 
-function assertShown(graph: Graph, good: Uint8Array, found: Eventually): void {
+function assertShown(graph: StateGraph, good: Uint8Array, found: EventuallyResult): void {
   if (found.kind === "violated") {
     assertLasso(graph, found.lasso);
     const edges = edgesOf(graph);
@@ -149,7 +149,7 @@ test("good states come always, or not, as brute force finds", () => {
   const kinds = { holds: 0, violated: 0, stuck: 0 };
   fc.assert(
     fc.property(questions, ([graph, good]) => {
-      const found = alwaysEventually(graph, good, marks);
+      const found = checkAlwaysEventually(graph, good, marks);
       const { isViolated, isStuck } = plainly(graph, good);
       assert.equal(found.kind === "violated", isViolated);
       const stuck = isStuck.filter((is) => is).length;
@@ -172,10 +172,10 @@ test("good states come always, or not, as brute force finds", () => {
 test("what refutes that good states come, in a partial graph, refutes it in the whole", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
-      const found = alwaysEventually(cutTo(graph, states), good, marks);
-      const whole = alwaysEventually(graph, good, marks);
+      const found = checkAlwaysEventually(cutTo(graph, states), good, marks);
+      const whole = checkAlwaysEventually(graph, good, marks);
       assertShown(graph, good, found);
-      if (isClosed(cutTo(graph, states))) assert.deepEqual(found, whole);
+      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(found, whole);
       if (found.kind === "violated") assert.equal(whole.kind, "violated");
       if (found.kind === "stuck") assert.notEqual(whole.kind, "holds");
     }),
@@ -191,15 +191,15 @@ test("good states stay possible, or not, as brute force finds, also in a partial
       const isLost = [...good].map((_good, from) => {
         return !good.some((isGood, to) => isGood === 1 && reaches(from, to));
       });
-      const found = alwaysEventuallyPossible(graph, good, { without: fault });
+      const found = checkAlwaysReachable(graph, good, { without: fault });
       assert.equal(found.kind === "violated" ? found.states : 0, isLost.filter((is) => is).length);
       const length = found.kind === "violated" ? found.path.edges.length : Infinity;
       assert.equal(
         length,
         distance(graph, (state) => isLost[state] === true),
       );
-      const part = alwaysEventuallyPossible(cutTo(graph, states), good, { without: fault });
-      if (isClosed(cutTo(graph, states))) assert.deepEqual(part, found);
+      const part = checkAlwaysReachable(cutTo(graph, states), good, { without: fault });
+      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(part, found);
       if (part.kind === "holds") return;
       assertWalk(graph, part.path);
       assert.equal(isLost[part.path.states.at(-1) ?? 0], true);
@@ -211,13 +211,13 @@ test("good states stay possible, or not, as brute force finds, also in a partial
 test("very many states in a row or in a ring are judged without a deep stack", () => {
   const states = isDeep ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
-  const row = alwaysEventually(
+  const row = checkAlwaysEventually(
     chain(states, () => time),
     good,
     marks,
   );
   assert.equal(row.kind === "stuck" && row.path.edges.length, states - 1);
-  const ring = alwaysEventually(
+  const ring = checkAlwaysEventually(
     chain(states, () => time, 0),
     good,
     marks,
@@ -225,7 +225,7 @@ test("very many states in a row or in a ring are judged without a deep stack", (
   assert.equal(ring.kind === "violated" && ring.lasso.cycle.edges.length, states);
   good[states - 1] = 1;
   assert.equal(
-    alwaysEventually(
+    checkAlwaysEventually(
       chain(states, () => time),
       good,
       marks,
@@ -246,7 +246,10 @@ test("a leader is stable once nothing but a fault can disturb it", () => {
     [3, 4, 0],
   ]);
   // 1 may be deposed; 3 loses its leader, without a deposition.
-  assert.deepEqual([...stableStates(graph, Uint8Array.of(0, 1, 1, 1, 0), unrest)], [0, 0, 1, 0, 0]);
+  assert.deepEqual(
+    [...findStableStates(graph, Uint8Array.of(0, 1, 1, 1, 0), unrest)],
+    [0, 0, 1, 0, 0],
+  );
 });
 
 test("a leader that is there but may see a campaign is not stable", () => {
@@ -254,7 +257,7 @@ test("a leader that is there but may see a campaign is not stable", () => {
     [0, 1, time],
     [1, 2, campaign],
   ]);
-  assert.deepEqual([...stableStates(graph, Uint8Array.of(1, 1, 1), unrest)], [0, 0, 1]);
+  assert.deepEqual([...findStableStates(graph, Uint8Array.of(1, 1, 1), unrest)], [0, 0, 1]);
 });
 
 const leaderGraphs = exploredGraphs(9, [deposition, fault]).chain((graph) =>
@@ -274,8 +277,8 @@ test("stable states are those that brute force finds, and more in a partial grap
         });
         return isLeft || isDisturbed ? 0 : 1;
       });
-      assert.deepEqual([...stableStates(graph, hasLeader, unrest)], plain);
-      const part = stableStates(cutTo(graph, states), hasLeader, unrest);
+      assert.deepEqual([...findStableStates(graph, hasLeader, unrest)], plain);
+      const part = findStableStates(cutTo(graph, states), hasLeader, unrest);
       assert.equal(part.length, states);
       const lost = plain.filter((flag, state) => flag > (part[state] ?? 1));
       assert.deepEqual(lost, []);
@@ -287,6 +290,6 @@ test("stable states are those that brute force finds, and more in a partial grap
 test("one campaign at the end of a million states unsettles them all", () => {
   const states = 1_000_000;
   const graph = chain(states, (at) => (at === states - 2 ? campaign : time));
-  const stable = stableStates(graph, new Uint8Array(states).fill(1), unrest);
+  const stable = findStableStates(graph, new Uint8Array(states).fill(1), unrest);
   assert.deepEqual([stable[0], stable[states - 2], stable[states - 1]], [0, 0, 1]);
 });

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import fc from "fast-check";
 
-import type { Lasso, Path } from "../../../checker/analysis/paths.ts";
-import type { Graph } from "../../../checker/explore/graph.ts";
+import type { Lasso, GraphPath } from "../../../checker/analysis/paths.ts";
+import type { StateGraph } from "../../../checker/explore/graph.ts";
 
 /** Source, target, marks. */
 export type Edge = readonly [number, number, number];
@@ -16,7 +16,7 @@ export const deposition = 4;
 export const time = 8;
 export const fault = 16;
 
-export function graphOf(states: number, edges: readonly Edge[]): Graph {
+export function graphOf(states: number, edges: readonly Edge[]): StateGraph {
   const sorted = edges.toSorted(([one], [other]) => one - other);
   const starts = new Int32Array(states + 1);
   for (let state = 1; state <= states; state += 1) {
@@ -26,7 +26,7 @@ export function graphOf(states: number, edges: readonly Edge[]): Graph {
   return { states, starts, targets, marks: Uint8Array.from(sorted, ([, , marks]) => marks) };
 }
 
-export function edgesOf({ states, starts, targets, marks }: Graph): readonly Edge[] {
+export function edgesOf({ states, starts, targets, marks }: StateGraph): readonly Edge[] {
   const edges: Edge[] = [];
   for (let source = 0; source < states; source += 1) {
     for (let at = starts[source] ?? 0; at < (starts[source + 1] ?? 0); at += 1) {
@@ -37,7 +37,10 @@ export function edgesOf({ states, starts, targets, marks }: Graph): readonly Edg
 }
 
 /** Graphs as an exploration makes them: all reachable from 0, numbered breadth first. */
-export function exploredGraphs(statesMax: number, bits: readonly number[]): fc.Arbitrary<Graph> {
+export function exploredGraphs(
+  maxStates: number,
+  bits: readonly number[],
+): fc.Arbitrary<StateGraph> {
   const oneInThree = (bit: number): fc.Arbitrary<number> => fc.constantFrom(0, 0, bit);
   const marks = fc
     .tuple(...bits.map(oneInThree))
@@ -50,7 +53,7 @@ export function exploredGraphs(statesMax: number, bits: readonly number[]): fc.A
       ),
     );
   return fc
-    .integer({ min: 1, max: statesMax })
+    .integer({ min: 1, max: maxStates })
     .chain((states) => {
       const state = fc.nat(states - 1);
       return fc.tuple(tree(states), fc.array(fc.tuple(state, state, marks), { maxLength: states }));
@@ -58,7 +61,7 @@ export function exploredGraphs(statesMax: number, bits: readonly number[]): fc.A
     .map(([some, more]) => breadthFirst([...some, ...more]));
 }
 
-function breadthFirst(edges: readonly Edge[]): Graph {
+function breadthFirst(edges: readonly Edge[]): StateGraph {
   const order = [0];
   for (const from of order) {
     for (const [source, target] of edges) {
@@ -73,7 +76,7 @@ function breadthFirst(edges: readonly Edge[]): Graph {
 }
 
 /** What an exploration cut after it had expanded some states would have found. */
-export const cutTo = (graph: Graph, states: number): Graph =>
+export const cutTo = (graph: StateGraph, states: number): StateGraph =>
   graphOf(
     states,
     edgesOf(graph).filter(([source]) => source < states),
@@ -109,7 +112,7 @@ function set(reaches: readonly boolean[][], from: number, to: number): void {
 }
 
 /** Edges to the nearest state that is wanted; Infinity: none can be reached. */
-export function distance(graph: Graph, isWanted: (state: number) => boolean): number {
+export function distance(graph: StateGraph, isWanted: (state: number) => boolean): number {
   let level = new Set([0]);
   for (let length = 0; length <= graph.states; length += 1) {
     if ([...level].some(isWanted)) return length;
@@ -121,7 +124,7 @@ export function distance(graph: Graph, isWanted: (state: number) => boolean): nu
 }
 
 /** Is every edge of the path one of the graph, between the states that the path says? */
-export function assertWalk(graph: Graph, { states, edges }: Path): void {
+export function assertWalk(graph: StateGraph, { states, edges }: GraphPath): void {
   assert.equal(states.length, edges.length + 1);
   const all = edgesOf(graph);
   edges.forEach((edge, at) => {
@@ -129,7 +132,7 @@ export function assertWalk(graph: Graph, { states, edges }: Path): void {
   });
 }
 
-export function assertLasso(graph: Graph, { stem, cycle }: Lasso): void {
+export function assertLasso(graph: StateGraph, { stem, cycle }: Lasso): void {
   assertWalk(graph, stem);
   assertWalk(graph, cycle);
   assert.equal(stem.states[0], 0);
@@ -143,7 +146,7 @@ export function chain(
   states: number,
   marksAt: (at: number) => number,
   backTo: number | null = null,
-): Graph {
+): StateGraph {
   const edges = states - 1 + (backTo === null ? 0 : 1);
   const starts = Int32Array.from({ length: states + 1 }, (_none, at) => Math.min(at, edges));
   const targets = Int32Array.from({ length: edges }, (_none, at) => at + 1);
@@ -153,7 +156,7 @@ export function chain(
 }
 
 /** A grid, `width` by `width`, with edges right and down; those down have these marks. */
-export function grid(width: number, down: number): Graph {
+export function grid(width: number, down: number): StateGraph {
   const states = width * width;
   const starts = new Int32Array(states + 1);
   const targets = new Int32Array(2 * width * (width - 1));

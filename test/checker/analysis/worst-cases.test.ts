@@ -3,9 +3,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { componentsOf, everything } from "../../../checker/analysis/scc.ts";
-import type { Components, Part } from "../../../checker/analysis/scc.ts";
-import type { Graph } from "../../../checker/explore/graph.ts";
+import { findSccs, entireGraph } from "../../../checker/analysis/scc.ts";
+import type { SccDecomposition, Subgraph } from "../../../checker/analysis/scc.ts";
+import type { StateGraph } from "../../../checker/explore/graph.ts";
 import {
   assertLasso,
   assertWalk,
@@ -23,10 +23,15 @@ import {
   reachability,
   time,
 } from "./toys.ts";
-import { Walker, isClosed, shortestPath, sourceOf } from "../../../checker/analysis/paths.ts";
-import type { Judge } from "../../../checker/analysis/paths.ts";
-import { countMarks, worstCase } from "../../../checker/analysis/worst-case.ts";
-import type { Worst, WorstOptions } from "../../../checker/analysis/worst-case.ts";
+import {
+  BfsPathFinder,
+  isFullyExplored,
+  findShortestPath,
+  findEdgeSource,
+} from "../../../checker/analysis/paths.ts";
+import type { EdgeVisitor } from "../../../checker/analysis/paths.ts";
+import { weightsForEdgeLabels, findWorstCase } from "../../../checker/analysis/worst-case.ts";
+import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
 import { isDeep } from "../../support/deep.ts";
 
 test("two cycles and what joins them are numbered from the last to the first", () => {
@@ -38,7 +43,7 @@ test("two cycles and what joins them are numbered from the last to the first", (
     [3, 4, 0],
     [4, 3, 0],
   ]);
-  const { count, componentOf } = componentsOf(graph);
+  const { count, componentOf } = findSccs(graph);
   assert.equal(count, 3);
   assert.deepEqual([...componentOf], [2, 2, 1, 0, 0]);
 });
@@ -49,15 +54,19 @@ test("edges and states that are left out join nothing", () => {
     [1, 2, fault],
     [2, 0, 0],
   ]);
-  assert.equal(componentsOf(ring).count, 1);
-  assert.equal(componentsOf(ring, { without: fault, avoid: null }).count, 3);
-  const broken = componentsOf(ring, { without: 0, avoid: Uint8Array.of(0, 1, 0) });
+  assert.equal(findSccs(ring).count, 1);
+  assert.equal(findSccs(ring, { without: fault, avoid: null }).count, 3);
+  const broken = findSccs(ring, { without: 0, avoid: Uint8Array.of(0, 1, 0) });
   assert.equal(broken.count, 2);
   assert.equal(broken.componentOf[1], -1);
 });
 
 /** Do states share a component exactly when they reach each other, in the right order? */
-function assertComponents(graph: Graph, { without, avoid }: Part, found: Components): void {
+function assertComponents(
+  graph: StateGraph,
+  { without, avoid }: Subgraph,
+  found: SccDecomposition,
+): void {
   const { states } = graph;
   const isIn = (state: number): boolean => state < states && (avoid === null || avoid[state] === 0);
   const edges = edgesOf(graph).filter(([source, target, marks]) => {
@@ -100,8 +109,8 @@ test("components are the classes of states that reach each other, in reverse ord
     fc.property(cases, ([graph, without, avoid, states]) => {
       const cut = { ...graph, states, starts: graph.starts.subarray(0, states + 1) };
       for (const some of [graph, cut]) {
-        assertComponents(some, everything, componentsOf(some));
-        assertComponents(some, { without, avoid }, componentsOf(some, { without, avoid }));
+        assertComponents(some, entireGraph, findSccs(some));
+        assertComponents(some, { without, avoid }, findSccs(some, { without, avoid }));
       }
     }),
     { numRuns: 1000 },
@@ -110,9 +119,9 @@ test("components are the classes of states that reach each other, in reverse ord
 
 test("millions of states in a row, in a ring or in a grid need no deep stack", () => {
   const states = 1_000_000;
-  assert.equal(componentsOf(chain(states, () => 0)).count, states);
-  assert.equal(componentsOf(chain(states, () => 0, 0)).count, 1);
-  assert.equal(componentsOf(grid(1000, 0)).count, 1_000_000);
+  assert.equal(findSccs(chain(states, () => 0)).count, states);
+  assert.equal(findSccs(chain(states, () => 0, 0)).count, 1);
+  assert.equal(findSccs(grid(1000, 0)).count, 1_000_000);
 });
 
 test("a path found is a shortest one", () => {
@@ -121,7 +130,7 @@ test("a path found is a shortest one", () => {
   );
   fc.assert(
     fc.property(cases, ([graph, goal]) => {
-      const path = shortestPath(graph, (state) => state === goal);
+      const path = findShortestPath(graph, (state) => state === goal);
       assert.ok(path !== null, "every state is reachable");
       assertWalk(graph, path);
       assert.equal(path.states[0], 0);
@@ -137,15 +146,15 @@ test("a path found is a shortest one", () => {
 test("every edge has its source, also where states without edges come between", () => {
   fc.assert(
     fc.property(exploredGraphs(9, []), (graph) => {
-      edgesOf(graph).forEach(([source], edge) => assert.equal(sourceOf(graph, edge), source));
+      edgesOf(graph).forEach(([source], edge) => assert.equal(findEdgeSource(graph, edge), source));
     }),
   );
 });
 
 test("a walk counts its edges, and the next one begins afresh", () => {
-  const walker = new Walker(chain(10, () => 0));
+  const walker = new BfsPathFinder(chain(10, () => 0));
   const lengths: number[] = [];
-  const toFive: Judge = (_edge, _source, target, length) => {
+  const toFive: EdgeVisitor = (_edge, _source, target, length) => {
     lengths.push(length);
     return target === 5 ? "arrive" : "follow";
   };
@@ -166,23 +175,23 @@ test("a frontier state may be arrived at, and ends the walk otherwise", () => {
     1,
   );
   assert.deepEqual(
-    shortestPath(cut, (state) => state === 1),
+    findShortestPath(cut, (state) => state === 1),
     { states: [0, 1], edges: [0] },
   );
   assert.equal(
-    shortestPath(cut, (state) => state === 2),
+    findShortestPath(cut, (state) => state === 2),
     null,
   );
 });
 
 test("a graph is closed when it has a state and no edge leaves it", () => {
   const graph = chain(3, () => 0);
-  const closed = [graph, cutTo(graph, 2), cutTo(graph, 0)].map(isClosed);
+  const closed = [graph, cutTo(graph, 2), cutTo(graph, 0)].map(isFullyExplored);
   assert.deepEqual(closed, [true, false, false]);
 });
 
-const counting = (bits: number, rest: Partial<WorstOptions> = {}): WorstOptions => ({
-  weights: countMarks(bits),
+const counting = (bits: number, rest: Partial<WorstCaseOptions> = {}): WorstCaseOptions => ({
+  weights: weightsForEdgeLabels(bits),
   until: null,
   endsWith: 0,
   ...rest,
@@ -198,21 +207,21 @@ const diamond = graphOf(5, [
 ]);
 
 test("the worst of two ways is the one that counts more", () => {
-  const found = worstCase(diamond, counting(campaign));
+  const found = findWorstCase(diamond, counting(campaign));
   const path = { states: [0, 1, 4], edges: [0, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 2, path });
 });
 
 test("weights may be given per edge", () => {
   const weights = (edge: number, source: number): number => (edge === 3 ? 7 : source === 3 ? 2 : 0);
-  const found = worstCase(diamond, counting(0, { weights }));
+  const found = findWorstCase(diamond, counting(0, { weights }));
   const path = { states: [0, 2, 3, 4], edges: [1, 3, 4] };
   assert.deepEqual(found, { kind: "bounded", worst: 9, path });
 });
 
 test("a cycle is found behind a hundred edges that count and close none", () => {
   const way = Array.from({ length: 100 }, (_none, at) => [at, at + 1, campaign] as const);
-  const found = worstCase(
+  const found = findWorstCase(
     graphOf(102, [...way, [100, 101, campaign], [101, 100, 0]]),
     counting(campaign),
   );
@@ -228,13 +237,13 @@ test("a cycle that counts nothing is harmless", () => {
     [1, 1, 0],
     [1, 2, time],
   ]);
-  assert.equal(worstCase(graph, counting(campaign)).kind, "unbounded");
+  assert.equal(findWorstCase(graph, counting(campaign)).kind, "unbounded");
   const harmless = graphOf(3, [
     [0, 1, 0],
     [1, 0, time],
     [1, 2, campaign],
   ]);
-  const found = worstCase(harmless, counting(campaign));
+  const found = findWorstCase(harmless, counting(campaign));
   const path = { states: [0, 1, 2], edges: [0, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 1, path });
 });
@@ -249,7 +258,7 @@ test("an endless count is shown by a short lasso, with the edges that are meant"
     [4, 1, 0],
     [3, 2, 0],
   ]);
-  const found = worstCase(graph, counting(campaign));
+  const found = findWorstCase(graph, counting(campaign));
   const stem = { states: [0, 1, 2], edges: [0, 1] };
   const cycle = { states: [2, 3, 2], edges: [3, 5] };
   assert.deepEqual(found, { kind: "unbounded", lasso: { stem, cycle } });
@@ -267,7 +276,7 @@ test("of two cycles the one that makes the lasso shorter is shown", () => {
     [5, 6, 0],
     [6, 6, campaign],
   ]);
-  const found = worstCase(graph, counting(campaign));
+  const found = findWorstCase(graph, counting(campaign));
   assert.deepEqual(found.kind === "unbounded" && found.lasso.cycle.states, [4, 5, 4]);
 });
 
@@ -282,22 +291,22 @@ const settling = graphOf(5, [
 
 test("ticks until stable end with the stable leader's election", () => {
   const until = Uint8Array.of(0, 0, 0, 0, 1);
-  const found = worstCase(settling, counting(time, { until, endsWith: election }));
+  const found = findWorstCase(settling, counting(time, { until, endsWith: election }));
   const path = { states: [0, 1, 2, 3], edges: [0, 1, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 2, path });
-  const untilKnown = worstCase(settling, counting(time, { until }));
+  const untilKnown = findWorstCase(settling, counting(time, { until }));
   assert.equal(untilKnown.kind === "bounded" && untilKnown.worst, 3);
 });
 
 test("time without end outside the stable states is unbounded, election or not", () => {
   const until = new Uint8Array(5);
-  const found = worstCase(settling, counting(time, { until, endsWith: election }));
+  const found = findWorstCase(settling, counting(time, { until, endsWith: election }));
   assert.equal(found.kind, "unbounded");
 });
 
 test("without an election nothing counts", () => {
   const graph = chain(3, () => time);
-  const found = worstCase(graph, counting(time, { endsWith: election }));
+  const found = findWorstCase(graph, counting(time, { endsWith: election }));
   const path = { states: [0], edges: [] };
   assert.deepEqual(found, { kind: "bounded", worst: 0, path });
 });
@@ -310,8 +319,8 @@ interface WeighedEdge {
 }
 
 const weighed = (
-  graph: Graph,
-  { weights, until, endsWith }: WorstOptions,
+  graph: StateGraph,
+  { weights, until, endsWith }: WorstCaseOptions,
 ): readonly WeighedEdge[] =>
   edgesOf(graph).map(([source, target, marks], edge) => {
     const isOver = until !== null && until[source] !== 0;
@@ -338,7 +347,7 @@ function worstOfWalks(all: readonly WeighedEdge[], lengthMax: number): number {
 }
 
 /** null: unbounded. */
-function plainWorst(graph: Graph, options: WorstOptions): number | null {
+function plainWorst(graph: StateGraph, options: WorstCaseOptions): number | null {
   const all = weighed(graph, options);
   // Where no cycle counts, an edge that counts is taken once, and a state lies before each: no walk
   // counts more than this. Where one does, it has at most so many states, and goes beyond this.
@@ -349,7 +358,7 @@ function plainWorst(graph: Graph, options: WorstOptions): number | null {
 }
 
 /** Does the witness attain what is claimed, and is the lasso one that counts? */
-function assertWitness(graph: Graph, options: WorstOptions, found: Worst): void {
+function assertWitness(graph: StateGraph, options: WorstCaseOptions, found: WorstCasePath): void {
   const all = weighed(graph, options);
   const weigh = (edge: number): number => all[edge]?.weight ?? 0;
   if (found.kind === "unbounded") {
@@ -382,7 +391,11 @@ const questions = exploredGraphs(7, [campaign, election, time]).chain((graph) =>
         edge === wanted ? 2 : 0,
   );
   const options = fc.record({
-    weights: fc.oneof(fc.constantFrom(countMarks(time), countMarks(campaign)), perEdge, rare),
+    weights: fc.oneof(
+      fc.constantFrom(weightsForEdgeLabels(time), weightsForEdgeLabels(campaign)),
+      perEdge,
+      rare,
+    ),
     until: fc.option(flags(graph.states)),
     endsWith: fc.constantFrom(0, election),
   });
@@ -393,7 +406,7 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
   const kinds = { bounded: 0, unbounded: 0 };
   fc.assert(
     fc.property(questions, ([graph, options]) => {
-      const found = worstCase(graph, options);
+      const found = findWorstCase(graph, options);
       const worst = found.kind === "unbounded" ? null : found.worst;
       assert.equal(worst, plainWorst(graph, options));
       assertWitness(graph, options, found);
@@ -408,10 +421,10 @@ test("in a partial graph a worst case is one found so far, and a lasso stays one
   fc.assert(
     fc.property(questions, ([graph, options, states]) => {
       const part = cutTo(graph, states);
-      const found = worstCase(part, options);
-      const whole = worstCase(graph, options);
+      const found = findWorstCase(part, options);
+      const whole = findWorstCase(graph, options);
       assertWitness(graph, options, found);
-      if (isClosed(part)) assert.deepEqual(found, whole);
+      if (isFullyExplored(part)) assert.deepEqual(found, whole);
       if (found.kind === "unbounded") assert.equal(whole.kind, "unbounded");
       else if (whole.kind === "bounded") assert.ok(found.worst <= whole.worst, "too much");
       if (found.kind === "bounded") assert.equal(found.worst, plainWorst(part, options));
@@ -423,7 +436,7 @@ test("in a partial graph a worst case is one found so far, and a lasso stays one
 test("no shorter path than the witness counts as much", () => {
   fc.assert(
     fc.property(questions, ([graph, options]) => {
-      const found = worstCase(graph, options);
+      const found = findWorstCase(graph, options);
       if (found.kind === "unbounded" || found.worst === 0) return;
       const lengthMax = found.path.edges.length - 1;
       const worst = worstOfWalks(weighed(graph, options), lengthMax);
@@ -436,14 +449,14 @@ test("no shorter path than the witness counts as much", () => {
 test("very many states in a row, in a ring or in a grid are counted without a deep stack", () => {
   const states = isDeep ? 1_000_000 : 200_000;
   const side = isDeep ? 1000 : 500;
-  const row = worstCase(
+  const row = findWorstCase(
     chain(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
     counting(time),
   );
   assert.equal(row.kind === "bounded" && row.worst, 1000);
   const ring = chain(states, (at) => (at === states - 1 ? time : 0), 0);
-  const round = worstCase(ring, counting(time));
+  const round = findWorstCase(ring, counting(time));
   assert.equal(round.kind === "unbounded" && round.lasso.cycle.edges.length, states);
-  const square = worstCase(grid(side, time), counting(time));
+  const square = findWorstCase(grid(side, time), counting(time));
   assert.equal(square.kind === "bounded" && square.path.edges.length, side - 1);
 });

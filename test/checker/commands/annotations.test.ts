@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { formatGithub } from "../../../checker/report/github.ts";
-import { lanRegime } from "../../../model/cluster/config.ts";
-import type { Report, Result } from "../../../traces/schema/documents.ts";
+import { defaultSearchConfig } from "../../../model/cluster/config.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
 
-const result = (changed: Partial<Result>): Result => ({
+const result = (changed: Partial<PropertyResult>): PropertyResult => ({
   variant: "mine",
   scenario: "rejoin",
-  ...lanRegime,
+  ...defaultSearchConfig,
   property: "ElectionSafety",
   verdict: "holds",
   ...changed,
@@ -40,7 +40,7 @@ function annotation(line: string): Annotation {
 
 test("annotations say what is not as asked, and no text of theirs ends or begins a command", () => {
   const reason = "50 % of it, a\r\n::error::made up";
-  const report: Report = {
+  const report: CheckReport = {
     format: "quorate-report",
     version: 2,
     explorations: [],

@@ -118,7 +118,8 @@ test("a history is validated", async () => {
 });
 
 test("what is known is listed, and what is not is refused with what is", async () => {
-  const names = (list: readonly quorate.Named[]): readonly string[] => list.map(({ name }) => name);
+  const names = (list: readonly quorate.CatalogEntry[]): readonly string[] =>
+    list.map(({ name }) => name);
   assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));
   assert.ok(names(quorate.scenarios).includes("rejoin"));
   assert.ok(names(quorate.properties).includes("EventuallyStableLeader"));

@@ -1,13 +1,17 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { limitsOf, silentRun } from "../../../checker/check/search-context.ts";
-import { museum, show, variantsOf } from "../../../checker/commands/bugs.ts";
-import { exhibits } from "../../../checker/known-bugs/catalog.ts";
-import { variantNamed } from "../../../checker/check/setup.ts";
+import { resolveLimits, createSilentContext } from "../../../checker/check/search-context.ts";
+import {
+  runBugsCommand,
+  checkKnownBug,
+  buildBuggyAndFixedVariants,
+} from "../../../checker/commands/bugs.ts";
+import { knownBugs } from "../../../checker/known-bugs/catalog.ts";
+import { resolveVariant } from "../../../checker/check/setup.ts";
 import { whenDeep as skip } from "../../support/deep.ts";
 
-const run = silentRun(limitsOf({ maxStates: 500_000 }));
+const run = createSilentContext(resolveLimits({ maxStates: 500_000 }));
 
 /** They take many seconds each. */
 const long = [
@@ -21,15 +25,15 @@ const long = [
   "etcd-7331-early-read",
 ];
 
-for (const exhibit of exhibits) {
+for (const exhibit of knownBugs) {
   const isLeftOut = long.includes(exhibit.name) && skip !== false;
   test(
     `${exhibit.title}: the bug shows, and the fix is one`,
     { skip: isLeftOut && skip },
     async () => {
       const found = [];
-      for (const variant of variantsOf(exhibit)) {
-        const { result, trace } = await show(exhibit, variant, run);
+      for (const variant of buildBuggyAndFixedVariants(exhibit)) {
+        const { result, trace } = await checkKnownBug(exhibit, variant, run);
         found.push(result.verdict);
         if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
       }
@@ -39,25 +43,30 @@ for (const exhibit of exhibits) {
 }
 
 test("half a vote loses a committed entry, but elects no two leaders in one term", async () => {
-  const exhibit = exhibits.find(({ name }) => name === "hashicorp-661-torn-vote");
+  const exhibit = knownBugs.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(exhibit !== undefined && typeof exhibit.start === "object");
   const start = { ...exhibit.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
   const verdictOn = async (property: string) =>
-    (await show({ ...exhibit, start, property }, variantNamed("hashicorp-raft-1.3"), run)).result
-      .verdict;
+    (
+      await checkKnownBug(
+        { ...exhibit, start, property },
+        resolveVariant("hashicorp-raft-1.3"),
+        run,
+      )
+    ).result.verdict;
   assert.equal(await verdictOn("LeaderCompleteness"), "violated");
   assert.equal(await verdictOn("ElectionSafety"), "holds");
 });
 
 test("etcd 3.6 has only the bugs that no Raft has a fix for", { skip }, async () => {
   const shared = [];
-  for (const exhibit of exhibits) {
-    const { result } = await show(exhibit, variantNamed("etcd-3.6"), run);
+  for (const exhibit of knownBugs) {
+    const { result } = await checkKnownBug(exhibit, resolveVariant("etcd-3.6"), run);
     if (result.verdict !== "holds") shared.push(exhibit.name);
   }
   assert.deepEqual(
     shared,
-    exhibits.filter(({ fix }) => fix === null).map(({ name }) => name),
+    knownBugs.filter(({ fix }) => fix === null).map(({ name }) => name),
   );
 });
 
@@ -65,7 +74,7 @@ test("rules of one's own are told where they fail; what has no fix is no fault o
   const told = async (exhibit: string, variant: string) => {
     const lines: string[] = [];
     const options = { variant, format: "text", quiet: true } as const;
-    const code = await museum(exhibit, options, (text) => lines.push(text));
+    const code = await runBugsCommand(exhibit, options, (text) => lines.push(text));
     return `${code} ${lines.join("\n")}`;
   };
   assert.match(

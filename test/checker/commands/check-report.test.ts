@@ -8,8 +8,8 @@ import test from "node:test";
 
 import { check, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../checker/report/counterexample.ts";
-import { valid } from "../../../checker/usage-error.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { unwrap } from "../../../checker/usage-error.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
 
 test("finds the livelock by default, prints its cycle and saves JSON and HTML", async (context) => {
@@ -68,8 +68,8 @@ test("states bounds, faults and incompleteness in every format", async () => {
       /5 members[^]*synchronous[^]*up to 1 crash[^]*2 lost messages[^]*Excluded +pauses, duplication[^]*incomplete/,
     );
   }
-  const { checks, results } = valid(
-    readDocument("quorate-report", (await quorate(...args, "--json")).out),
+  const { checks, results } = unwrap(
+    parseDocument("quorate-report", (await quorate(...args, "--json")).out),
   );
   const [summary] = checks ?? [];
   assert.equal(summary?.complete, false);

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import type { Report } from "../../../traces/schema/documents.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import type { CheckReport } from "../../../traces/schema/documents.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
 import { quorate as ofItsOwn } from "../sweep/processes.ts";
 import { whenDeep } from "../../support/deep.ts";
@@ -94,7 +94,7 @@ test("an option with several values that is repeated keeps them all", async () =
       "json",
       ...broken,
     );
-    return [code, (JSON.parse(out) as Report).explorations[0]?.states];
+    return [code, (JSON.parse(out) as CheckReport).explorations[0]?.states];
   };
   const both = await ask("--broken", "mn-0--sn-2,mn-1--sn-2");
   assert.deepEqual(await ask("--broken", "mn-0--sn-2", "--broken", "mn-1--sn-2"), both);
@@ -132,7 +132,7 @@ test("a report is one valid document, and the same one again but for its run", a
   const [first, second] = [await quorate(...args), ofItsOwn(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
-  const report = readDocument("quorate-report", first.out);
+  const report = parseDocument("quorate-report", first.out);
   assert.ok(report.ok, report.ok ? "" : report.error);
   const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
   assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
@@ -161,7 +161,7 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
   assert.deepEqual(others, [], "a trace is written whole, under its name alone");
   const path = join(out, name);
-  const trace = readDocument("quorate-trace", readFileSync(path, "utf8"));
+  const trace = parseDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
   assert.match((await quorate("replay", path)).out, /every state, message and log line matches/);
   assert.match(
@@ -201,7 +201,7 @@ test(
     ];
     const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
     const verdictsOf = async (variant: string): Promise<unknown> => {
-      const report = readDocument(
+      const report = parseDocument(
         "quorate-report",
         (await quorate(...base, variant, ...properties)).out,
       );
@@ -255,7 +255,7 @@ test("a search that is stopped says cut, exits 3, and never claims that anything
     "safety,EventuallyStableLeader,ElectionRounds",
   );
   assert.equal(code, 3);
-  const report = readDocument("quorate-report", out);
+  const report = parseDocument("quorate-report", out);
   assert.ok(report.ok);
   assert.deepEqual([...new Set(report.value.results.map(({ verdict }) => verdict))], ["unknown"]);
   const [exploration] = report.value.explorations;

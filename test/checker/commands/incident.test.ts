@@ -7,9 +7,9 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { replay } from "../../../checker/api.ts";
-import { valid } from "../../../checker/usage-error.ts";
+import { unwrap } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { root } from "../../support/figures.ts";
 import { historyIn } from "../validate/asking.ts";
 import { assertMatchesLogs } from "../validate/matching.ts";
@@ -18,7 +18,7 @@ import { quorate } from "./in-process.ts";
 const examples = join(root, "traces/examples");
 const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
 const readExample = (file: string): Trace =>
-  valid(readDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
+  unwrap(parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
 
 test("incident prints the README's results on one screen, and regenerates the example traces", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import test from "node:test";
 
-import { evaluateAll } from "../../../checker/check/evaluate.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { setupOf } from "../../../checker/check/setup.ts";
-import { propertiesNamed } from "../../../checker/check/user-files.ts";
+import { evaluateProperties } from "../../../checker/check/evaluate.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import type { SearchProgress } from "../../../checker/explore/explore.ts";
 import { exploring } from "../searches/exploring.ts";
@@ -27,24 +27,24 @@ function clockOf(ms: number): () => number {
 }
 
 test("a search stops at the number of states asked for", async () => {
-  for (const statesMax of [1, 100, 4096, 4097, states - 1]) {
-    const explored = await exploring(wide, { limits: { ...noLimits, statesMax } });
+  for (const maxStates of [1, 100, 4096, 4097, states - 1]) {
+    const explored = await exploring(wide, { limits: { ...noLimits, maxStates } });
     assert.equal(explored.stopReason, "states");
-    assert.ok(explored.states >= statesMax && explored.states <= states);
+    assert.ok(explored.states >= maxStates && explored.states <= states);
     assert.ok(explored.frontier > 0);
   }
 });
 
 test("a search whose levels hold one state each stops at exactly as many as asked for", async () => {
-  for (const statesMax of [1, 7, 30]) {
-    const explored = await exploring(counters(1, 40), { limits: { ...noLimits, statesMax } });
-    assert.deepEqual([explored.stopReason, explored.states], ["states", statesMax]);
+  for (const maxStates of [1, 7, 30]) {
+    const explored = await exploring(counters(1, 40), { limits: { ...noLimits, maxStates } });
+    assert.deepEqual([explored.stopReason, explored.states], ["states", maxStates]);
   }
 });
 
 test("a search that needs no more than the states asked for is not cut", async () => {
   const explored = await exploring(wide, {
-    limits: { ...noLimits, statesMax: states + 1 },
+    limits: { ...noLimits, maxStates: states + 1 },
   });
   assert.equal(explored.stopReason, null);
   assert.equal(explored.states, states);
@@ -52,7 +52,7 @@ test("a search that needs no more than the states asked for is not cut", async (
 });
 
 test("a search stops when its time is over", async () => {
-  const limits = { ...noLimits, secondsMax: 0.5 };
+  const limits = { ...noLimits, maxSeconds: 0.5 };
   const explored = await exploring(wide, { limits, nowMs: clockOf(100) });
   assert.equal(explored.stopReason, "time");
   assert.ok(explored.states < states && explored.frontier > 0);
@@ -90,7 +90,7 @@ test("progress is told while the search goes on, and leaves the process its turn
 
 test("the frontier is every state found whose successors were not computed", async () => {
   const explored = await exploring(wide, {
-    limits: { ...noLimits, statesMax: 5000 },
+    limits: { ...noLimits, maxStates: 5000 },
     keepsGraph: true,
   });
   const { graph } = explored;
@@ -103,11 +103,11 @@ test("the frontier is every state found whose successors were not computed", asy
 test("the searches of one question share its time, and each has some", async () => {
   const nowMs = clockOf(10);
   const startMs = nowMs();
-  const run = { ...silentRun({ ...noLimits, secondsMax: 2 }), nowMs };
-  const setup = setupOf("etcd-3.4", { regime: { delay: 2, loss: 1 } });
-  const { explorations } = await evaluateAll(
+  const run = { ...createSilentContext({ ...noLimits, maxSeconds: 2 }), nowMs };
+  const setup = resolveSetup("etcd-3.4", { regime: { delay: 2, loss: 1 } });
+  const { explorations } = await evaluateProperties(
     setup,
-    propertiesNamed(["ElectionRounds", "safety", "StepDowns:9"]),
+    resolveProperties(["ElectionRounds", "safety", "StepDowns:9"]),
     run,
   );
   assert.ok(nowMs() - startMs < 3000);

@@ -9,7 +9,7 @@ import test from "node:test";
 import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { LinksRow } from "../../../traces/schema/documents.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
 import { isDeep, whenDeep } from "../../support/deep.ts";
 
@@ -144,7 +144,7 @@ const sampled: Readonly<Record<string, readonly [number, number]>> = {
  */
 async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[]> {
   const { out } = await quorate("links", ...args, "--election-tick", "5", "--format", "json");
-  const read = readDocument("quorate-links", out);
+  const read = parseDocument("quorate-links", out);
   assert.ok(read.ok, read.ok ? "" : read.error);
   const { rows, names, members } = read.value;
   for (const { variant, broken, meanTicks, outcome, couldLead, stopReason } of rows) {
@@ -178,7 +178,7 @@ test("every pattern of links broken one way or both has its answer, as the real 
 
 test("where a search saw only a part, that a cluster settles is argued", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
-  const read = readDocument(
+  const read = parseDocument(
     "quorate-links",
     (await quorate("links", "etcd-3.4", ...broken, "--format", "json")).out,
   );

@@ -3,28 +3,32 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { clusterIn, machineOf, violationOf } from "../../../checker/check/concretize.ts";
-import { simulateCommand } from "../../../checker/commands/simulate.ts";
+import {
+  createClusterForTrace,
+  createStateMachine,
+  checkStepViolation,
+} from "../../../checker/check/concretize.ts";
+import { runSimulateCommand } from "../../../checker/commands/simulate.ts";
 import type { SimulateOptions } from "../../../checker/commands/simulate.ts";
-import { propertyNamed } from "../../../checker/properties/properties.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import { randomOf, randomWalk, shrunk } from "../../../checker/check/simulate.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createSeededRandom, randomWalk, shrink } from "../../../checker/check/simulate.ts";
 import type { Action } from "../../../model/cluster/environment.ts";
 import type { MachineStep } from "../../../traces/trace/record.ts";
-import { recordTrace, replay } from "../../../traces/trace/record.ts";
+import { recordTrace, replaySteps } from "../../../traces/trace/record.ts";
 import { actionsOf } from "../searches/exploring.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
-import { documentText } from "../../../traces/schema/write.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
+import { serializeDocument } from "../../../traces/schema/write.ts";
 
 test("a seed's numbers are evenly spread, and other seeds' are others", () => {
-  const { below } = randomOf(7);
+  const { below } = createSeededRandom(7);
   // Each of ten is drawn 1000 times, give or take 5 sigma.
   const places = Array.from({ length: 10_000 }, () => below(10));
   for (let value = 0; value < 10; value += 1) {
     const drawn = places.filter((one) => one === value).length;
     assert.ok(Math.abs(drawn - 1000) < 150, `${value} was drawn ${drawn} times`);
   }
-  const first = Array.from({ length: 2000 }, (_, seed) => randomOf(seed).below(2 ** 32));
+  const first = Array.from({ length: 2000 }, (_, seed) => createSeededRandom(seed).below(2 ** 32));
   assert.equal(new Set(first).size, first.length);
 });
 
@@ -46,7 +50,7 @@ const anything = {
 
 test("a walk is the same again, takes every kind of action, and each is enabled", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...anything };
-  const machine = machineOf(clusterOf(setupOf("etcd-3.4", options)));
+  const machine = createStateMachine(createCluster(resolveSetup("etcd-3.4", options)));
   const walks = Array.from({ length: 16 }, (_, seed) => actionsOf(machine, seed, 120));
   assert.deepEqual(walks[3], actionsOf(machine, 3, 150).slice(0, 120));
   assert.notDeepEqual(walks[3], walks[4]);
@@ -86,7 +90,7 @@ const usual: SimulateOptions = {
 
 async function simulated(variant: string, options: Partial<SimulateOptions>) {
   const printed: string[] = [];
-  const code = await simulateCommand(variant, { ...usual, ...options }, (text) =>
+  const code = await runSimulateCommand(variant, { ...usual, ...options }, (text) =>
     printed.push(text),
   );
   return { code, text: printed.join("\n") };
@@ -103,7 +107,7 @@ for (const [mutant, property, seed] of [
     const asked = { seed, property: [property], expect: [`${property}=violated`] };
     const { code, text } = await simulated(mutant, asked);
     assert.equal(code, 0, text);
-    const read = readDocument("quorate-simulation", text);
+    const read = parseDocument("quorate-simulation", text);
     assert.ok(read.ok, read.ok ? "" : read.error);
     const [result] = read.value.results;
     assert.equal(result?.verdict, "violated");
@@ -112,21 +116,21 @@ for (const [mutant, property, seed] of [
     // Not expected, it is a failure; and the walk alone finds it again.
     const alone = await simulated(mutant, { property: [property], seed: result.seed, walks: 1 });
     assert.equal(alone.code, 1);
-    const again = readDocument("quorate-simulation", alone.text);
+    const again = parseDocument("quorate-simulation", alone.text);
     assert.ok(again.ok);
     assert.deepEqual({ ...again.value.results[0], expected: "violated" }, result);
   });
 }
 
 test("a violation is shrunk to real steps of which none can be left out, and it replays", () => {
-  const property = propertyNamed("VoteOncePerTerm");
+  const property = findInvariant("VoteOncePerTerm");
   assert.ok(property !== null);
   const mutant = "mutant:vote-not-kept-over-restart";
-  const question = setupOf(mutant, { scenario: "bootstrap", ...anything });
-  const cluster = clusterOf(question);
-  const machine = machineOf(cluster);
+  const question = resolveSetup(mutant, { scenario: "bootstrap", ...anything });
+  const cluster = createCluster(question);
+  const machine = createStateMachine(cluster);
   const breaks = (before: typeof machine.initial, after: typeof machine.initial): string | null =>
-    violationOf(cluster, property, before, after);
+    checkStepViolation(cluster, property, before, after);
   const path = [];
   let state = machine.initial;
   for (const step of randomWalk(machine, 2)) {
@@ -134,14 +138,14 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
     if (breaks(state, step.after) !== null || path.length > 2000) break;
     state = step.after;
   }
-  const short = shrunk(machine, path, breaks);
+  const short = shrink(machine, path, breaks);
   assert.ok(short.length < path.length / 2, `${path.length} to ${short.length}`);
   for (const left of short.keys()) {
     assert.deepEqual(shrunkWithout(left), null, `step ${left} can be left out`);
   }
   const found = { kind: "counterexample", property: property.name, reason: "see" } as const;
   const trace = recordTrace({ ...question, ...found }, machine, short);
-  const replayed = replay(trace, machineOf(clusterIn(trace)));
+  const replayed = replaySteps(trace, createStateMachine(createClusterForTrace(trace)));
   assert.ok(replayed.ok, replayed.ok ? "" : replayed.why);
 
   /** The rest of the steps taken exactly; null: they cannot be, or break nothing. */
@@ -170,7 +174,7 @@ test("walks that find nothing exit 0, the same bytes again, and never hold", asy
   });
   assert.equal(first.code, 0);
   assert.deepEqual(withoutRun(first), withoutRun(second));
-  const read = readDocument("quorate-simulation", first.text);
+  const read = parseDocument("quorate-simulation", first.text);
   assert.ok(read.ok);
   assert.deepEqual([read.value.walks, read.value.steps, read.value.stopReason], [3, 180, null]);
   assert.deepEqual(
@@ -179,7 +183,7 @@ test("walks that find nothing exit 0, the same bytes again, and never hold", asy
   );
   const better = read.value.results.map((one) => ({ ...one, verdict: "holds" }));
   const holds = { ...read.value, results: better };
-  assert.ok(!readDocument("quorate-simulation", documentText(holds as never)).ok);
+  assert.ok(!parseDocument("quorate-simulation", serializeDocument(holds as never)).ok);
   const expected = { ...options, expect: ["ElectionSafety=unknown", "NoPanic=unknown"] };
   assert.equal((await simulated("etcd-3.4", expected)).code, 0);
   const { text } = await simulated("etcd-3.4", { ...options, format: "text" });

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { fitted, terminalTable } from "../../../checker/report/table.ts";
+import { fitTableToWidth, formatTerminalTable } from "../../../checker/report/table.ts";
 
 const head = ["variant", "ticks", "safety", "seconds, worst"];
 const rows = ["3", "4", "5"].map((ticks) => ["etcd-3.4", ticks, "holds", "∞"]);
 
 test("few rows stand side by side", () => {
-  assert.deepEqual(fitted({ head, rows: rows.slice(1) }, 34), [
+  assert.deepEqual(fitTableToWidth({ head, rows: rows.slice(1) }, 34), [
     {
       head: ["variant", "etcd-3.4", "etcd-3.4"],
       rows: [
@@ -20,7 +20,7 @@ test("few rows stand side by side", () => {
 });
 
 test("many rows stay rows, and each part of the table names them", () => {
-  const parts = fitted({ head, rows, naming: 2 }, 34);
+  const parts = fitTableToWidth({ head, rows, naming: 2 }, 34);
   assert.deepEqual(
     parts.map((part) => [part.head, part.rows[2]]),
     [
@@ -34,6 +34,6 @@ test("many rows stay rows, and each part of the table names them", () => {
       ],
     ],
   );
-  for (const line of parts.flatMap((part) => terminalTable(part).split("\n")))
+  for (const line of parts.flatMap((part) => formatTerminalTable(part).split("\n")))
     assert.ok(line.length <= 34, line);
 });

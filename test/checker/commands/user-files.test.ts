@@ -11,11 +11,14 @@ import { overrideConfig } from "../../../model/cluster/config.ts";
 import { explore, noLimits } from "../../../checker/explore/explore.ts";
 import type { MemberView, UserProperty, ScenarioFile } from "../../../checker/api.ts";
 import { check, parseTrace, replay } from "../../../checker/api.ts";
-import { propertiesIn } from "../../../checker/check/user-files.ts";
-import { unreduced } from "../../../checker/check/plan.ts";
-import { adapted, observedWhole } from "../../../checker/properties/user-property.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import type { Regime } from "../../../model/cluster/config.ts";
+import { importUserProperties } from "../../../checker/check/user-files.ts";
+import { withoutReductions } from "../../../checker/check/plan.ts";
+import {
+  adaptUserProperty,
+  withFullStateObservation,
+} from "../../../checker/properties/user-property.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { SearchConfig } from "../../../model/cluster/config.ts";
 
 const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
 
@@ -37,10 +40,10 @@ const oneAnswer = own("OneAnswerAtATime", (members) =>
 );
 
 /** Does a search under this regime find what breaks it? It visits every state. */
-async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
-  const question = { ...setupOf(prompt.variant, prompt), regime };
-  const explored = await explore(observedWhole(clusterOf(question)), {
-    properties: [adapted(property, "test")],
+async function finds(property: UserProperty, regime: SearchConfig): Promise<boolean> {
+  const question = { ...resolveSetup(prompt.variant, prompt), regime };
+  const explored = await explore(withFullStateObservation(createCluster(question)), {
+    properties: [adaptUserProperty(property, "test")],
     limits: noLimits,
     keepsGraph: false,
     exploresAll: false,
@@ -53,8 +56,8 @@ async function finds(property: UserProperty, regime: Regime): Promise<boolean> {
 }
 
 test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
-  const { regime } = setupOf(prompt.variant, { budgets: {}, regime: prompt.regime });
-  const full = unreduced(regime);
+  const { regime } = resolveSetup(prompt.variant, { budgets: {}, regime: prompt.regime });
+  const full = withoutReductions(regime);
   assert.equal(
     await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
     false,
@@ -220,15 +223,19 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
   for (const [name, source, expected] of sources) {
     const path = join(base, name);
     writeFileSync(path, source);
-    if (typeof expected !== "string") await assert.rejects(propertiesIn(path), expected, name);
+    if (typeof expected !== "string")
+      await assert.rejects(importUserProperties(path), expected, name);
     else
       assert.deepEqual(
-        (await propertiesIn(path)).map((property) => property.name),
+        (await importUserProperties(path)).map((property) => property.name),
         [expected],
         name,
       );
   }
-  await assert.rejects(propertiesIn(join(base, "none.ts")), /none\.ts: there is no such file/);
+  await assert.rejects(
+    importUserProperties(join(base, "none.ts")),
+    /none\.ts: there is no such file/,
+  );
 });
 
 const asRejoin: ScenarioFile = {

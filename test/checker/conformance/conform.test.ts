@@ -7,10 +7,14 @@ import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
-import { replayOf, rulesOf } from "../../../checker/conformance/replay.ts";
-import { linesOf, readLine, recordingsOf } from "../../../checker/conformance/recording.ts";
-import type { Replay } from "../../../checker/conformance/replay.ts";
-import { conformCommand } from "../../../checker/commands/conform.ts";
+import { createRecordingReplayer, rulesForRecording } from "../../../checker/conformance/replay.ts";
+import {
+  readNonBlankLines,
+  parseRecordingLine,
+  findRecordingFiles,
+} from "../../../checker/conformance/recording.ts";
+import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
+import { runConformCommand } from "../../../checker/commands/conform.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { whenDeep } from "../../support/deep.ts";
@@ -27,7 +31,7 @@ async function conform(
 ): Promise<{ readonly exit: number; readonly out: readonly string[]; readonly error: string }> {
   const out: string[] = [];
   try {
-    const exit = await conformCommand(paths, (line) => out.push(line));
+    const exit = await runConformCommand(paths, (line) => out.push(line));
     return { exit, out, error: "" };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
@@ -62,13 +66,13 @@ const wholeOracle = existsSync(oracle)
 
 /** Each file is one version with one set of settings. */
 async function assertFirstTraces(recordings: string): Promise<void> {
-  for (const file of recordingsOf([recordings])) {
-    let replaying = null as Replay | null;
-    for await (const { text, where } of linesOf(file)) {
-      const read = readLine(text, where);
+  for (const file of findRecordingFiles([recordings])) {
+    let replaying = null as RecordingReplayer | null;
+    for await (const { text, where } of readNonBlankLines(file)) {
+      const read = parseRecordingLine(text, where);
       if (read.kind === "header") {
         if (replaying !== null) break;
-        replaying = replayOf(read.header);
+        replaying = createRecordingReplayer(read.header);
         assert.equal(replaying.initial, null, where);
       } else assert.equal(replaying?.replay(read.line), null, where);
     }
@@ -143,14 +147,14 @@ test(
       { heartbeatContext: "number" },
     ];
     const found = new Set<Partial<VersionRules>>();
-    let replays: (readonly [Partial<VersionRules>, Replay])[] = [];
-    for await (const { text, where } of linesOf(recording)) {
-      const read = readLine(text, where);
+    let replays: (readonly [Partial<VersionRules>, RecordingReplayer])[] = [];
+    for await (const { text, where } of readNonBlankLines(recording)) {
+      const read = parseRecordingLine(text, where);
       if (read.kind === "header") {
         const { header } = read;
         replays = others.map((rules) => [
           rules,
-          replayOf(header, { ...rulesOf(header), ...rules }),
+          createRecordingReplayer(header, { ...rulesForRecording(header), ...rules }),
         ]);
       } else {
         const { line } = read;

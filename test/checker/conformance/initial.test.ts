@@ -4,13 +4,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import {
-  initialNode,
-  messageOf,
-  recordedMessage,
-  recordedState,
+  fromRecordedInitialState,
+  fromRecordedMessage,
+  toRecordedMessage,
+  toRecordedState,
 } from "../../../checker/conformance/replay.ts";
-import type { RecordedInitial, RecordedMessage } from "../../../checker/conformance/recording.ts";
-import { variantNamed } from "../../../checker/check/setup.ts";
+import type {
+  RecordedInitialState,
+  RecordedMessage,
+} from "../../../checker/conformance/recording.ts";
+import { resolveVariant } from "../../../checker/check/setup.ts";
 import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
 import { closed } from "../../integration/etcd-raft/lowered.ts";
 import { walkOf } from "../../integration/etcd-raft/walks.ts";
@@ -18,20 +21,28 @@ import { walkOf } from "../../integration/etcd-raft/walks.ts";
 test("states and messages of random walks come back from their recorded form", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
-    const { execution, rules } = walkOf(variantNamed("etcd-3.4+prevote"), seed, 80);
+    const { execution, rules } = walkOf(resolveVariant("etcd-3.4+prevote"), seed, 80);
     for (const { after, sent } of execution.steps) {
       for (const { node } of after.parts) {
         const whole = closed(node, node.timeout);
         const recorded = {
-          ...recordedState(whole, "3.4.23", rules),
+          ...toRecordedState(whole, "3.4.23", rules),
           id: node.id,
-        } as unknown as RecordedInitial;
-        assert.equal(nodeKey(initialNode(recorded, rules)), nodeKey(whole), `seed ${seed}`);
+        } as unknown as RecordedInitialState;
+        assert.equal(
+          nodeKey(fromRecordedInitialState(recorded, rules)),
+          nodeKey(whole),
+          `seed ${seed}`,
+        );
         states += 1;
       }
       for (const message of sent) {
-        const recorded = recordedMessage(message, 1, rules) as RecordedMessage;
-        assert.equal(messageKey(messageOf(recorded)), messageKey(message), `seed ${seed}`);
+        const recorded = toRecordedMessage(message, 1, rules) as RecordedMessage;
+        assert.equal(
+          messageKey(fromRecordedMessage(recorded)),
+          messageKey(message),
+          `seed ${seed}`,
+        );
         messages += 1;
       }
     }

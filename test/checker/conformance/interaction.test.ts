@@ -8,10 +8,10 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import test from "node:test";
 
-import { etcd34, etcd35, etcd36 } from "../../../model/cluster/variants.ts";
+import { etcd34Rules, etcd35Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import { played } from "./interaction.ts";
 
-const versions = { "3.4": etcd34, "3.5": etcd35, "3.6": etcd36 } as const;
+const versions = { "3.4": etcd34Rules, "3.5": etcd35Rules, "3.6": etcd36Rules } as const;
 
 const ofDebian = "/usr/share/gocode/src/go.etcd.io/etcd/raft/testdata";
 const given = (process.env["QUORATE_RAFT_TESTDATA"] ?? "").split(",").filter((one) => one !== "");
@@ -89,8 +89,8 @@ status 1
 
 test("from 3.6 on a leader goes on after a snapshot as soon as it is sent", () => {
   for (const [version, next, other] of [
-    [etcd36, 7, 6],
-    [etcd34, 6, 7],
+    [etcd36Rules, 7, 6],
+    [etcd34Rules, 6, 7],
   ] as const) {
     assert.equal(played(snapshot(next), version).difference, null);
     assert.match(

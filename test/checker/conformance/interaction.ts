@@ -4,28 +4,28 @@
  * one step. Nor does what an entry says.
  */
 
-import type { Event } from "../../../model/raft/events.ts";
-import { acting } from "../../../model/raft/inputs.ts";
+import type { RaftEvent } from "../../../model/raft/events.ts";
+import { runStep } from "../../../model/raft/inputs.ts";
 import type { Input, Raft, Step } from "../../../model/raft/inputs.ts";
 import { becomeFollower, startElection } from "../../../model/raft/election.ts";
 import { lastIndex, termAt } from "../../../model/raft/log.ts";
-import { compacted, membershipOf } from "../../../model/raft/membership.ts";
-import { messageTo, snapshotOf } from "../../../model/raft/message.ts";
+import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
+import { createMessage, snapshotMessageFields } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import { index, noIndex, noNode, noTerm, nodeId, term } from "../../../model/raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/node.ts";
 import type {
-  Change,
+  ConfChange,
   Log,
   Membership,
   NodeId,
   NodeState,
   Progress,
 } from "../../../model/raft/node.ts";
-import { isPaused, isWindowFull, probing } from "../../../model/raft/progress.ts";
-import { freshNode } from "../../../model/raft/restart.ts";
+import { isPaused, isInflightWindowFull, becomeProbe } from "../../../model/raft/progress.ts";
+import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
 import { step } from "../../../model/raft/step.ts";
-import { logLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import { formatRaftEvent } from "../../../traces/logs/etcd/raft-lines.ts";
 
 /** By member, or by command and line: what is printed there. */
 type Facts = Map<string, string[]>;
@@ -141,7 +141,7 @@ interface Server {
   readonly ignoresForgetting: boolean;
   messages: readonly Message[];
   /** What it prints once its own vote is on disk (3.6). */
-  later: readonly Event[];
+  later: readonly RaftEvent[];
 }
 
 const draws = [5, 5, 5, 5];
@@ -157,7 +157,7 @@ const progressStates = {
   replicate: "StateReplicate",
   snapshot: "StateSnapshot",
 } as const;
-const changeKinds: Readonly<Record<string, Change["kind"]>> = {
+const changeKinds: Readonly<Record<string, ConfChange["kind"]>> = {
   v: "addVoter",
   l: "addLearner",
   r: "remove",
@@ -209,7 +209,7 @@ class Cluster {
     "add-nodes": ({ options }, count) => {
       for (let made = 0; made < count; made += 1) {
         const { server, events } = newServer(
-          nodeId(this.#servers.length + 1),
+          asNodeId(this.#servers.length + 1),
           options,
           this.#version,
         );
@@ -222,7 +222,7 @@ class Cluster {
     "propose-conf-change": ({ input, options }, one) =>
       this.#give(one, { kind: "propose", change: changeIn(input, options), draws }),
     "transfer-leadership": ({ options: { from = [], to = [] } }) =>
-      this.#give(Number(from[0]), { kind: "transferLeader", to: nodeId(Number(to[0])), draws }),
+      this.#give(Number(from[0]), { kind: "transferLeader", to: asNodeId(Number(to[0])), draws }),
     "process-ready": ({ words }) => words.forEach((id) => this.#ready(Number(id))),
     "deliver-msgs": ({ words, options: { drop = [], type = [] } }) => {
       for (const id of words) this.#deliver(Number(id), false, type[0]);
@@ -251,13 +251,13 @@ class Cluster {
     "raft-log": (command, one) => this.#show(command, logText(this.#serverOf(one).node.log)),
     compact: (command, one, to) => {
       const server = this.#serverOf(one);
-      server.node = { ...server.node, log: compacted(server.node.log, index(to)) };
+      server.node = { ...server.node, log: compactLog(server.node.log, asIndex(to)) };
       this.#show(command, logText(server.node.log));
     },
     "send-snapshot": (_, one, to) => {
       const { node } = this.#serverOf(one);
-      const { base } = compacted(node.log, node.applied ?? node.commit);
-      const message = messageTo(nodeId(to), "MsgSnap", node, snapshotOf(base));
+      const { base } = compactLog(node.log, node.applied ?? node.commit);
+      const message = createMessage(asNodeId(to), "MsgSnap", node, snapshotMessageFields(base));
       this.#inFlight = [...this.#inFlight, message];
       this.#say(`${one} sends and receives`, messageText(message));
     },
@@ -282,9 +282,9 @@ class Cluster {
     for (const text of lines) this.#say(`${name} in line ${line}`, text);
   }
 
-  #tell(of: string, events: readonly Event[]): void {
+  #tell(of: string, events: readonly RaftEvent[]): void {
     for (const event of events) {
-      const line = logLine(event, this.#version.wording, (id) => id.toString(16));
+      const line = formatRaftEvent(event, this.#version.wording, (id) => id.toString(16));
       if (line?.source !== "raft") continue;
       const level = levelOf[line.level as keyof typeof levelOf];
       this.#say(`${of} prints`, `${levels[level]} ${line.text}`, level);
@@ -295,7 +295,7 @@ class Cluster {
     const { node, sent, events, error, panic } = take(server.node, server.rules);
     if (panic !== null) throw new Error(panic);
     server.node = node.timeoutOpen ? { ...node, timeout: 5, timeoutOpen: false } : node;
-    const isOwnVote = (event: Event): boolean =>
+    const isOwnVote = (event: RaftEvent): boolean =>
       event.kind === "receivedVote" && event.from === node.id;
     const own = this.#version.ownVote === "afterRequests" ? events.findIndex(isOwnVote) : -1;
     this.#tell(String(node.id), own === -1 ? events : events.slice(0, own));
@@ -310,7 +310,7 @@ class Cluster {
   }
 
   #act(server: Server, act: (raft: Raft) => void): void {
-    this.#take(server, (node, rules) => acting(node, rules, act));
+    this.#take(server, (node, rules) => runStep(node, rules, act));
   }
 
   #tick(id: number, ticks: number): void {
@@ -330,7 +330,10 @@ class Cluster {
     for (const message of sent) this.#say(`${id} sends and receives`, messageText(message));
     const isBehind = (node.applied ?? node.commit) < node.commit;
     // An answer of a stranger changes nothing, but after it the model applies what is committed.
-    const message = messageTo(node.id, "MsgAppResp", node, { from: nodeId(99), term: noTerm });
+    const message = createMessage(node.id, "MsgAppResp", node, {
+      from: asNodeId(99),
+      term: noTerm,
+    });
     if (isBehind)
       this.#take(server, (before, rules) =>
         step(before, { kind: "deliver", message, draws }, rules),
@@ -410,11 +413,11 @@ function newServer(
   id: NodeId,
   options: Command["options"],
   version: VersionRules,
-): { readonly server: Server; readonly events: readonly Event[] } {
+): { readonly server: Server; readonly events: readonly RaftEvent[] } {
   const unknown = Object.keys(options).find((key) => !known.includes(key));
   if (unknown !== undefined) throw new Lacking(`the option ${unknown}`);
   const list = (key: string): readonly NodeId[] =>
-    (options[key] ?? []).map((one) => nodeId(Number(one)));
+    (options[key] ?? []).map((one) => asNodeId(Number(one)));
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
   const rules: Rules = {
     ...version,
@@ -427,12 +430,12 @@ function newServer(
     oneEntryPerAppend: false,
     members: list("voters"),
   };
-  const last = index(Number(options["index"]?.[0] ?? 0));
+  const last = asIndex(Number(options["index"]?.[0] ?? 0));
   const membership = { voters: list("voters"), learners: list("learners") };
-  const log: Log = { base: { term: term(last === noIndex ? 0 : 1), last, membership }, runs: [] };
+  const log: Log = { base: { term: asTerm(last === noIndex ? 0 : 1), last, membership }, runs: [] };
   const disk = { term: noTerm, vote: noNode, commit: last, log };
   const { node, events } = step(
-    freshNode(id, disk, rules, 5),
+    createNode(id, disk, rules, 5),
     { kind: "restart", advance: 0, draws },
     rules,
     true,
@@ -451,7 +454,7 @@ function newServer(
   };
 }
 
-function changeIn(input: readonly string[], options: Command["options"]): Change {
+function changeIn(input: readonly string[], options: Command["options"]): ConfChange {
   const changes = input
     .join(" ")
     .split(/\s+/)
@@ -460,7 +463,7 @@ function changeIn(input: readonly string[], options: Command["options"]): Change
   const kind = changeKinds[change[0] ?? ""];
   const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
   if (kind === undefined || !isSimple) throw new Lacking("joint consensus");
-  return { kind, member: nodeId(Number(change.slice(1))) };
+  return { kind, member: asNodeId(Number(change.slice(1))) };
 }
 
 /* Two inputs of the library that no server of etcd gives; the members' rules then go on from there. */
@@ -468,7 +471,7 @@ function changeIn(input: readonly string[], options: Command["options"]): Change
 function reportUnreachable(server: Server, of: number, print: (text: string) => void): void {
   const { node, rules } = server;
   const progress = node.progress.map((peer) =>
-    peer.id === of && peer.state === "replicate" ? probing(peer) : peer,
+    peer.id === of && peer.state === "replicate" ? becomeProbe(peer) : peer,
   );
   server.node = { ...node, progress };
   const peer = progress.find(({ id }) => id === of) ?? missing(`no progress of ${of}`);
@@ -509,7 +512,7 @@ const membershipText = ({ voters, learners }: Membership = { voters: [], learner
 
 const entriesText = (log: Log): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
-    const at = index(log.base.last + 1 + offset);
+    const at = asIndex(log.base.last + 1 + offset);
     return `${termAt(log, at)}/${at}`;
   });
 
@@ -528,7 +531,7 @@ function stateText({ node, rules }: Server): string {
 
 function progressText(peer: Progress, node: NodeState, rules: Rules): string {
   const { state, match, next, pendingSnapshot = noIndex, recentActive, inflights } = peer;
-  const full = isWindowFull(peer, rules) ? "[full]" : "";
+  const full = isInflightWindowFull(peer, rules) ? "[full]" : "";
   return [
     `${progressStates[state]} match=${match} next=${next}`,
     ...(membershipOf(node, rules).learners.includes(peer.id) ? ["learner"] : []),

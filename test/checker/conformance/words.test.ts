@@ -4,11 +4,16 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { linesOf, readLine } from "../../../checker/conformance/recording.ts";
-import type { ActionLine, Header } from "../../../checker/conformance/recording.ts";
-import { replayOf, rulesOf } from "../../../checker/conformance/replay.ts";
-import type { Replay } from "../../../checker/conformance/replay.ts";
-import { bugs, laterRules, otherLibrariesRules, versionRules } from "../../../model/raft/rules.ts";
+import { readNonBlankLines, parseRecordingLine } from "../../../checker/conformance/recording.ts";
+import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
+import { createRecordingReplayer, rulesForRecording } from "../../../checker/conformance/replay.ts";
+import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
+import {
+  mutationNames,
+  post34RuleDefinitions,
+  nonEtcdRuleDefinitions,
+  requiredRuleDefinitions,
+} from "../../../model/raft/rules.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { whenDeep } from "../../support/deep.ts";
 
@@ -26,24 +31,26 @@ const untold: Readonly<Record<string, string>> = {
 
 interface Planted {
   readonly name: string;
-  readonly isCaught: (line: ActionLine) => boolean;
+  readonly isCaught: (line: RecordedAction) => boolean;
 }
 
 const all: readonly (readonly [string, readonly (string | boolean)[]])[] = [
-  ...Object.entries({ ...versionRules, ...laterRules, ...otherLibrariesRules }).map(
-    ([rule, { values }]) => [rule, values] as const,
-  ),
-  ["bug", bugs],
+  ...Object.entries({
+    ...requiredRuleDefinitions,
+    ...post34RuleDefinitions,
+    ...nonEtcdRuleDefinitions,
+  }).map(([rule, { values }]) => [rule, values] as const),
+  ["bug", mutationNames],
 ];
 
 /** The rules of a recording with one other value each; without those that are known to be caught. */
-function plantedIn(header: Header, caught: ReadonlySet<string>): readonly Planted[] {
-  const rules: Rules = rulesOf(header);
+function plantedIn(header: RecordingHeader, caught: ReadonlySet<string>): readonly Planted[] {
+  const rules: Rules = rulesForRecording(header);
   return all.flatMap(([rule, values]) => {
     const own = rules[rule as keyof Rules] ?? (rule === "bug" ? null : values[0]);
     const others = values.filter((value) => value !== own && !caught.has(`${rule}=${value}`));
     return others.map((value): Planted => {
-      const { replay } = replayOf(header, { ...rules, [rule]: value });
+      const { replay } = createRecordingReplayer(header, { ...rules, [rule]: value });
       return { name: `${rule}=${value}`, isCaught: (line) => replay(line) !== null };
     });
   });
@@ -56,12 +63,14 @@ test(
     const [planted, caught] = [new Set<string>(), new Set<string>()];
     for (const name of ["sample.jsonl", "later.jsonl.gz", "chosen.jsonl.gz", "words.jsonl.gz"]) {
       let open: readonly Planted[] = [];
-      let own = null as Replay | null;
-      for await (const { text, where } of linesOf(fileURLToPath(new URL(name, import.meta.url)))) {
-        const read = readLine(text, where);
+      let own = null as RecordingReplayer | null;
+      for await (const { text, where } of readNonBlankLines(
+        fileURLToPath(new URL(name, import.meta.url)),
+      )) {
+        const read = parseRecordingLine(text, where);
         if (read.kind === "header") {
           open = plantedIn(read.header, caught);
-          own = replayOf(read.header);
+          own = createRecordingReplayer(read.header);
           for (const one of open) planted.add(one.name);
         } else {
           const { line } = read;

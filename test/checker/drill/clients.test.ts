@@ -3,15 +3,15 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { readsIn } from "../../../checker/drill/clients.ts";
-import type { Operation } from "../../../checker/drill/clients.ts";
-import { lateMessages } from "../../../checker/drill/late-acknowledgements.ts";
-import type { MemberName } from "../../../checker/drill/network.ts";
+import { countStaleReads } from "../../../checker/drill/clients.ts";
+import type { ClientOperation } from "../../../checker/drill/clients.ts";
+import { createMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
+import type { DrillMemberName } from "../../../checker/drill/network.ts";
 
 test("a read is stale if somebody had been told something newer before it was asked", () => {
   const at = (
     process: number,
-    f: Operation["f"],
+    f: ClientOperation["f"],
     [from, to]: readonly [number, number],
     revision: number,
   ) => {
@@ -21,8 +21,8 @@ test("a read is stale if somebody had been told something newer before it was as
       { ...one, type: "ok", time: to * 1e6, revision },
     ] as const;
   };
-  const seen = (...operations: readonly (readonly Operation[])[]) =>
-    readsIn([operations.flat().toSorted((one, other) => one.time - other.time)], true);
+  const seen = (...operations: readonly (readonly ClientOperation[])[]) =>
+    countStaleReads([operations.flat().toSorted((one, other) => one.time - other.time)], true);
   const written = at(0, "write", [0, 10], 2);
   assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), { reads: 1, stale: 1, behindMs: 5 });
   assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
@@ -35,9 +35,9 @@ test("a read is stale if somebody had been told something newer before it was as
 });
 
 test("what followers send is late from the first request to read on, and goes on in order", () => {
-  const { gate, delay, isBegun, release, end } = lateMessages();
+  const { gate, delay, isBegun, release, end } = createMessageDelayer();
   const arrived: string[] = [];
-  const sent = (from: MemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
+  const sent = (from: DrillMemberName, toId: string, name: string, bytes = Buffer.from("other")) =>
     gate(from, toId, bytes, () => arrived.push(name));
   const readIndex = Buffer.from([0, 0, 0, 0, 0, 0, 0, 3, 0x08, 15, 0x10]);
   delay("mn-0", "sn-2", "c2");

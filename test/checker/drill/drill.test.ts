@@ -15,35 +15,43 @@ import { once } from "node:events";
 
 import fc from "fast-check";
 
-import { oddsOf } from "../../../checker/check/odds.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { setupOf } from "../../../checker/check/setup.ts";
-import { agreementOf, agrees } from "../../../checker/drill/ks-test.ts";
-import { checksOf, predicted } from "../../../checker/drill/checks.ts";
-import { faults } from "../../../checker/drill/faults.ts";
+import { computeOdds } from "../../../checker/check/odds.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import { runKsTest, passesKsTest } from "../../../checker/drill/ks-test.ts";
+import { compareDrillWithModel, predictDrillOutcome } from "../../../checker/drill/checks.ts";
+import { drillFaults } from "../../../checker/drill/faults.ts";
 import type { FaultName } from "../../../checker/drill/faults.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { checkTimes, programAt, settingsOf } from "../../../checker/commands/drill.ts";
-import { drillTable, drillText, failedChecks } from "../../../checker/report/drill.ts";
-import { markdownTable } from "../../../checker/report/table.ts";
-import { machineNetwork } from "../../../checker/drill/netns.ts";
-import type { MemberName, Network } from "../../../checker/drill/network.ts";
-import { relays } from "../../../checker/drill/proxy.ts";
-import type { IsBroken, Relays } from "../../../checker/drill/proxy.ts";
-import type { Setting } from "../../../checker/drill/servers.ts";
+import {
+  validateDrillTiming,
+  inspectEtcdBinary,
+  resolveServerSettings,
+} from "../../../checker/commands/drill.ts";
+import {
+  buildDrillTable,
+  formatDrillReport,
+  listFailedDrillChecks,
+} from "../../../checker/report/drill.ts";
+import { formatMarkdownTable } from "../../../checker/report/table.ts";
+import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
+import type { DrillMemberName, DrillNetwork } from "../../../checker/drill/network.ts";
+import { createTcpProxies } from "../../../checker/drill/proxy.ts";
+import type { BrokenLinkPredicate, TcpProxies } from "../../../checker/drill/proxy.ts";
+import type { ServerSettings } from "../../../checker/drill/servers.ts";
 import type {
-  Drill,
-  DrillModel,
+  DrillReport,
+  DrillPrediction,
   DrillRun,
-  JudgedLogs,
+  DrillLogAnalysis,
 } from "../../../traces/schema/sweep.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { whenDeep } from "../../support/deep.ts";
-import { seeded } from "../../support/seeded.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import { running, until } from "../sweep/processes.ts";
 
-const setting: Setting = {
+const setting: ServerSettings = {
   variant: "etcd-3.4",
   heartbeatMs: 100,
   electionMs: 500,
@@ -63,7 +71,7 @@ const run: DrillRun = {
   wasBusy: false,
 };
 
-const logs: JudgedLogs = {
+const logs: DrillLogAnalysis = {
   variant: "etcd-3.4",
   variantTold: "etcd-3.4",
   verdict: "explained",
@@ -87,7 +95,7 @@ const stayed: DrillRun = {
 };
 
 /** Half of the times are 0.8 s, half 1.0 s. */
-const model: DrillModel = {
+const model: DrillPrediction = {
   scenario: "rejoin",
   odds: {
     format: "quorate-odds",
@@ -115,7 +123,7 @@ const model: DrillModel = {
   ticksMax: "unbounded",
 };
 
-const never: DrillModel = {
+const never: DrillPrediction = {
   ...model,
   odds: null,
   campaignsMax: 0,
@@ -127,13 +135,14 @@ const never: DrillModel = {
 
 const failing = (
   runs: readonly DrillRun[],
-  expected: DrillModel,
+  expected: DrillPrediction,
   asked = setting,
-  judged: readonly JudgedLogs[] = [logs],
+  judged: readonly DrillLogAnalysis[] = [logs],
 ): readonly string[] =>
-  checksOf({ ...asked, fault: "rejoin", runs, logs: judged, model: expected }, 100).flatMap(
-    ({ description, holds }) => (holds ? [] : [description]),
-  );
+  compareDrillWithModel(
+    { ...asked, fault: "rejoin", runs, logs: judged, model: expected },
+    100,
+  ).flatMap(({ description, holds }) => (holds ? [] : [description]));
 
 test("what the model allows passes every check", () => {
   assert.deepEqual(failing([run, { ...run, timeToStableMs: 750 }], model), []);
@@ -153,7 +162,7 @@ test("a run that the model does not allow fails the check that it should", () =>
 });
 
 test("logs that no server of this version writes fail the check that they should", () => {
-  const wrong: readonly (readonly [string, Partial<JudgedLogs>])[] = [
+  const wrong: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
     ["every line of raft is explained", { verdict: "unexplained" }],
     ["every line of raft is explained", { verdict: "unknown" }],
     ["every line is read, and no safety rule broken", { unparsed: 1 }],
@@ -211,14 +220,14 @@ test("times that are spread otherwise than the odds fail, though each is possibl
 test("thousands of rejoins on real servers took as long as the model says", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as Rejoins;
-  const odds = oddsOf(setupOf("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
+  const odds = computeOdds(resolveSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
   const runs = Object.entries(ticks).flatMap(([at, count]) =>
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: Number(at) * heartbeatMs })),
   );
   assert.equal(runs.length, rejoins);
-  assert.ok(agrees(agreementOf(runs, odds)));
+  assert.ok(passesKsTest(runKsTest(runs, odds)));
   const slower = runs.map((one) => ({ ...one, timeToStableMs: one.timeToStableMs + heartbeatMs }));
-  assert.ok(!agrees(agreementOf(slower, odds)), "one tick more shows");
+  assert.ok(!passesKsTest(runKsTest(slower, odds)), "one tick more shows");
 });
 
 interface Rejoins {
@@ -232,20 +241,24 @@ test("servers that do as the model says hardly ever fail the comparison", (conte
   assert.ok(odds !== null);
   const drawn = fc.sample(
     fc.array(fc.boolean(), { minLength: 50, maxLength: 50 }),
-    seeded(context, 1000),
+    seededRunOptions(context, 1000),
   );
   const failed = drawn.filter((isShort) => {
     const short = isShort.filter(Boolean).length;
-    return !agrees(agreementOf(runsOf({ 8: short, 10: 50 - short }), odds));
+    return !passesKsTest(runKsTest(runsOf({ 8: short, 10: 50 - short }), odds));
   });
   assert.ok(failed.length <= 20, `${failed.length} of 1000`);
 });
 
 test("the model is asked what is done to the servers", async () => {
-  const silent = silentRun(noLimits);
+  const silent = createSilentContext(noLimits);
   const most = async (fault: FaultName, preVote: boolean) => {
     const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
-    const found = await predicted(faults[fault], { ...setting, variant, preVote }, silent);
+    const found = await predictDrillOutcome(
+      drillFaults[fault],
+      { ...setting, variant, preVote },
+      silent,
+    );
     return [found.electionsMin, found.electionsMax, found.campaignsMax];
   };
   assert.deepEqual(
@@ -257,7 +270,7 @@ test("the model is asked what is done to the servers", async () => {
   assert.deepEqual(await most("short-pause", false), [0, 0, 0]);
 });
 
-const drill: Drill = {
+const drill: DrillReport = {
   format: "quorate-drill",
   version: 2,
   etcd: "3.4.23",
@@ -281,10 +294,10 @@ const drill: Drill = {
 };
 
 test("a drill fits its schema, and one that does not is refused with where", () => {
-  assert.ok(readDocument("quorate-drill", JSON.stringify(drill)).ok);
-  const without = readDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
+  assert.ok(parseDocument("quorate-drill", JSON.stringify(drill)).ok);
+  const without = parseDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
   assert.ok(!without.ok && without.error.includes("etcd"));
-  const lacking = readDocument(
+  const lacking = parseDocument(
     "quorate-drill",
     JSON.stringify({ ...drill, rows: [{ ...drill.rows[0], runs: [{}] }] }),
   );
@@ -292,19 +305,19 @@ test("a drill fits its schema, and one that does not is refused with where", () 
 });
 
 test("the table has a line per setting, and says what does not hold", () => {
-  const [, , row = ""] = markdownTable(drillTable(drill.rows)).split("\n");
+  const [, , row = ""] = formatMarkdownTable(buildDrillTable(drill.rows)).split("\n");
   assert.equal(
     row,
     "| rejoin | etcd-3.4 | 1 of 2 | 2 of 2 (always) | 2.0 (2.0) | 1.0 (at most 1) | 0.9 (0.9) |",
   );
-  assert.deepEqual(failedChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
+  assert.deepEqual(listFailedDrillChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
 });
 
 test("many runs are told as a table of their own, with what they cannot show", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRun[]): string =>
-    drillText({ ...drill, rows: [{ ...row, runs, checks: [] }] });
+    formatDrillReport({ ...drill, rows: [{ ...row, runs, checks: [] }] });
   const agreed = textOf(runsOf({ 8: 104, 10: 96 }));
   assert.match(agreed, /within 0\.8 s +52 % +50 %/);
   assert.match(agreed, /^Servers and model agree, as far as 200 runs can show\.\n/);
@@ -321,10 +334,10 @@ test("many runs are told as a table of their own, with what they cannot show", (
 /* What a drill refuses: anything that could lead it to a cluster that is not its own. */
 
 test("times that etcd or the model would refuse are refused before anything starts", () => {
-  checkTimes(100, 500);
-  assert.throws(() => checkTimes(100, 400), /at least 5 times/);
-  assert.throws(() => checkTimes(3000, 60_000), /up to 50000/);
-  assert.throws(() => checkTimes(10, 500), /more than 20 heartbeats/);
+  validateDrillTiming(100, 500);
+  assert.throws(() => validateDrillTiming(100, 400), /at least 5 times/);
+  assert.throws(() => validateDrillTiming(3000, 60_000), /up to 50000/);
+  assert.throws(() => validateDrillTiming(10, 500), /more than 20 heartbeats/);
 });
 
 /** A program that says this when it is asked its version. */
@@ -340,7 +353,7 @@ function program(context: TestContext, says: string): string {
 test("a program that is missing, no etcd, or too old is one clear error", (context) => {
   const refused = (path: string, why: RegExp): void => {
     assert.throws(
-      () => programAt(path),
+      () => inspectEtcdBinary(path),
       (error: unknown) => {
         assert.ok(error instanceof UsageError);
         assert.match(error.message, why);
@@ -352,7 +365,7 @@ test("a program that is missing, no etcd, or too old is one clear error", (conte
   refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
   refused(program(context, "hello"), /does not say that it is an etcd/);
   refused(program(context, "etcd Version: 2.3.8"), /version 2\.3\.8; .* 3\.1 or newer/);
-  assert.equal(programAt(program(context, "etcd Version: 3.5.16")).version, "3.5.16");
+  assert.equal(inspectEtcdBinary(program(context, "etcd Version: 3.5.16")).version, "3.5.16");
 });
 
 test("each version is asked only for what it can do, and has its own rules in the model", () => {
@@ -364,8 +377,11 @@ test("each version is asked only for what it can do, and has its own rules in th
     logger: "zap",
     clients: false,
   } as const;
-  const variantsFor = (version: string, more: Partial<Parameters<typeof settingsOf>[0]> = {}) =>
-    settingsOf({ ...asked, ...more }, { path: "etcd", version }, faults.rejoin).map(
+  const variantsFor = (
+    version: string,
+    more: Partial<Parameters<typeof resolveServerSettings>[0]> = {},
+  ) =>
+    resolveServerSettings({ ...asked, ...more }, { path: "etcd", version }, drillFaults.rejoin).map(
       ({ variant }) => variant,
     );
   assert.deepEqual(variantsFor("3.1.12"), ["etcd-3.1.4"]);
@@ -389,7 +405,7 @@ test("each version is asked only for what it can do, and has its own rules in th
 /* The relays of a drill: who is cut off neither calls nor is called, and nobody else notices. */
 
 interface Fake {
-  readonly net: Relays;
+  readonly net: TcpProxies;
   /** The port through which each member is reached. */
   readonly ports: Readonly<Record<string, number>>;
 }
@@ -397,7 +413,7 @@ interface Fake {
 /** Members that answer every request with their own name. */
 async function members(context: TestContext, names: readonly string[]): Promise<Fake> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
-  const net = relays();
+  const net = createTcpProxies();
   const ports: Record<string, number> = {};
   const servers: Server[] = [];
   for (const name of names) {
@@ -415,7 +431,7 @@ async function members(context: TestContext, names: readonly string[]): Promise<
 }
 
 /** The member "one", whose id is 1. */
-const cutOff: IsBroken = (from, to) => from === null || from === "1" || to === "one";
+const cutOff: BrokenLinkPredicate = (from, to) => from === null || from === "1" || to === "one";
 
 /** What a member answers to one who says this of itself; null: no answer. */
 const asked = (port: number | undefined, from: string | null): Promise<string | null> =>
@@ -474,7 +490,7 @@ test("a prober's connection is cut once a member uses it", async (context) => {
 /* Machines of their own, where the kernel allows them. */
 
 /** On the machine of `from`, reads what `to` sends to whoever connects. */
-const readFrom = (net: Network, from: MemberName, to: MemberName): string => {
+const readFrom = (net: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
   const { hostname, port } = new URL(net.urlsOf(to).peer);
   const script = `
     const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(late));
@@ -489,7 +505,7 @@ test(
   "a machine is cut off, loses one link, or reboots, and comes back as it was",
   { skip: whenDeep },
   async (context) => {
-    const net = await machineNetwork().catch((error: Error) =>
+    const net = await createNamespaceNetwork().catch((error: Error) =>
       context.skip(`no namespaces here: ${error.message}`),
     );
     if (net === undefined) return;
@@ -498,7 +514,7 @@ test(
       for (const server of servers) server.kill();
       net.close();
     });
-    const serve = async (name: MemberName): Promise<void> => {
+    const serve = async (name: DrillMemberName): Promise<void> => {
       const { hostname, port } = new URL(net.urlsOf(name).listen);
       const script = `require("net").createServer((call) => call.end("${name}"))
       .listen(${port}, "${hostname}", () => console.log("ready"))`;

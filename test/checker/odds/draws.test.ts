@@ -1,18 +1,22 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { lastElectionOf } from "../../../checker/analysis/markov/distribution.ts";
-import { roundsOf } from "../../../checker/analysis/markov/chain.ts";
-import { chanceToRunOut, connected, turn } from "../../../checker/analysis/markov/schedule.ts";
-import type { TurnOutcome } from "../../../checker/analysis/markov/schedule.ts";
-import { oddsOf, permutations } from "../../../checker/check/odds.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
+import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
+import {
+  timeoutExpiryProbability,
+  connectRestartedMembers,
+  tickAndDeliverAll,
+} from "../../../checker/analysis/markov/schedule.ts";
+import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
+import { computeOdds, permutations } from "../../../checker/check/odds.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import { noIndex } from "../../../model/raft/node.ts";
 import { nodeKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { lanRegime, overrideConfig } from "../../../model/cluster/config.ts";
-import type { ConfigOverrides, Regime } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
+import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { eagerRound, eagerStart, everyDraw, seeded } from "./eager.ts";
 import type { Draw, EagerCluster } from "./eager.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
@@ -20,9 +24,13 @@ import { isDeep, whenDeep } from "../../support/deep.ts";
 
 function clusterAt(variant: string, electionTick: number, given: ConfigOverrides): Cluster {
   const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
-  const question = setupOf(variant, start);
-  const regime: Regime = overrideConfig(lanRegime, { skew: "async", por: false, ...given });
-  return clusterOf({ ...question, regime });
+  const question = resolveSetup(variant, start);
+  const regime: SearchConfig = overrideConfig(defaultSearchConfig, {
+    skew: "async",
+    por: false,
+    ...given,
+  });
+  return createCluster({ ...question, regime });
 }
 
 type Probabilities = ReadonlyMap<string, number>;
@@ -65,7 +73,7 @@ function eagerly(
   });
 }
 
-type Members = TurnOutcome["members"];
+type Members = TickOutcome["members"];
 
 /** After each round, with the timeouts left open and decided by their hazards. */
 function lazily(
@@ -74,7 +82,7 @@ function lazily(
   rounds: number,
 ): readonly Probabilities[] {
   let now: Weighted<Members> = [[cluster.initial[0].parts, 1]];
-  const after = (outcomesOf: (members: Members) => readonly TurnOutcome[]): void => {
+  const after = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
     const all = now.flatMap(([state, before]) =>
       outcomesOf(state).map((outcome): [Members, number] => [
         outcome.members,
@@ -84,8 +92,8 @@ function lazily(
     now = sameAsOne(all, (members) => members.map(cluster.partKey).join("|"));
   };
   return Array.from({ length: rounds }, () => {
-    after((state) => connected(cluster, state));
-    for (const slot of order) after((state) => turn(cluster, state, slot));
+    after((state) => connectRestartedMembers(cluster, state));
+    for (const slot of order) after((state) => tickAndDeliverAll(cluster, state, slot));
     return seen(now.map(([members, chance]) => [members.map(({ node }) => node), chance]));
   });
 }
@@ -135,8 +143,8 @@ for (const [variant, electionTick, rounds, orders] of [
 
 test("the chain is the same whether timeouts are drawn at the reset or left open", () => {
   const [eager, lazy] = (["eager", "lazy"] as const).map((timeouts) => {
-    const rounds = roundsOf(clusterAt("etcd-3.4", 3, { timeouts }), 50_000);
-    return lastElectionOf(rounds.chain([2, 0, 1]));
+    const rounds = createMarkovChainBuilder(clusterAt("etcd-3.4", 3, { timeouts }), 50_000);
+    return computeLastElectionDistribution(rounds.chain([2, 0, 1]));
   });
   assert.ok(eager !== undefined && lazy !== undefined);
   for (const [ticks, probability] of lazy.distribution.entries()) {
@@ -151,7 +159,7 @@ test("the hazards of one draw make every timeout equally likely", () => {
   const electionTick = 7;
   let left = 1;
   for (let timeout = electionTick; timeout < 2 * electionTick; timeout += 1) {
-    const runsOut = left * chanceToRunOut(timeout, electionTick);
+    const runsOut = left * timeoutExpiryProbability(timeout, electionTick);
     assert.ok(Math.abs(runsOut - 1 / electionTick) < 1e-12);
     left -= runsOut;
   }
@@ -169,7 +177,7 @@ interface Sample {
 }
 
 /** One execution: random order, random timeouts, until nothing has happened for long. */
-function simulated(cluster: ReturnType<typeof clusterOf>, random: () => number): Sample {
+function simulated(cluster: ReturnType<typeof createCluster>, random: () => number): Sample {
   const orders = permutations([0, 1, 2]);
   const order = orders[Math.floor(random() * orders.length)] ?? [];
   const draw = (): number => electionTick + Math.floor(random() * electionTick);
@@ -213,9 +221,9 @@ for (const [variant, count] of [
       const seed = 20170416;
       context.diagnostic(`seed ${seed}, ${count} executions`);
       const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
-      const question = setupOf(variant, start);
-      const odds = oddsOf(question);
-      const [random, cluster] = [seeded(seed), clusterOf(question)];
+      const question = resolveSetup(variant, start);
+      const odds = computeOdds(question);
+      const [random, cluster] = [seeded(seed), createCluster(question)];
       const samples = Array.from({ length: count }, () => simulated(cluster, random));
       const values = (of: keyof Sample): readonly number[] => samples.map((sample) => sample[of]);
       const times = values("ticks");

@@ -8,7 +8,7 @@ import type { Step } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import type { OpenInput } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
 import { step } from "../../../model/raft/step.ts";
 
 /** Gives the next timeout, from electionTick … 2·electionTick − 1. */
@@ -55,7 +55,7 @@ function eagerTurn(start: EagerCluster, slot: number, rules: Rules, draw: Draw):
   const nodes = [...start.nodes];
   let happened = start.happened;
   const queue: Message[] = [];
-  const run = (at: number, input: OpenInput): void => {
+  const run = (at: number, input: InputWithoutDraws): void => {
     const node = nodes[at];
     if (node === undefined) throw new Error(`there is no member at ${at}`);
     const taken = drawnStep(node, input, rules, draw);
@@ -71,7 +71,7 @@ function eagerTurn(start: EagerCluster, slot: number, rules: Rules, draw: Draw):
 }
 
 /** The step says how many timeouts it draws; then they are drawn. */
-function drawnStep(node: NodeState, input: OpenInput, rules: Rules, draw: Draw): Step {
+function drawnStep(node: NodeState, input: InputWithoutDraws, rules: Rules, draw: Draw): Step {
   const { drawn } = step(node, { ...input, draws: [] }, rules);
   const draws = Array.from({ length: drawn }, draw);
   return step(node, { ...input, draws }, rules);

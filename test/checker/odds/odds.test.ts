@@ -2,30 +2,30 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { oddsOf, permutations } from "../../../checker/check/odds.ts";
+import { computeOdds, permutations } from "../../../checker/check/odds.ts";
 import type { OddsOptions } from "../../../checker/check/odds.ts";
-import { oddsCommand } from "../../../checker/commands/odds.ts";
+import { runOddsCommand } from "../../../checker/commands/odds.ts";
 import type { OddsCommandOptions } from "../../../checker/commands/odds.ts";
 import {
-  atLeast,
-  canReach,
-  lastElectionOf,
-  meanOf,
-  quantileOf,
-  ticksFrom,
+  probabilityOfAtLeast,
+  findStatesReaching,
+  computeLastElectionDistribution,
+  computeMeanTicks,
+  computeQuantileTicks,
+  secondsToTicks,
 } from "../../../checker/analysis/markov/distribution.ts";
 import type {
-  Chain,
-  Distribution,
-  LastElection,
-  Transition,
+  MarkovChain,
+  TickDistribution,
+  LastElectionDistribution,
+  MarkovTransition,
 } from "../../../checker/analysis/markov/distribution.ts";
-import { roundsOf } from "../../../checker/analysis/markov/chain.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import { crashed } from "../../../model/cluster/effect.ts";
+import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { crashMember } from "../../../model/cluster/effect.ts";
 import { variants } from "../../../model/cluster/variants.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { isDeep } from "../../support/deep.ts";
 
 function asked(
@@ -34,8 +34,8 @@ function asked(
   electionTick: number,
   more: OddsOptions = {},
 ): Odds {
-  const question = setupOf(variant, { scenario, electionTick, budgets: {}, regime: {} });
-  return oddsOf(question, more);
+  const question = resolveSetup(variant, { scenario, electionTick, budgets: {}, regime: {} });
+  return computeOdds(question, more);
 }
 
 const total = ({ distribution, truncatedProbability, neverStableProbability = 0 }: Odds): number =>
@@ -81,15 +81,14 @@ test("a cluster that is stable from the start takes no time", () => {
 });
 
 test("a cluster that has lost its quorum never becomes stable, which is not a cut", () => {
-  const question = setupOf("etcd-3.4+prevote", { electionTick: 3, budgets: {}, regime: {} });
+  const question = resolveSetup("etcd-3.4+prevote", { electionTick: 3, budgets: {}, regime: {} });
   const regime = overrideConfig(question.regime, { skew: "async", por: false });
-  const cluster = clusterOf({ ...question, regime });
+  const cluster = createCluster({ ...question, regime });
   const [{ parts, shared }] = cluster.initial;
-  const lost = parts.map((member, slot) => (slot === 0 ? member : crashed(member)));
-  const rounds = roundsOf({ ...cluster, initial: [{ parts: lost, shared }] }, 1000);
-  const { neverStableProbability, truncatedProbability, distribution } = lastElectionOf(
-    rounds.chain([0, 1, 2]),
-  );
+  const lost = parts.map((member, slot) => (slot === 0 ? member : crashMember(member)));
+  const rounds = createMarkovChainBuilder({ ...cluster, initial: [{ parts: lost, shared }] }, 1000);
+  const { neverStableProbability, truncatedProbability, distribution } =
+    computeLastElectionDistribution(rounds.chain([0, 1, 2]));
   assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
 });
 
@@ -106,7 +105,7 @@ function printed(options: Partial<OddsCommandOptions>): {
   readonly exit: number;
 } {
   const lines: string[] = [];
-  const exit = oddsCommand(
+  const exit = runOddsCommand(
     "etcd-3.1.4",
     { electionTick: 3, atLeast: [], format: "text", ...options },
     (line) => lines.push(line),
@@ -138,7 +137,7 @@ test("what is cut off is said, and exits with 3", () => {
 test("the document fits its schema, and the same question gives the same bytes", () => {
   const [one, other] = [printed({ format: "json" }), printed({ format: "json" })];
   assert.equal(one.text, other.text);
-  const read = readDocument("quorate-odds", one.text);
+  const read = parseDocument("quorate-odds", one.text);
   assert.ok(read.ok);
   assert.deepEqual(
     read.value.atLeast?.map(({ seconds, ticks }) => [seconds, ticks]),
@@ -147,7 +146,7 @@ test("the document fits its schema, and the same question gives the same bytes",
 });
 
 test("quantiles and tails are those of the distribution, or null where they are not known", () => {
-  const pairs: Distribution["pairs"] = [
+  const pairs: TickDistribution["pairs"] = [
     [1, 0.25],
     [2, 0.25],
     [5, 0.4],
@@ -158,26 +157,26 @@ test("quantiles and tails are those of the distribution, or null where they are 
     truncatedProbability: 0,
   };
   assert.deepEqual(
-    [0.25, 0.5, 0.9, 0.99].map((share) => quantileOf(whole, share)),
+    [0.25, 0.5, 0.9, 0.99].map((share) => computeQuantileTicks(whole, share)),
     [1, 2, 5, 9],
   );
-  near(meanOf(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
-  near(atLeast(whole, 5), 0.5, "5 or more");
-  near(atLeast(whole, 10), 0, "10 or more");
+  near(computeMeanTicks(whole) ?? NaN, 0.25 + 0.5 + 2 + 0.9, "meanTicks");
+  near(probabilityOfAtLeast(whole, 5), 0.5, "5 or more");
+  near(probabilityOfAtLeast(whole, 10), 0, "10 or more");
   const never = { pairs, neverStableProbability: 0.1, truncatedProbability: 0 };
   assert.deepEqual(
-    [0.9, 0.99].map((share) => quantileOf(never, share)),
+    [0.9, 0.99].map((share) => computeQuantileTicks(never, share)),
     [5, null],
   );
-  assert.equal(meanOf(never), null);
-  near(atLeast(never, 6), 0.1, "what never ends takes any time");
+  assert.equal(computeMeanTicks(never), null);
+  near(probabilityOfAtLeast(never, 6), 0.1, "what never ends takes any time");
   const cut = { pairs, neverStableProbability: 0, truncatedProbability: 0.1 };
   assert.deepEqual(
-    [0.2, 0.45, 0.95].map((share) => quantileOf(cut, share)),
+    [0.2, 0.45, 0.95].map((share) => computeQuantileTicks(cut, share)),
     [1, 2, null],
   );
-  assert.equal(ticksFrom(13, 300), 44);
-  assert.equal(ticksFrom(1.5, 300), 5);
+  assert.equal(secondsToTicks(13, 300), 44);
+  assert.equal(secondsToTicks(1.5, 300), 5);
 });
 
 const long = { skip: isDeep ? false : "long: it runs in npm run test:deep" };
@@ -201,7 +200,7 @@ test(
   },
 );
 
-const to = (state: number, probability: number, hasEvent: boolean, gain = 0): Transition => ({
+const to = (state: number, probability: number, hasEvent: boolean, gain = 0): MarkovTransition => ({
   to: state,
   probability,
   elections: hasEvent ? 1 : 0,
@@ -217,7 +216,7 @@ function addsUp({
   distribution,
   neverStableProbability,
   truncatedProbability,
-}: LastElection): void {
+}: LastElectionDistribution): void {
   isNear(
     distribution.reduce((sum, part) => sum + part, 0) +
       neverStableProbability +
@@ -226,17 +225,17 @@ function addsUp({
   );
 }
 
-const meanRound = ({ distribution }: LastElection): number =>
+const meanRound = ({ distribution }: LastElectionDistribution): number =>
   distribution.reduce((sum, probability, round) => sum + round * probability, 0);
 
 test("a geometric wait has its distribution, mean and expected gains", () => {
   const chance = 0.2;
-  const chain: Chain = {
+  const chain: MarkovChain = {
     initial: 0,
     transitions: [[to(1, chance, true, 1), to(0, 1 - chance, false, 1)], []],
     isGoal: [false, true],
   };
-  const found = lastElectionOf(chain);
+  const found = computeLastElectionDistribution(chain);
   for (const round of [1, 2, 7, 40]) {
     isNear(found.distribution[round], (1 - chance) ** (round - 1) * chance);
   }
@@ -247,7 +246,7 @@ test("a geometric wait has its distribution, mean and expected gains", () => {
 });
 
 /** Fortunes 0 … `most`, a step up or down with equal chances; each step is an event. */
-function gamble(start: number, most: number, isRuinGoal: boolean): Chain {
+function gamble(start: number, most: number, isRuinGoal: boolean): MarkovChain {
   const fortunes = Array.from({ length: most + 1 }, (_, at) => at);
   const isEnd = (fortune: number): boolean => fortune === 0 || fortune === most;
   return {
@@ -267,7 +266,7 @@ test("the gambler is ruined as often, and plays as long, as theory says", () => 
     [3, 7],
     [5, 8],
   ] as const) {
-    const found = lastElectionOf(gamble(start, most, true));
+    const found = computeLastElectionDistribution(gamble(start, most, true));
     isNear(found.campaigns, 1 - start / most);
     isNear(meanRound(found), start * (most - start));
     addsUp(found);
@@ -275,7 +274,7 @@ test("the gambler is ruined as often, and plays as long, as theory says", () => 
 });
 
 test("a gambler who waits at ruin for ever never ends, with the probability of ruin", () => {
-  const found = lastElectionOf(gamble(3, 7, false));
+  const found = computeLastElectionDistribution(gamble(3, 7, false));
   isNear(found.neverStableProbability, 1 - 3 / 7);
   isNear(
     found.distribution.reduce((sum, part) => sum + part, 0),
@@ -288,7 +287,7 @@ test("a gambler who waits at ruin for ever never ends, with the probability of r
 test("an event some rounds before the end counts in its own round, if it was the last", () => {
   // From 0 the event always happens; from 1 the end comes, or nothing, or all begins anew: in one
   // of two cases the event was the last.
-  const chain: Chain = {
+  const chain: MarkovChain = {
     initial: 0,
     transitions: [
       [to(1, 1, true)],
@@ -297,7 +296,7 @@ test("an event some rounds before the end counts in its own round, if it was the
     ],
     isGoal: [false, false, true],
   };
-  const found = lastElectionOf(chain);
+  const found = computeLastElectionDistribution(chain);
   isNear(found.distribution[1], 0.5);
   isNear(found.distribution[2], 0);
   isNear(found.distribution[3], 0.25 * 0.5);
@@ -306,7 +305,7 @@ test("an event some rounds before the end counts in its own round, if it was the
 });
 
 test("a start from which nothing is left to happen takes no round", () => {
-  const chain: Chain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
+  const chain: MarkovChain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
   const expected = {
     distribution: [1],
     maxCampaigns: 0,
@@ -314,35 +313,35 @@ test("a start from which nothing is left to happen takes no round", () => {
     neverStableProbability: 0,
     truncatedProbability: 0,
   };
-  assert.deepEqual(lastElectionOf(chain), expected);
+  assert.deepEqual(computeLastElectionDistribution(chain), expected);
 });
 
 test("what leads into states that were not followed is cut off, and not called endless", () => {
-  const chain: Chain = {
+  const chain: MarkovChain = {
     initial: 0,
     transitions: [[to(1, 0.75, true), to(2, 0.25, true)], [], []],
     isGoal: [false, true, false],
   };
-  const found = lastElectionOf(chain);
+  const found = computeLastElectionDistribution(chain);
   assert.deepEqual(found.distribution, [0, 0.75]);
   assert.deepEqual([found.truncatedProbability, found.neverStableProbability], [0.25, 0]);
 });
 
 test("probabilities that do not add up to 1 are an error", () => {
-  const chain: Chain = {
+  const chain: MarkovChain = {
     initial: 0,
     transitions: [[to(1, 0.75, true)], []],
     isGoal: [false, true],
   };
-  assert.throws(() => lastElectionOf(chain), /add up to 0.75, not to 1/);
+  assert.throws(() => computeLastElectionDistribution(chain), /add up to 0.75, not to 1/);
 });
 
 test("a state reaches what it leads to, and nothing else", () => {
   const successors = [[1], [2], [2], [4], [3, 0]].map((each) => each.map((one) => ({ to: one })));
   const marks = [false, false, true, false, false];
-  assert.deepEqual(canReach(successors, marks), [true, true, true, true, true]);
+  assert.deepEqual(findStatesReaching(successors, marks), [true, true, true, true, true]);
   const first = [true, false, false, false, false];
-  assert.deepEqual(canReach(successors, first), [true, false, false, true, true]);
+  assert.deepEqual(findStatesReaching(successors, first), [true, false, false, true, true]);
 });
 
 test("there are n! orders, all different", () => {

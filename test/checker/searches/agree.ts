@@ -4,28 +4,28 @@ import assert from "node:assert/strict";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import type { Explored } from "../../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import type { SearchResult } from "../../../checker/explore/explore.ts";
+import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { plainSearch, reducedSuccessors } from "./plain-search.ts";
-import { progressOf } from "../../../checker/analysis/progress.ts";
+import { analyzeProgress } from "../../../checker/analysis/progress.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { clusterOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { createCluster } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Environment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
 
-type Found = Explored<Member, Environment>;
+type Found = SearchResult<Member, Environment>;
 
-const upTo = (statesMax: number) => ({ limits: { ...noLimits, statesMax } });
+const upTo = (maxStates: number) => ({ limits: { ...noLimits, maxStates } });
 
-const withGraph = (question: Setup, statesMax: number): Promise<Found> =>
-  exploring(clusterOf(question), {
+const withGraph = (question: ModelSetup, maxStates: number): Promise<Found> =>
+  exploring(createCluster(question), {
     properties: safetyProperties,
     keepsGraph: true,
-    ...upTo(statesMax),
+    ...upTo(maxStates),
   });
 
 const nonZero = (counts: Readonly<Record<string, number>>) =>
@@ -33,11 +33,11 @@ const nonZero = (counts: Readonly<Record<string, number>>) =>
 
 /** "whole": compared to the end; "beginning": the graph is larger, and its beginning was compared. */
 export async function assertPlain(
-  question: Setup,
-  statesMax: number,
+  question: ModelSetup,
+  maxStates: number,
 ): Promise<"whole" | "beginning"> {
-  const system = clusterOf(question);
-  const first = await withGraph(question, statesMax);
+  const system = createCluster(question);
+  const first = await withGraph(question, maxStates);
   const isWhole = first.stopReason === null;
   if (isWhole) {
     const plain = plainSearch(system);
@@ -45,10 +45,10 @@ export async function assertPlain(
     // The plain search knows no numbers, so it cannot tell that a gap's length was forgotten.
     assert.deepEqual(nonZero({ ...first.boundHits, farGap: 0 }), plain.refused);
   }
-  assertEdges(system, first, isWhole ? first.states : statesMax / 4);
-  const found = await exploring(clusterOf(question), {
+  assertEdges(system, first, isWhole ? first.states : maxStates / 4);
+  const found = await exploring(createCluster(question), {
     properties: safetyProperties,
-    ...upTo(statesMax),
+    ...upTo(maxStates),
   });
   assert.deepEqual(toldOf(system, found), toldOf(system, first), "without the graph");
   return isWhole ? "whole" : "beginning";
@@ -66,16 +66,16 @@ function toldOf(system: Cluster, found: Found): unknown {
 }
 
 /** What leaves each of the first states, by the plain rules. */
-function assertEdges(system: Cluster, { graph, states, stateAt }: Found, statesMax: number): void {
+function assertEdges(system: Cluster, { graph, states, stateAt }: Found, maxStates: number): void {
   assert.ok(graph !== null);
   const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
-  for (let number = 0; number < Math.min(graph.states, statesMax); number += 1) {
+  for (let number = 0; number < Math.min(graph.states, maxStates); number += 1) {
     const found: readonly unknown[] = edgesFrom(graph, number).map(([to, marks]) => [
       keys[to],
       marks,
     ]);
     const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
-      stateKey(system, canonicalOf(system, after)),
+      stateKey(system, canonicalize(system, after)),
       marks,
     ]);
     assert.deepEqual(found, plain, `state ${number}`);
@@ -93,13 +93,13 @@ const off: readonly ConfigOverrides[] = [
 ];
 
 /** How many reductions were compared: a graph that is too large without one is left out. */
-export async function assertReductions(question: Setup, statesMax: number): Promise<number> {
-  const reduced = await wholeSearch(question, statesMax);
+export async function assertReductions(question: ModelSetup, maxStates: number): Promise<number> {
+  const reduced = await wholeSearch(question, maxStates);
   if (reduced === null) return 0;
   let compared = 0;
   for (const regime of off) {
     const unreduced = { ...question, regime: overrideConfig(question.regime, regime) };
-    const full = await wholeSearch(unreduced, 8 * statesMax);
+    const full = await wholeSearch(unreduced, 8 * maxStates);
     if (full === null) continue;
     const name = JSON.stringify(regime);
     assert.deepEqual(answersOf(full), answersOf(reduced), name);
@@ -112,15 +112,15 @@ export async function assertReductions(question: Setup, statesMax: number): Prom
 }
 
 /** null: the graph is too large, or a bound was hit that may hide something. */
-async function wholeSearch(question: Setup, statesMax: number): Promise<Found | null> {
-  const found = await withGraph(question, statesMax);
+async function wholeSearch(question: ModelSetup, maxStates: number): Promise<Found | null> {
+  const found = await withGraph(question, maxStates);
   if (found.stopReason !== null) return null;
   const isHiding = (found.boundHits["farGap"] ?? 0) > 0 || (found.boundHits["capacity"] ?? 0) > 0;
   return isHiding ? null : found;
 }
 
 function answersOf(found: Found): unknown {
-  const { worst, liveness } = progressOf(found);
+  const { worst, liveness } = analyzeProgress(found);
   return [
     worst.map(({ name, worst: most, atLeast }) => [name, most ?? atLeast]),
     liveness.map(({ name, verdict }) => [name, verdict]),
@@ -136,11 +136,13 @@ function assertNoLess(reduced: readonly (number | null)[], full: readonly (numbe
 }
 
 /** The canonical forms of all states are the states of the reduced graph. */
-function assertMerged(question: Setup, full: Found, reduced: Found): void {
-  const system = clusterOf(question);
+function assertMerged(question: ModelSetup, full: Found, reduced: Found): void {
+  const system = createCluster(question);
   const keysOf = ({ states, stateAt }: Found): ReadonlySet<string> =>
     new Set(
-      Array.from({ length: states }, (_, at) => stateKey(system, canonicalOf(system, stateAt(at)))),
+      Array.from({ length: states }, (_, at) =>
+        stateKey(system, canonicalize(system, stateAt(at))),
+      ),
     );
   assert.deepEqual(keysOf(full), keysOf(reduced));
 }

@@ -3,19 +3,19 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { plainSuccessors, stateKey } from "../../../checker/explore/successors.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { Action } from "../../../model/cluster/environment.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { noFaults } from "../../../model/cluster/config.ts";
-import { noNode, noTerm, term } from "../../../model/raft/node.ts";
+import { noNode, noTerm, asTerm } from "../../../model/raft/node.ts";
 import type { Step as NodeStep } from "../../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
-import { messageTo } from "../../../model/raft/message.ts";
+import { createMessage } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { isAmple } from "../../../model/reductions/partial-order.ts";
-import type { AmpleWhere } from "../../../model/reductions/partial-order.ts";
+import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
+import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
 import { forQuestions } from "./random-questions.ts";
 import { isDeep } from "../../support/deep.ts";
 
@@ -30,7 +30,7 @@ interface Step {
 }
 
 const stepsFrom = (cluster: Cluster, state: State): readonly Step[] =>
-  plainSuccessors(cluster, state).steps.map(({ slot, move, after }) => ({
+  computeSuccessors(cluster, state).steps.map(({ slot, move, after }) => ({
     slot,
     action: move.action as Action,
     after,
@@ -82,7 +82,7 @@ function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): st
 test("what comes first in a search commutes with every other step", async (context) => {
   let compared = 0;
   await forQuestions(context, runs, async (question, random) => {
-    const cluster = clusterOf(question);
+    const cluster = createCluster(question);
     let state: State = cluster.initial[0];
     for (const number of random) {
       const steps = stepsFrom(cluster, state);
@@ -100,12 +100,12 @@ test("what comes first in a search commutes with every other step", async (conte
   assert.ok(compared > 0, "nothing came first");
 });
 
-const [follower, , leader] = clusterOf(
-  setupOf("etcd-3.4", { budgets: {}, regime: {} }),
+const [follower, , leader] = createCluster(
+  resolveSetup("etcd-3.4", { budgets: {}, regime: {} }),
 ).initial[0].parts.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
 const answer = (type: MessageType, ahead: number, rest: Partial<Message> = {}): Message =>
-  messageTo(leader.id, type, follower, { term: term(leader.term + ahead), ...rest });
+  createMessage(leader.id, type, follower, { term: asTerm(leader.term + ahead), ...rest });
 
 const without = (node: NodeState): NodeStep => ({
   node,
@@ -122,15 +122,15 @@ const knowing = (id: NodeState["id"], recentActive: boolean): NodeState => ({
   progress: leader.progress.map((peer) => (peer.id === id ? { ...peer, recentActive } : peer)),
 });
 
-const everywhere: AmpleWhere = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
-const nowhere: AmpleWhere = { hasQuietAnswers: false, ticksWait: false, mayLose: true };
+const everywhere: AmpleConditions = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
+const nowhere: AmpleConditions = { hasQuietAnswers: false, ticksWait: false, mayLose: true };
 
 interface Case {
   readonly says: string;
   readonly node?: NodeState;
   readonly message: Message;
   readonly step?: NodeStep;
-  readonly where?: Partial<AmpleWhere>;
+  readonly where?: Partial<AmpleConditions>;
   readonly is: boolean;
 }
 
@@ -220,7 +220,7 @@ const cases: readonly Case[] = [
 
 test("a delivery comes first only under the conditions that the argument needs", () => {
   for (const { says, node = leader, message, step = without(node), where = {}, is } of cases) {
-    assert.equal(isAmple(node, message, step, { ...everywhere, ...where }), is, says);
+    assert.equal(isAmpleDelivery(node, message, step, { ...everywhere, ...where }), is, says);
   }
 });
 
@@ -228,9 +228,9 @@ test("an answer comes first only where no cut can take it away, and no owed tick
   const message = answer("MsgHeartbeatResp", 0);
   const isFirst = (partitions: number, owedTicks: number): boolean => {
     const regime = { delay: 0 } as const;
-    const question = setupOf("etcd-3.4", { budgets: { ...noFaults, partitions }, regime });
+    const question = resolveSetup("etcd-3.4", { budgets: { ...noFaults, partitions }, regime });
     const scenario = { ...question.scenario, targets: [leader.id] };
-    const { initial, moves } = clusterOf({ ...question, scenario });
+    const { initial, moves } = createCluster({ ...question, scenario });
     const slot = leader.id - 1;
     const member = { ...initial[0].parts[slot], node: knowing(follower.id, false), owedTicks };
     return moves(slot, { ...member, inbox: [{ message, age: 0 }] } as Member).ample !== null;

@@ -9,13 +9,13 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { plainSuccessors, stateKey } from "../../../checker/explore/successors.ts";
-import { clusterOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { createCluster } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Action } from "../../../model/cluster/environment.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import type { MemberMove } from "../../../model/cluster/effect.ts";
-import { seeded } from "../../support/seeded.ts";
+import type { MemberTransition } from "../../../model/cluster/effect.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import { randomQuestion } from "./random-question.ts";
 import { isDeep } from "../../support/deep.ts";
 
@@ -28,8 +28,8 @@ interface Step {
 }
 
 const stepsFrom = (system: Cluster, state: State): readonly Step[] =>
-  plainSuccessors(system, state).steps.map(({ move, after }) => {
-    const { action } = move as MemberMove;
+  computeSuccessors(system, state).steps.map(({ move, after }) => {
+    const { action } = move as MemberTransition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 
@@ -107,8 +107,8 @@ function assertAdvance(
   }
 }
 
-function walk(question: Setup, choices: readonly number[]): number {
-  const system = clusterOf(question);
+function walk(question: ModelSetup, choices: readonly number[]): number {
+  const system = createCluster(question);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
@@ -152,7 +152,7 @@ test("an ample delivery commutes with every other step", (context) => {
       });
       compared += walk({ ...asked, scenario, regime }, some);
     }),
-    seeded(context, isDeep ? 1000 : 12),
+    seededRunOptions(context, isDeep ? 1000 : 12),
   );
   context.diagnostic(`${compared} pairs of steps`);
   assert.ok(compared > 0, "no delivery was ample");

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { evaluate } from "../../../checker/check/evaluate.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { setupOf } from "../../../checker/check/setup.ts";
+import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { propertyNamed } from "../../../checker/properties/properties.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import { isDeep } from "../../support/deep.ts";
@@ -21,12 +21,15 @@ const shrunk: readonly ConfigOverrides[] = [
 
 for (const mutant of mutants) {
   test(`${mutant.name} holds under no bound that refused a step`, async () => {
-    const property = propertyNamed(mutant.caughtBy);
+    const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);
     for (const regime of shrunk) {
-      const question = setupOf(mutant, { budgets: {}, regime: { countedStepDowns: 1, ...regime } });
-      const run = silentRun({ ...noLimits, statesMax: isDeep ? 60_000 : 8_000 });
-      const { evaluated, exploration } = await evaluate(question, [property], false, run);
+      const question = resolveSetup(mutant, {
+        budgets: {},
+        regime: { countedStepDowns: 1, ...regime },
+      });
+      const run = createSilentContext({ ...noLimits, maxStates: isDeep ? 60_000 : 8_000 });
+      const { evaluated, exploration } = await evaluateInvariants(question, [property], false, run);
       const told = `${JSON.stringify(regime)}: ${exploration.states} states`;
       assert.notEqual(evaluated[0]?.result.verdict, "holds", told);
     }

@@ -6,23 +6,23 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { canonicalOf, plainSuccessors, stateKey } from "../../../checker/explore/successors.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { canonicalize, computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { index, nodeId } from "../../../model/raft/node.ts";
-import { withMessage } from "../../../model/cluster/member.ts";
-import { messageTo } from "../../../model/raft/message.ts";
+import { asIndex, asNodeId } from "../../../model/raft/node.ts";
+import { enqueueMessage } from "../../../model/cluster/member.ts";
+import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { seeded } from "../../support/seeded.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import { randomQuestion } from "./random-question.ts";
 import { isDeep } from "../../support/deep.ts";
 
 type State = Cluster["initial"][number];
 
 const keyOf = (system: Cluster, state: State): string =>
-  stateKey(system, canonicalOf(system, state));
+  stateKey(system, canonicalize(system, state));
 
 /** Does the form of this state rest on the length of a gap that was forgotten? A search tells that. */
 function hasHit(system: Cluster, state: State): boolean {
@@ -37,9 +37,9 @@ function hasHit(system: Cluster, state: State): boolean {
  * what rests on a far gap, as when so many entries are sent one by one that a channel is full.
  */
 function assertCommutes(system: Cluster, state: State): void {
-  const form = canonicalOf(system, state);
+  const form = canonicalize(system, state);
   assert.equal(keyOf(system, form), stateKey(system, form), "the form of the form is another");
-  const [real, reduced] = [state, form].map((from) => plainSuccessors(system, from));
+  const [real, reduced] = [state, form].map((from) => computeSuccessors(system, from));
   const isTold = reduced?.refused.includes("capacity") === true;
   if (isTold || reduced?.steps.some(({ after }) => hasHit(system, after)) === true) return;
   const keys = (found: typeof real): readonly string[] =>
@@ -49,17 +49,17 @@ function assertCommutes(system: Cluster, state: State): void {
 }
 
 function walk(
-  question: Setup,
+  question: ModelSetup,
   choices: readonly number[],
   visit: (system: Cluster, state: State) => void,
 ): void {
-  const system = clusterOf(question);
+  const system = createCluster(question);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined || hasHit(system, state)) return;
     visit(system, state);
     // In an order that does not depend on numbers' digits.
-    const { steps } = plainSuccessors(system, state);
+    const { steps } = computeSuccessors(system, state);
     const keyed = steps.map(({ after }) => [keyOf(system, after), after] as const);
     const sorted = keyed.toSorted(([one], [other]) => (one < other ? -1 : 1));
     state = sorted[choice % Math.max(1, sorted.length)]?.[1];
@@ -69,7 +69,7 @@ function walk(
 /** Long, with several campaigns and entries: terms and logs must come to differ. */
 const question = fc
   .record({ asked: randomQuestion, proposals: fc.nat(3), crashes: fc.nat(2) })
-  .map(({ asked, proposals, crashes }): Setup => ({
+  .map(({ asked, proposals, crashes }): ModelSetup => ({
     ...asked,
     scenario: {
       ...asked.scenario,
@@ -82,22 +82,22 @@ const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" 
 test("a step from a state and one from its canonical form lead to one canonical form", (context) => {
   fc.assert(
     fc.property(question, choices, (asked, some) => walk(asked, some, assertCommutes)),
-    { ...seeded(context, isDeep ? 200 : 6), endOnFailure: true },
+    { ...seededRunOptions(context, isDeep ? 200 : 6), endOnFailure: true },
   );
 });
 
 test("messages without order have one canonical order, whatever their numbers' digits", () => {
-  const { variant, ...asked } = setupOf("etcd-3.4", { budgets: {}, regime: { order: "any" } });
-  const system = clusterOf({ variant, ...asked });
+  const { variant, ...asked } = resolveSetup("etcd-3.4", { budgets: {}, regime: { order: "any" } });
+  const system = createCluster({ variant, ...asked });
   const [initial] = system.initial;
   const answer = (from: NodeState, at: number): Message =>
-    messageTo(nodeId(3), "MsgAppResp", from, { index: index(at) });
+    createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(at) });
   const forms = [9, 99, 2000].map((at) => {
     const parts = initial.parts.map((part, slot) => {
       const from = initial.parts[0]?.node;
       if (slot !== 2 || from === undefined) return part;
       const both = [at + 1, at].map((own) => answer(from, own));
-      return both.reduce((member, message) => withMessage(member, message, asked.regime), part);
+      return both.reduce((member, message) => enqueueMessage(member, message, asked.regime), part);
     });
     return keyOf(system, { ...initial, parts });
   });
@@ -119,6 +119,6 @@ test("a walk that begins at another term has the same canonical forms", (context
       });
       assert.deepEqual(others, forms);
     }),
-    { ...seeded(context, isDeep ? 200 : 6), endOnFailure: true },
+    { ...seededRunOptions(context, isDeep ? 200 : 6), endOnFailure: true },
   );
 });

@@ -1,12 +1,12 @@
 /** How many kinds of states a graph has that progress tells apart: an exact reduction leaves as many. */
 
-import type { Explored } from "../../../checker/explore/explore.ts";
-import { isDisturber } from "../../../checker/properties/invariants.ts";
+import type { SearchResult } from "../../../checker/explore/explore.ts";
+import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import type { Environment } from "../../../model/cluster/environment.ts";
-import { marks, senderOf } from "../../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
-type Found = Explored<Member, Environment>;
+type Found = SearchResult<Member, Environment>;
 
 /** An edge as progress sees it, and where it leads. */
 interface Edge {
@@ -20,10 +20,11 @@ function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
   if (graph === null) throw new Error("the search kept no graph");
   const { states, starts, targets, marks: all } = graph;
   const shown = (source: number, own: number): number => {
-    const isDeposed = (own & marks.deposition) !== 0 && senderOf(own) !== 0;
-    const isDisturbance = isDeposed && isDisturber(stateAt(source).parts, senderOf(own));
+    const isDeposed = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
+    const isDisturbance =
+      isDeposed && isDisruptiveServer(stateAt(source).parts, decodeSenderLabel(own));
     // What is settled is one state, whatever may still be lost there.
-    return (own & (disturbance - 1) & ~marks.fault) | (isDisturbance ? disturbance : 0);
+    return (own & (disturbance - 1) & ~edgeLabelBits.fault) | (isDisturbance ? disturbance : 0);
   };
   return Array.from({ length: states }, (_, source) =>
     Array.from({ length: (starts[source + 1] ?? 0) - (starts[source] ?? 0) }, (_none, at) => {

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { reducedSuccessors } from "./plain-search.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { edgesFrom, exploring } from "./exploring.ts";
@@ -30,8 +30,8 @@ const settings: Readonly<Record<string, Options>> = {
 
 /** Compares what leaves each of the first states, in order, with its marks. */
 async function assertPlain(variant: string, scenario: string, options: Options): Promise<void> {
-  const system = clusterOf(setupOf(variant, { scenario, ...options }));
-  const limits = { ...noLimits, statesMax: isDeep ? 250 : 100 };
+  const system = createCluster(resolveSetup(variant, { scenario, ...options }));
+  const limits = { ...noLimits, maxStates: isDeep ? 250 : 100 };
   const explored = await exploring(system, { limits, keepsGraph: true });
   const { graph, states, stateAt } = explored;
   assert.ok(graph !== null && graph.states > 0);
@@ -40,7 +40,7 @@ async function assertPlain(variant: string, scenario: string, options: Options):
     const edges = edgesFrom(graph, number);
     const found: readonly unknown[] = edges.map(([target, marks]) => [keys[target], marks]);
     const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
-      stateKey(system, canonicalOf(system, after)),
+      stateKey(system, canonicalize(system, after)),
       marks,
     ]);
     assert.deepEqual(found, plain, `${variant}, ${scenario}, state ${number}`);

@@ -124,7 +124,7 @@ test("a canonical form makes a graph without end finite", async () => {
 test("without its canonical form such a graph is cut where asked", async () => {
   const unreduced = { ...rounds(3), canonical: null };
   const explored = await exploring(unreduced, {
-    limits: { ...noLimits, statesMax: 1000 },
+    limits: { ...noLimits, maxStates: 1000 },
   });
   assert.equal(explored.stopReason, "states");
   assert.ok(explored.states >= 1000 && explored.frontier > 0);

@@ -1,17 +1,33 @@
 /** Explorations as tests ask for them: no clock, no limits, nothing to show, unless they say so. */
 
-import type { ExploreOptions, Explored } from "../../../checker/explore/explore.ts";
-import type { Graph } from "../../../checker/explore/graph.ts";
+import type { ExploreOptions, SearchResult } from "../../../checker/explore/explore.ts";
+import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { explore, noLimits } from "../../../checker/explore/explore.ts";
-import type { System } from "../../../checker/explore/system.ts";
+import type { TransitionSystem } from "../../../checker/explore/system.ts";
 import { randomWalk } from "../../../checker/check/simulate.ts";
 import type { Action } from "../../../model/cluster/environment.ts";
-import type { Machine } from "../../../traces/trace/record.ts";
+import type { StateMachine } from "../../../traces/trace/record.ts";
 
-export const exploring = <Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  options: Partial<ExploreOptions<Seen, SharedSeen>> = {},
-): Promise<Explored<Part, Shared>> =>
+export const exploring = <
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  options: Partial<ExploreOptions<Observation, SharedObservation>> = {},
+): Promise<SearchResult<LocalState, Shared>> =>
   explore(system, {
     properties: [],
     limits: noLimits,
@@ -40,7 +56,7 @@ export const countsOf = ({
 
 /** What leaves a state in the explored graph: each successor's number, and the edge's marks. */
 export function edgesFrom(
-  { starts, targets, marks }: Graph,
+  { starts, targets, marks }: StateGraph,
   state: number,
 ): readonly (readonly [number, number])[] {
   const [start, end] = [starts[state] ?? 0, starts[state + 1] ?? 0];
@@ -49,7 +65,7 @@ export function edgesFrom(
 }
 
 /** Of the first steps of a random walk; fewer where nothing more can happen. */
-export function actionsOf(machine: Machine, seed: number, steps: number): readonly Action[] {
+export function actionsOf(machine: StateMachine, seed: number, steps: number): readonly Action[] {
   const actions: Action[] = [];
   for (const { action } of randomWalk(machine, seed)) {
     actions.push(action);

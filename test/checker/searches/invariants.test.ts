@@ -8,30 +8,33 @@ import fc from "fast-check";
 import * as invariants from "../../../checker/properties/invariants.ts";
 import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
 import {
-  firstDisagreement,
+  findFirstLogConflict,
   lastIndexOf,
-  overlapsUpTo,
+  findLogOverlapsUpTo,
 } from "../../../checker/properties/invariants.ts";
 import {
   allProperties,
-  propertyNamed,
+  findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { index, nodeId, term } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId, asTerm } from "../../../model/raft/node.ts";
 import type { Log } from "../../../model/raft/node.ts";
-import type { SeenMember } from "../../../model/cluster/member.ts";
-import { seeded } from "../../support/seeded.ts";
+import type { MemberObservation } from "../../../model/cluster/member.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 
 /** A log whose base is at `base`, followed by an entry of each of these terms. */
 function logOf(terms: readonly number[], base = 0, baseTerm = 0): Log {
-  const entries = terms.map((at, offset) => ({ term: term(at), last: index(base + offset + 1) }));
+  const entries = terms.map((at, offset) => ({
+    term: asTerm(at),
+    last: asIndex(base + offset + 1),
+  }));
   return {
-    base: { term: term(baseTerm), last: index(base) },
+    base: { term: asTerm(baseTerm), last: asIndex(base) },
     runs: entries.filter((entry, at) => entries[at + 1]?.term !== entry.term),
   };
 }
 
-type Written = Partial<Omit<SeenMember, "id" | "term" | "vote" | "commit">> & {
+type Written = Partial<Omit<MemberObservation, "id" | "term" | "vote" | "commit">> & {
   readonly term?: number;
   readonly vote?: number;
   readonly commit?: number;
@@ -40,13 +43,13 @@ type Written = Partial<Omit<SeenMember, "id" | "term" | "vote" | "commit">> & {
 const member = (
   id: number,
   { term: at = 1, vote = 0, commit = 0, ...rest }: Written,
-): SeenMember => ({
-  id: nodeId(id),
+): MemberObservation => ({
+  id: asNodeId(id),
   up: true,
   role: "follower",
-  term: term(at),
-  vote: nodeId(vote),
-  commit: index(commit),
+  term: asTerm(at),
+  vote: asNodeId(vote),
+  commit: asIndex(commit),
   log: logOf([]),
   panic: null,
   ...rest,
@@ -271,21 +274,21 @@ test("two logs are compared exactly where both are known", (context) => {
     const [ofOne, ofOther] = [termsByIndex(one), termsByIndex(other)];
     const both = [...ofOne].filter(([at]) => ofOther.has(at) && at <= to).sort(([a], [b]) => a - b);
     const expected = both.map(([at, own]) => [at, own, ofOther.get(at)]);
-    const found = overlapsUpTo(one, other, to).flatMap(({ first, last, terms }) =>
+    const found = findLogOverlapsUpTo(one, other, to).flatMap(({ first, last, terms }) =>
       Array.from({ length: last - first + 1 }, (_, offset) => [first + offset, ...terms]),
     );
     assert.deepEqual(found, expected);
     const differs = expected.find(([, own, theirs]) => own !== theirs);
-    assert.equal(firstDisagreement(one, other, to)?.first, differs?.[0]);
+    assert.equal(findFirstLogConflict(one, other, to)?.first, differs?.[0]);
     assert.equal(lastIndexOf(one), Math.max(...ofOne.keys()));
   };
-  fc.assert(fc.property(anyLog, anyLog, fc.nat(12), holds), seeded(context, 2000));
+  fc.assert(fc.property(anyLog, anyLog, fc.nat(12), holds), seededRunOptions(context, 2000));
 });
 
 test("a property is found by its name, a family's with its number", () => {
-  for (const property of safetyProperties) assert.equal(propertyNamed(property.name), property);
-  assert.equal(propertyNamed("ElectionRounds:3")?.name, "ElectionRounds:3");
-  assert.equal(propertyNamed("StepDowns:0")?.name, "StepDowns:0");
+  for (const property of safetyProperties) assert.equal(findInvariant(property.name), property);
+  assert.equal(findInvariant("ElectionRounds:3")?.name, "ElectionRounds:3");
+  assert.equal(findInvariant("StepDowns:0")?.name, "StepDowns:0");
   for (const text of [
     "",
     "electionsafety",
@@ -297,7 +300,7 @@ test("a property is found by its name, a family's with its number", () => {
     "ElectionRounds:03",
     "ElectionRounds:1e3",
   ]) {
-    assert.equal(propertyNamed(text), null, text);
+    assert.equal(findInvariant(text), null, text);
   }
   assert.equal(new Set(allProperties.map(({ name }) => name)).size, allProperties.length);
 });
@@ -307,10 +310,10 @@ test("bounds on counts are broken just beyond their number", () => {
     parts: [],
     shared: { campaigns, stepDowns },
   });
-  const rounds = propertyNamed("ElectionRounds:3");
+  const rounds = findInvariant("ElectionRounds:3");
   assert.equal(rounds?.checkState?.(seen(3, 9)), null);
   assert.equal(rounds?.checkState?.(seen(4, 0)), "there have been 4 campaigns");
-  const stepDowns = propertyNamed("StepDowns:0");
+  const stepDowns = findInvariant("StepDowns:0");
   assert.equal(stepDowns?.checkState?.(seen(9, 0)), null);
   assert.equal(stepDowns?.checkState?.(seen(0, 1)), "leaders stepped down 1 time");
   assert.equal(stepDowns?.relevant(seen(0, 0)), false);

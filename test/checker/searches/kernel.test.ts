@@ -4,7 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
 
-import { firstLine, generated } from "../../../checker/explore/kernel/build.ts";
+import {
+  sourceHashHeader,
+  generateWasmModuleSource,
+} from "../../../checker/explore/kernel/build.ts";
 import { whenDeep } from "../../support/deep.ts";
 
 const stored = readFileSync(
@@ -13,9 +16,9 @@ const stored = readFileSync(
 );
 
 test("the kernel was compiled from the sources that are here", () => {
-  assert.equal(stored.split("\n")[0], firstLine(), "run: npm run kernel");
+  assert.equal(stored.split("\n")[0], sourceHashHeader(), "run: npm run kernel");
 });
 
 test("the kernel is what its AssemblyScript compiles to", { skip: whenDeep }, () => {
-  assert.equal(stored, generated(), "run: npm run kernel");
+  assert.equal(stored, generateWasmModuleSource(), "run: npm run kernel");
 });

@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { index, noTerm, term } from "../../../model/raft/node.ts";
-import { withMessage } from "../../../model/cluster/member.ts";
-import { messageTo } from "../../../model/raft/message.ts";
-import { numberingOf, signatureText } from "../../../model/reductions/numbering.ts";
+import { asIndex, noTerm, asTerm } from "../../../model/raft/node.ts";
+import { enqueueMessage } from "../../../model/cluster/member.ts";
+import { createMessage } from "../../../model/raft/message.ts";
+import { computeRenumbering, serializeSignature } from "../../../model/reductions/numbering.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 
 type State = Cluster["initial"][number];
@@ -17,7 +17,7 @@ type State = Cluster["initial"][number];
 const nothingForgotten = { commits: [], appends: [], appending: [] };
 
 const signature = (liveTerm: number, positions: readonly number[]): string =>
-  signatureText({
+  serializeSignature({
     liveTerms: [liveTerm],
     extents: [],
     boundaries: [],
@@ -27,7 +27,7 @@ const signature = (liveTerm: number, positions: readonly number[]): string =>
 
 /** The gaps between positions, as they are numbered. */
 function gaps(positions: readonly number[]): readonly number[] {
-  const numbering = numberingOf([signature(5, positions)]);
+  const numbering = computeRenumbering([signature(5, positions)]);
   const numbers = positions.map((at) => numbering?.indexOf(at) ?? at);
   return numbers.map((number, at) => number - (numbers[at - 1] ?? 0));
 }
@@ -43,7 +43,7 @@ test("neighbours stay neighbours, and every gap of two or more is far", () => {
 
 test("a position within a far gap is told, one at its end is not", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
-    numberingOf([signature(5, positions)])?.isWithinFarGap;
+    computeRenumbering([signature(5, positions)])?.isWithinFarGap;
   assert.equal(isHit([1, far]), true);
   assert.equal(isHit([1, far - 200]), true);
   assert.equal(isHit([1, 1 + far, 2 + 2 * far]), false);
@@ -52,7 +52,7 @@ test("a position within a far gap is told, one at its end is not", () => {
 
 test("a far gap that one more entry made shorter may be near or far; by more, it is not known", () => {
   const read = (positions: readonly number[], isNear: boolean) => {
-    const numbering = numberingOf([signature(5, positions)], true, false, isNear);
+    const numbering = computeRenumbering([signature(5, positions)], true, false, isNear);
     return [numbering?.mayBeNear, (numbering?.indexOf(far) ?? 0) - (numbering?.indexOf(1) ?? 0)];
   };
   assert.deepEqual(
@@ -67,7 +67,9 @@ test("a far gap that one more entry made shorter may be near or far; by more, it
 });
 
 const cluster = (): Cluster =>
-  clusterOf(setupOf("etcd-3.4", { budgets: {}, regime: { delay: "async", skew: "async" } }));
+  createCluster(
+    resolveSetup("etcd-3.4", { budgets: {}, regime: { delay: "async", skew: "async" } }),
+  );
 
 const changed = (state: State, slot: number, change: (node: NodeState) => NodeState): State => ({
   ...state,
@@ -77,12 +79,19 @@ const changed = (state: State, slot: number, change: (node: NodeState) => NodeSt
 /** All members at this term, with entries of the term before it, and an old vote request on its way. */
 function withOldRequest(system: Cluster, own: number, old: number): State {
   const [initial] = system.initial;
-  const aged = initial.parts.map((part) => ({ ...part, node: { ...part.node, term: term(own) } }));
+  const aged = initial.parts.map((part) => ({
+    ...part,
+    node: { ...part.node, term: asTerm(own) },
+  }));
   const parts = aged.map((part, slot) => {
     const sender = aged[0];
     if (slot !== 2 || sender === undefined) return part;
-    const request = messageTo(part.node.id, "MsgVote", sender.node, { term: term(old) });
-    return withMessage(part, request, setupOf("etcd-3.4", { budgets: {}, regime: {} }).regime);
+    const request = createMessage(part.node.id, "MsgVote", sender.node, { term: asTerm(old) });
+    return enqueueMessage(
+      part,
+      request,
+      resolveSetup("etcd-3.4", { budgets: {}, regime: {} }).regime,
+    );
   });
   return { ...initial, parts };
 }
@@ -96,7 +105,7 @@ test("a message of an old term stays one: neither a local one, nor one of a livi
     [900, 2],
     [155, 154],
   ] as const) {
-    const { parts } = canonicalOf(system, withOldRequest(system, own, old));
+    const { parts } = canonicalize(system, withOldRequest(system, own, old));
     const request = parts[2]?.inbox[0]?.message.term ?? noTerm;
     assert.ok(request > noTerm, `${own} ${old}`);
     assert.ok(request < (parts[2]?.node.term ?? 0), `${own} ${old}`);
@@ -110,14 +119,14 @@ test("what a leader sends next keeps its place, wherever no log ends", () => {
   const probing = (next: number): State =>
     changed(initial, leader, (node) => ({
       ...node,
-      progress: node.progress.map((peer) => ({ ...peer, match: index(0), next: index(next) })),
+      progress: node.progress.map((peer) => ({ ...peer, match: asIndex(0), next: asIndex(next) })),
     }));
   const keys = [1000, 1001, 500_000].map((next) =>
-    stateKey(system, canonicalOf(system, probing(next))),
+    stateKey(system, canonicalize(system, probing(next))),
   );
   assert.equal(new Set(keys).size, 1, "places far from all others are one");
   const [next, end] = [1000, 2_603_551].map((at) => {
-    const { node } = canonicalOf(system, probing(at)).parts[leader] ?? {};
+    const { node } = canonicalize(system, probing(at)).parts[leader] ?? {};
     return [node?.progress[0]?.next ?? 0, node?.log.runs[0]?.last ?? 0] as const;
   });
   assert.ok(next !== undefined && end !== undefined);

@@ -1,26 +1,47 @@
 /** The reference search, which the fast one is tested against: nothing is packed or memoized. */
 
-import { formsOf, plainSuccessors, stateKey, stepsOf } from "../../../checker/explore/successors.ts";
-import type { PlainSuccessors } from "../../../checker/explore/successors.ts";
-import type { GlobalState, System } from "../../../checker/explore/system.ts";
+import {
+  listCanonicalForms,
+  computeSuccessors,
+  stateKey,
+  applyTransition,
+} from "../../../checker/explore/successors.ts";
+import type { Successors } from "../../../checker/explore/successors.ts";
+import type { GlobalState, TransitionSystem } from "../../../checker/explore/system.ts";
 
 /** The steps that a search takes from a state: all, or only the ample one of the lowest slot. */
-export function reducedSuccessors<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
-  state: GlobalState<Part, Shared>,
-): PlainSuccessors<Part, Shared, Action, Message, Demand> {
+export function reducedSuccessors<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
+  state: GlobalState<LocalState, Shared>,
+): Successors<LocalState, Shared, Action, Message, SharedEffect> {
   for (const [slot, part] of state.parts.entries()) {
     const { moves, ample } = system.moves(slot, part);
     const move = ample === null ? undefined : moves[ample];
     if (move === undefined) continue;
     const refused: string[] = [];
-    const steps = stepsOf(system, state, slot, move, refused);
+    const steps = applyTransition(system, state, slot, move, refused);
     if (steps.length > 0) return { steps, refused };
     // A bound refused the ample move, so nothing may be left out.
-    const all = plainSuccessors(system, state);
+    const all = computeSuccessors(system, state);
     return { steps: all.steps, refused: [...refused, ...all.refused] };
   }
-  return plainSuccessors(system, state);
+  return computeSuccessors(system, state);
 }
 
 export interface PlainCounts {
@@ -33,16 +54,32 @@ export interface PlainCounts {
 }
 
 /** Explores level by level; for small systems only. */
-export function plainSearch<Part, Shared, Action, Message, Demand, Seen, SharedSeen>(
-  system: System<Part, Shared, Action, Message, Demand, Seen, SharedSeen>,
+export function plainSearch<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
+  system: TransitionSystem<
+    LocalState,
+    Shared,
+    Action,
+    Message,
+    SharedEffect,
+    Observation,
+    SharedObservation
+  >,
 ): PlainCounts {
   const depths = new Map<string, number>();
   const refused: Record<string, number> = {};
-  type States = GlobalState<Part, Shared>[];
+  type States = GlobalState<LocalState, Shared>[];
   let level: States = [];
   let transitions = 0;
-  const arrive = (state: GlobalState<Part, Shared>, depth: number, into: States): void => {
-    for (const form of formsOf(system, state)) {
+  const arrive = (state: GlobalState<LocalState, Shared>, depth: number, into: States): void => {
+    for (const form of listCanonicalForms(system, state)) {
       transitions += 1;
       const key = stateKey(system, form);
       if (depths.has(key)) continue;
@@ -54,7 +91,7 @@ export function plainSearch<Part, Shared, Action, Message, Demand, Seen, SharedS
   transitions = 0;
   let depth = 0;
   while (level.length > 0) {
-    const next: GlobalState<Part, Shared>[] = [];
+    const next: GlobalState<LocalState, Shared>[] = [];
     for (const state of level) {
       const successors = reducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;

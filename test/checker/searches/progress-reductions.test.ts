@@ -4,41 +4,41 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { progressOf } from "../../../checker/analysis/progress.ts";
+import { analyzeProgress } from "../../../checker/analysis/progress.ts";
 import {
-  flagWhatReaches,
-  flagWhereEdge,
-  sharedComponents,
+  flagBackwardReachable,
+  flagStatesWithEdge,
+  findSccsCached,
 } from "../../../checker/analysis/scc.ts";
-import { stableStates } from "../../../checker/analysis/liveness.ts";
-import { evaluateAll } from "../../../checker/check/evaluate.ts";
-import { machineOf } from "../../../checker/check/concretize.ts";
-import { replayed } from "../../../checker/check/replay.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { findStableStates } from "../../../checker/analysis/liveness.ts";
+import { evaluateProperties } from "../../../checker/check/evaluate.ts";
+import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { isUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { settingsOf } from "../../../model/cluster/scenarios.ts";
-import { marks } from "../../../model/cluster/environment.ts";
+import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
+import { edgeLabelBits } from "../../../model/cluster/environment.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import { settlingOf } from "../../../model/reductions/stable-leader.ts";
-import { progressPropertyNamed, safetyProperties } from "../../../checker/properties/properties.ts";
+import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
+import { findProgressProperty, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import type { MachineState } from "../../../traces/trace/record.ts";
-import { same } from "../../../traces/schema/parse-json.ts";
-import { bugs } from "../../../model/raft/rules.ts";
-import type { Bug } from "../../../model/raft/rules.ts";
+import { isJsonEqual } from "../../../traces/schema/parse-json.ts";
+import { mutationNames } from "../../../model/raft/rules.ts";
+import type { MutationName } from "../../../model/raft/rules.ts";
 import { classesOf } from "./classes.ts";
 import { exploring } from "./exploring.ts";
 import { isDeep, whenDeep as skip } from "../../support/deep.ts";
 
 const asked = (variant: string, electionTick: number, regime: ConfigOverrides) =>
-  setupOf(variant, { electionTick, budgets: {}, regime });
+  resolveSetup(variant, { electionTick, budgets: {}, regime });
 
 const found = (variant: string, electionTick: number, regime: ConfigOverrides) =>
-  exploring(clusterOf(asked(variant, electionTick, regime)), { keepsGraph: true });
+  exploring(createCluster(asked(variant, electionTick, regime)), { keepsGraph: true });
 
 type Case = readonly [variant: string, electionTick: number, regime: ConfigOverrides];
 
@@ -71,7 +71,7 @@ for (const [variant, electionTick, regime] of cases) {
     ];
     assert.ok(reduced.states < whole.states);
     const answers = [whole, reduced].map((one) => {
-      const { worst, liveness } = progressOf(one);
+      const { worst, liveness } = analyzeProgress(one);
       const most = worst.map((one) => one.worst ?? one.atLeast);
       return [most, liveness.map(({ verdict }) => verdict)];
     });
@@ -81,10 +81,19 @@ for (const [variant, electionTick, regime] of cases) {
 }
 
 /** Is a state of this question told to be settled? */
-function tellingSettled({ variant, scenario, regime }: Setup): (state: MachineState) => boolean {
-  const rules = { ...variant.rules, ...settingsOf(scenario) };
+function tellingSettled({
+  variant,
+  scenario,
+  regime,
+}: ModelSetup): (state: MachineState) => boolean {
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const byLossesLeft = Array.from({ length: regime.network.loss + 1 }, (_, loss) =>
-    settlingOf(rules, overrideConfig(regime, { loss }), scenario.budgets, regime.network.loss),
+    createStableLeaderReduction(
+      rules,
+      overrideConfig(regime, { loss }),
+      scenario.budgets,
+      regime.network.loss,
+    ),
   );
   return ({ parts, shared }) => {
     const settling = byLossesLeft[shared.left.losses] ?? null;
@@ -100,8 +109,8 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
     assert.ok(graph !== null);
     const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
     // What is settled bears the losses that may still come.
-    const stable = stableStates(graph, hasLeader, {
-      restless: marks.campaign | marks.deposition,
+    const stable = findStableStates(graph, hasLeader, {
+      restless: edgeLabelBits.campaign | edgeLabelBits.deposition,
       faults: 0,
     });
     let told = 0;
@@ -126,15 +135,15 @@ test(
       ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
     ] as const) {
       const question = asked(variant, electionTick, regime);
-      const limits = { ...noLimits, statesMax: 600_000 };
-      const { graph, states, stateAt } = await exploring(clusterOf(question), {
+      const limits = { ...noLimits, maxStates: 600_000 };
+      const { graph, states, stateAt } = await exploring(createCluster(question), {
         keepsGraph: true,
         limits,
       });
       assert.ok(graph !== null);
-      const restless = marks.campaign | marks.deposition;
-      const flags = flagWhereEdge(graph, 0, (bits) => (bits & restless) !== 0);
-      flagWhatReaches(graph, sharedComponents(graph, 0), 0, flags);
+      const restless = edgeLabelBits.campaign | edgeLabelBits.deposition;
+      const flags = flagStatesWithEdge(graph, 0, (bits) => (bits & restless) !== 0);
+      flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
       const isSettled = tellingSettled(question);
       const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
         isSettled(stateAt(at)),
@@ -188,7 +197,7 @@ test(
     ] as const) {
       const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploring(
-          clusterOf(asked(variant, 3, { ...bounds, ...regime })),
+          createCluster(asked(variant, 3, { ...bounds, ...regime })),
         );
         const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
         return new Set(all.filter(isLeaderless).map(viewOf));
@@ -202,12 +211,12 @@ test(
 
 /** Planted behind the back of the reductions, which otherwise are off with a bug. */
 async function violatedWith(
-  bug: Bug,
+  bug: MutationName,
   variant: string,
   regime: ConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = clusterOf(asked(variant, 4, { delay: "sync", ...regime }));
-  (system.rules as { bug: Bug | null }).bug = bug;
+  const system = createCluster(asked(variant, 4, { delay: "sync", ...regime }));
+  (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploring(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
 }
@@ -221,7 +230,7 @@ test(
       [1, 6],
     ] as const) {
       let violated = 0;
-      for (const bug of bugs) {
+      for (const bug of mutationNames) {
         const whole = await violatedWith(bug, "etcd-3.4", { loss });
         const reduced = await violatedWith(bug, "etcd-3.4", {
           loss,
@@ -257,13 +266,13 @@ test("a member that is dead from the start to the end is not numbered, and no an
       scenario: { ...header, electionTick: 3, cluster },
       regime: { delay: "sync", abstraction },
     } as const;
-    return exploring(clusterOf(setupOf("etcd-3.4", asked)), { keepsGraph: true });
+    return exploring(createCluster(resolveSetup("etcd-3.4", asked)), { keepsGraph: true });
   };
   const [whole, reduced] = [await explored("none"), await explored("progress")];
   assert.ok(reduced.states < whole.states);
   assert.equal(classesOf(reduced), classesOf(whole));
   const answers = [whole, reduced].map((one) => {
-    const { worst, liveness } = progressOf(one, ["EventuallyFollowed"]);
+    const { worst, liveness } = analyzeProgress(one, ["EventuallyFollowed"]);
     return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
   });
   assert.deepEqual(answers[1], answers[0]);
@@ -274,26 +283,26 @@ test(
   { skip },
   async () => {
     const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
-      (name) => progressPropertyNamed(name) ?? [],
+      (name) => findProgressProperty(name) ?? [],
     );
     const regime = { delay: 1, order: "any", loss: 1 } as const;
     const traces: Trace[] = [];
-    const run = silentRun({ ...noLimits, statesMax: 36_000 });
-    const setup = setupOf("etcd-3.4", { regime });
+    const run = createSilentContext({ ...noLimits, maxStates: 36_000 });
+    const setup = resolveSetup("etcd-3.4", { regime });
     const keep = (trace: Trace): string => String(traces.push(trace));
-    const { results } = await evaluateAll(setup, { properties: [], progress }, run, keep);
+    const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);
     assert.deepEqual(
       results.map(({ verdict }) => verdict),
       progress.map(() => "violated"),
     );
-    const loose = machineOf(clusterOf(setup));
+    const loose = createStateMachine(createCluster(setup));
     for (const trace of traces) {
-      assert.ok(replayed(trace, null).ok);
+      assert.ok(verifyTrace(trace, null).ok);
       const states = [loose.initial];
       for (const { action } of trace.steps) {
         const next = loose
           .successors(states.at(-1) ?? loose.initial)
-          .find((one) => same(one.action, action));
+          .find((one) => isJsonEqual(one.action, action));
         states.push(
           (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
         );

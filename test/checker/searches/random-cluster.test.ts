@@ -8,7 +8,7 @@ import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
-import type { Setup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { assertPlain, assertReductions } from "./agree.ts";
 import { randomQuestion } from "./random-question.ts";
 import { isDeep } from "../../support/deep.ts";
@@ -26,7 +26,7 @@ interface Plan {
 async function forRandomQuestions(
   context: TestContext,
   { runs, deepShare }: Plan,
-  judge: (question: Setup, tally: (what: string) => void) => Promise<void>,
+  judge: (question: ModelSetup, tally: (what: string) => void) => Promise<void>,
 ): Promise<void> {
   const first = seedGiven === undefined ? Math.floor(Math.random() * 2 ** 30) : Number(seedGiven);
   const counts: Record<string, number> = {};

@@ -2,13 +2,13 @@
 
 import fc from "fast-check";
 
-import { setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import { bugs } from "../../../model/raft/rules.ts";
-import type { Bug, VersionRules } from "../../../model/raft/rules.ts";
+import { mutationNames } from "../../../model/raft/rules.ts";
+import type { MutationName, VersionRules } from "../../../model/raft/rules.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { etcd314, etcd34 } from "../../../model/cluster/variants.ts";
+import { etcd314Rules, etcd34Rules } from "../../../model/cluster/variants.ts";
 import { budgetsOf } from "./random-questions.ts";
 
 /** Every field of the rules from one version or the other, whichever. */
@@ -20,13 +20,16 @@ const rules: fc.Arbitrary<VersionRules> = fc
     fc.boolean(),
     fc.oneof(
       { arbitrary: fc.constant(null), weight: 2 },
-      { arbitrary: fc.constantFrom(...bugs), weight: 1 },
+      { arbitrary: fc.constantFrom(...mutationNames), weight: 1 },
     ),
   )
   .map(([takes, restartTicks, checkQuorum, preVote, bug]) => {
-    const names = Object.keys(etcd314) as (keyof VersionRules)[];
-    const fields = names.map((name, at) => [name, (takes[at] === true ? etcd34 : etcd314)[name]]);
-    const given: { readonly bug: Bug | null } = { bug };
+    const names = Object.keys(etcd314Rules) as (keyof VersionRules)[];
+    const fields = names.map((name, at) => [
+      name,
+      (takes[at] === true ? etcd34Rules : etcd314Rules)[name],
+    ]);
+    const given: { readonly bug: MutationName | null } = { bug };
     return {
       ...(Object.fromEntries(fields) as VersionRules),
       restartTicks,
@@ -64,7 +67,7 @@ const regime: fc.Arbitrary<ConfigOverrides> = fc.record({
   countedStepDowns: fc.constantFrom(null, 2),
 });
 
-export const randomQuestion: fc.Arbitrary<Setup> = fc
+export const randomQuestion: fc.Arbitrary<ModelSetup> = fc
   .record({
     rules,
     budgets,
@@ -76,7 +79,7 @@ export const randomQuestion: fc.Arbitrary<Setup> = fc
   })
   .map(({ rules: own, scenario, term, oneEntryPerAppend, ...options }) => {
     const terms = scenario === "figure-8" ? {} : { term };
-    const question = setupOf("etcd-3.4", { scenario, ...terms, ...options });
+    const question = resolveSetup("etcd-3.4", { scenario, ...terms, ...options });
     return {
       ...question,
       variant: { ...question.variant, name: "random", rules: own },

@@ -4,12 +4,12 @@ import type { TestContext } from "node:test";
 
 import fc from "fast-check";
 
-import { setupOf, variantsAndMutants } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
-import { clusterBudgets, overrideConfig } from "../../../model/cluster/config.ts";
+import { resolveSetup, variantsAndMutants } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { faultBudgetDescriptions, overrideConfig } from "../../../model/cluster/config.ts";
 import type { Budgets, ConfigOverrides } from "../../../model/cluster/config.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { eachOf } from "../../../traces/schema/shared-types.ts";
+import { mapKeysToConstant } from "../../../traces/schema/shared-types.ts";
 
 /** Mostly 0, as each 1 multiplies the states. */
 const rarely = fc.oneof(
@@ -38,9 +38,9 @@ const regime: fc.Arbitrary<ConfigOverrides> = fc
 
 /** Of each kind of step as many as `times` says. */
 export const budgetsOf = (times: fc.Arbitrary<number>): fc.Arbitrary<Budgets> =>
-  fc.record(eachOf(clusterBudgets, times));
+  fc.record(mapKeysToConstant(faultBudgetDescriptions, times));
 
-export const questions: fc.Arbitrary<Setup> = fc
+export const questions: fc.Arbitrary<ModelSetup> = fc
   .record({
     variant: fc.constantFrom(...variantsAndMutants.map(({ name }) => name)),
     scenario: fc.constantFrom(...scenarioNames),
@@ -52,7 +52,7 @@ export const questions: fc.Arbitrary<Setup> = fc
   // The model has only etcd's reads.
   .filter(({ variant, scenario }) => scenario !== "reads" || !variant.startsWith("hashicorp"))
   .map(({ variant, targets, ...options }) => {
-    const question = setupOf(variant, options);
+    const question = resolveSetup(variant, options);
     return { ...question, scenario: { ...question.scenario, targets } };
   });
 
@@ -60,7 +60,7 @@ export const questions: fc.Arbitrary<Setup> = fc
 export async function forQuestions(
   context: TestContext,
   numRuns: number,
-  holds: (question: Setup, random: readonly number[]) => Promise<void>,
+  holds: (question: ModelSetup, random: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const seed = Math.floor(Math.random() * 2 ** 31);
   context.diagnostic(`seed ${seed}`);
@@ -75,7 +75,7 @@ export async function forQuestions(
   );
 }
 
-export const withRegime = (question: Setup, regime: ConfigOverrides): Setup => ({
+export const withRegime = (question: ModelSetup, regime: ConfigOverrides): ModelSetup => ({
   ...question,
   regime: overrideConfig(question.regime, regime),
 });

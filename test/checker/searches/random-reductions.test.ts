@@ -4,29 +4,29 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
-import { progressOf } from "../../../checker/analysis/progress.ts";
-import { propertyNamed, safetyProperties } from "../../../checker/properties/properties.ts";
+import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
+import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Property } from "../../../checker/explore/system.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import { noFaults } from "../../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import type { SeenEnvironment } from "../../../model/cluster/environment.ts";
-import type { SeenMember } from "../../../model/cluster/member.ts";
+import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
+import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { exploring } from "./exploring.ts";
 import { forQuestions, withRegime } from "./random-questions.ts";
 import { isDeep } from "../../support/deep.ts";
 
-type ClusterProperty = Property<SeenMember, SeenEnvironment>;
+type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 type State = Cluster["initial"][number];
 
 const times = (runs: number): number => (isDeep ? 12 * runs : runs);
 const sizeMax = isDeep ? 2000 : 300;
 
 function named(name: string): ClusterProperty {
-  const property = propertyNamed(name);
+  const property = findInvariant(name);
   if (property === null) throw new Error(`no property ${name}`);
   return property;
 }
@@ -34,7 +34,7 @@ function named(name: string): ClusterProperty {
 /** Broken in most searches, so that there are depths to compare. */
 const never = (
   name: string,
-  shows: (members: readonly SeenMember[]) => boolean,
+  shows: (members: readonly MemberObservation[]) => boolean,
 ): ClusterProperty => ({
   name,
   description: "",
@@ -57,7 +57,7 @@ const properties: readonly ClusterProperty[] = [
   never("three terms", (members) => new Set(members.map(({ term }) => term)).size === 3),
 ];
 
-interface Seen {
+interface Observation {
   readonly states: number;
   /** All states up to this depth were found. */
   readonly wholeTo: number;
@@ -65,9 +65,9 @@ interface Seen {
   readonly depths: readonly (number | null)[];
 }
 
-async function seen(question: Setup, statesMax: number): Promise<Seen> {
-  const limits = { ...noLimits, statesMax };
-  const { states, stopReason, depth, violations } = await exploring(clusterOf(question), {
+async function seen(question: ModelSetup, maxStates: number): Promise<Observation> {
+  const limits = { ...noLimits, maxStates };
+  const { states, stopReason, depth, violations } = await exploring(createCluster(question), {
     properties,
     limits,
   });
@@ -78,7 +78,7 @@ async function seen(question: Setup, statesMax: number): Promise<Seen> {
   };
 }
 
-const upTo = ({ depths }: Seen, to: number): readonly (readonly [string, number | null])[] =>
+const upTo = ({ depths }: Observation, to: number): readonly (readonly [string, number | null])[] =>
   depths.map((depth, at) => [
     properties[at]?.name ?? "",
     depth !== null && depth <= to ? depth : null,
@@ -113,12 +113,12 @@ for (const [name, on, off] of stepwise) {
 
 /** Of each canonical state found at the depths that a search has seen whole, the least depth. */
 async function canonicalDepths(cluster: Cluster, canonical: Cluster) {
-  const limits = { ...noLimits, statesMax: sizeMax };
+  const limits = { ...noLimits, maxStates: sizeMax };
   const explored = await exploring(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
   for (let number = 0; number < explored.states; number += 1) {
     const state: State = explored.stateAt(number);
-    const key = stateKey(canonical, canonicalOf(canonical, state));
+    const key = stateKey(canonical, canonicalize(canonical, state));
     const depth = explored.pathTo(number).length - 1;
     depths.set(key, Math.min(depths.get(key) ?? depth, depth));
   }
@@ -142,7 +142,7 @@ const comparable = { por: false, capacity: 8 } as const;
 
 test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
   await forQuestions(context, times(4), async (given) => {
-    const [reduced, full] = [clusterOf(withRegime(given, comparable)), absoluteOf(given)];
+    const [reduced, full] = [createCluster(withRegime(given, comparable)), absoluteOf(given)];
     const found = [
       await canonicalDepths(reduced, reduced),
       await canonicalDepths(full, reduced),
@@ -151,8 +151,8 @@ test("with canonical labels a search finds the canonical form of each state, at 
   });
 });
 
-const absoluteOf = (question: Setup): Cluster =>
-  clusterOf(withRegime(question, { ...comparable, termNormalization: false }));
+const absoluteOf = (question: ModelSetup): Cluster =>
+  createCluster(withRegime(question, { ...comparable, termNormalization: false }));
 
 /** Forgets who leads: members that a lease holds and members that it does not become one. */
 function leadless(cluster: Cluster): Cluster {
@@ -175,15 +175,15 @@ function leadless(cluster: Cluster): Cluster {
 }
 
 test("a canonical form that drops a field which a step reads is caught", async () => {
-  const question = setupOf("etcd-3.1.4", { budgets: noFaults, regime: comparable });
-  const planted = leadless(clusterOf(question));
+  const question = resolveSetup("etcd-3.1.4", { budgets: noFaults, regime: comparable });
+  const planted = leadless(createCluster(question));
   const found = await canonicalDepths(planted, planted);
   const expected = await canonicalDepths(absoluteOf(question), planted);
   assert.ok(differences(found, expected).length > 0, "the missing lead makes no difference");
 });
 
 test("a planted bug that gives old entries other indexes is found as soon with canonical labels", async () => {
-  const question = setupOf("mutant:truncates-committed-entries", {
+  const question = resolveSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...noFaults, transfers: 1 },
     regime: { delay: "sync", maxCampaigns: 1, por: false },
@@ -199,11 +199,11 @@ test("a planted bug that gives old entries other indexes is found as soon with c
   );
 });
 
-async function progressIn(question: Setup, statesMax: number): Promise<unknown> {
-  const limits = { ...noLimits, statesMax };
-  const explored = await exploring(clusterOf(question), { limits, keepsGraph: true });
+async function progressIn(question: ModelSetup, maxStates: number): Promise<unknown> {
+  const limits = { ...noLimits, maxStates };
+  const explored = await exploring(createCluster(question), { limits, keepsGraph: true });
   if (explored.stopReason !== null) return null;
-  const { worst, liveness } = progressOf(explored);
+  const { worst, liveness } = analyzeProgress(explored);
   return [
     worst.map((found) => [found.name, found.worst ?? found.atLeast]),
     liveness.map(({ name, verdict }) => [name, verdict]),
@@ -214,7 +214,7 @@ async function progressIn(question: Setup, statesMax: number): Promise<unknown> 
  * Deliveries that come first are steps that a shorter execution may do without. Is the question small
  * enough to tell?
  */
-async function isAsWithout(question: Setup): Promise<boolean> {
+async function isAsWithout(question: ModelSetup): Promise<boolean> {
   const plain = withRegime(question, { por: false });
   const full = await seen(plain, 8 * sizeMax);
   if (full.wholeTo !== Infinity) return false;
@@ -232,7 +232,7 @@ async function isAsWithout(question: Setup): Promise<boolean> {
 test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
   const regime = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: noFaults };
-  const fixed = setupOf("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
+  const fixed = resolveSetup("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
   assert.ok(await isAsWithout(fixed), "too many states");
   let compared = 0;
   await forQuestions(context, times(8), async (given) => {

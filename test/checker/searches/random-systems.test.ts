@@ -7,14 +7,14 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 
 import { noLimits } from "../../../checker/explore/explore.ts";
-import type { Explored } from "../../../checker/explore/explore.ts";
-import { canonicalOf, stateKey } from "../../../checker/explore/successors.ts";
+import type { SearchResult } from "../../../checker/explore/explore.ts";
+import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { plainSearch, reducedSuccessors } from "./plain-search.ts";
 import type { PlainCounts } from "./plain-search.ts";
 import type { Property } from "../../../checker/explore/system.ts";
 import type { GlobalState } from "../../../checker/explore/system.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
-import { seeded } from "../../support/seeded.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import { systemOf, tables, withDoubt, withSinglePosts } from "./toys/random-system.ts";
 import type { RandomSystem, Tables } from "./toys/random-system.ts";
 import { isDeep } from "../../support/deep.ts";
@@ -29,11 +29,11 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(tables, fc.boolean(), holds),
-    seeded(context, isDeep ? 4 * runs : runs),
+    seededRunOptions(context, isDeep ? 4 * runs : runs),
   );
 }
 
-const statesOf = (explored: Explored<State["parts"][number], number>): readonly State[] =>
+const statesOf = (explored: SearchResult<State["parts"][number], number>): readonly State[] =>
   Array.from({ length: explored.states }, (_, number) => explored.stateAt(number));
 
 const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> =>
@@ -42,7 +42,7 @@ const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<stri
 /** Every state's successors by the plain rules, in canonical form, with the marks of the steps. */
 function successorsOf(system: RandomSystem, state: State): readonly (readonly [string, number])[] {
   return reducedSuccessors(system, state).steps.map(({ after, marks }) => [
-    stateKey(system, canonicalOf(system, after)),
+    stateKey(system, canonicalize(system, after)),
     marks,
   ]);
 }
@@ -127,7 +127,7 @@ test("the canonical form merges exactly the states that turn into each other", a
   await forRandomTables(context, 40, async (given) => {
     const [reduced, unreduced] = [systemOf(given, true), systemOf(given, false)];
     const states = statesOf(await exploring(unreduced));
-    const merged = new Set(states.map((state) => stateKey(reduced, canonicalOf(reduced, state))));
+    const merged = new Set(states.map((state) => stateKey(reduced, canonicalize(reduced, state))));
     assert.deepEqual(new Set(plainSearch(reduced).depths.keys()), merged);
   });
 });
@@ -213,14 +213,14 @@ test("a search that is stopped anywhere says so", async (context) => {
     const system = systemOf(given, isReduced);
     const full = await exploring(system);
     const stride = Math.ceil(full.states / 12);
-    for (let statesMax = 1; statesMax <= full.states + stride; statesMax += stride) {
-      const explored = await exploring(system, { limits: { ...noLimits, statesMax } });
+    for (let maxStates = 1; maxStates <= full.states + stride; maxStates += stride) {
+      const explored = await exploring(system, { limits: { ...noLimits, maxStates } });
       if (explored.stopReason === null) {
         assert.equal(explored.frontier, 0);
         assert.deepEqual(countsOf(explored), countsOf(full));
       } else {
         assert.equal(explored.stopReason, "states");
-        assert.ok(explored.frontier > 0 && explored.states >= statesMax);
+        assert.ok(explored.frontier > 0 && explored.states >= maxStates);
       }
     }
   });

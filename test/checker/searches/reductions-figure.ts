@@ -6,14 +6,14 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { regimeText } from "../../../checker/check/setup.ts";
-import type { ConfigOverrides, Regime } from "../../../model/cluster/config.ts";
+import { summarizeNetwork } from "../../../checker/check/setup.ts";
+import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { exploring } from "./exploring.ts";
 
-type Reductions = Required<Omit<Regime["reductions"], "abstraction">>;
+type Reductions = Required<Omit<SearchConfig["reductions"], "abstraction">>;
 
 const all: Reductions = {
   termNormalization: true,
@@ -85,11 +85,14 @@ export interface ReductionsRow {
 }
 
 export async function countedRow({ variant, options }: ReductionsQuestion): Promise<ReductionsRow> {
-  const { scenario, regime } = setupOf(variant, options);
+  const { scenario, regime } = resolveSetup(variant, options);
   const counted: Record<string, Counted> = {};
   for (const [name, reductions] of Object.entries(settings)) {
-    const question = setupOf(variant, { ...options, regime: { ...options.regime, ...reductions } });
-    const found = await exploring(clusterOf(question), { properties: safetyProperties });
+    const question = resolveSetup(variant, {
+      ...options,
+      regime: { ...options.regime, ...reductions },
+    });
+    const found = await exploring(createCluster(question), { properties: safetyProperties });
     const isBroken = found.violations.some((violation) => violation !== null);
     const { states, transitions } = found;
     counted[name] = { states, transitions, verdict: isBroken ? "violated" : "holds" };
@@ -99,7 +102,7 @@ export async function countedRow({ variant, options }: ReductionsQuestion): Prom
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    regime: `${regimeText(regime)}, ${bound}`,
+    regime: `${summarizeNetwork(regime)}, ${bound}`,
     counted,
   };
 }

@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { evaluate } from "../../../checker/check/evaluate.ts";
-import { progressOf } from "../../../checker/analysis/progress.ts";
+import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
+import { analyzeProgress } from "../../../checker/analysis/progress.ts";
 import type { ProgressFindings } from "../../../checker/analysis/progress.ts";
-import { setupOf } from "../../../checker/check/setup.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
 import { isDeep, whenDeep } from "../../support/deep.ts";
@@ -23,15 +23,15 @@ const asked = (electionTick: number, regime: ConfigOverrides): SetupOptions => (
 async function progress(
   variant: string,
   options: SetupOptions,
-  statesMax = Infinity,
+  maxStates = Infinity,
 ): Promise<{ readonly progress: ProgressFindings; readonly states: number }> {
-  const answer = await evaluate(
-    setupOf(variant, options),
+  const answer = await evaluateInvariants(
+    resolveSetup(variant, options),
     [],
     true,
-    silentRun({ ...noLimits, statesMax }),
+    createSilentContext({ ...noLimits, maxStates }),
   );
-  return { progress: progressOf(answer.explored), states: answer.explored.states };
+  return { progress: analyzeProgress(answer.explored), states: answer.explored.states };
 }
 
 /** What was found, proved to be all or not. */
@@ -106,10 +106,10 @@ test(
     const smaller: readonly [ConfigOverrides, number][] = [
       ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
       ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
-      ...limits.map((statesMax) => [{}, statesMax] as [ConfigOverrides, number]),
+      ...limits.map((maxStates) => [{}, maxStates] as [ConfigOverrides, number]),
     ];
-    for (const [regime, statesMax] of smaller) {
-      const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), statesMax);
+    for (const [regime, maxStates] of smaller) {
+      const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), maxStates);
       for (const { name, worst } of cut.progress.worst) {
         if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
       }

@@ -10,17 +10,17 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { violationOf } from "../../../checker/check/concretize.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import { plainSuccessors } from "../../../checker/explore/successors.ts";
-import { isDisturber } from "../../../checker/properties/invariants.ts";
+import { checkStepViolation } from "../../../checker/check/concretize.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { computeSuccessors } from "../../../checker/explore/successors.ts";
+import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Log } from "../../../model/raft/node.ts";
-import { bugs } from "../../../model/raft/rules.ts";
+import { mutationNames } from "../../../model/raft/rules.ts";
 import { randomQuestion } from "./random-question.ts";
-import { seeded } from "../../support/seeded.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import { isDeep } from "../../support/deep.ts";
 
 type State = Cluster["initial"][number];
@@ -142,40 +142,52 @@ function isDisturbance({ parts }: State, sender: number): boolean {
 test("each property, told twice, is broken by the same states and steps", (context) => {
   const judge = (system: Cluster, before: State, after: State): void => {
     for (const property of safetyProperties) {
-      const isBroken = violationOf(system, property, before, after) !== null;
+      const isBroken = checkStepViolation(system, property, before, after) !== null;
       assert.equal(brokenOf(property.name)?.(before, after), isBroken, property.name);
     }
     for (const { node } of after.parts) {
-      assert.equal(isDisturbance(after, node.id), isDisturber(after.parts, node.id), "Disruptions");
+      assert.equal(
+        isDisturbance(after, node.id),
+        isDisruptiveServer(after.parts, node.id),
+        "Disruptions",
+      );
     }
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   fc.assert(
-    fc.property(randomQuestion, fc.constantFrom(...bugs), choices, (question, bug, some) => {
-      const { variant, regime, scenario } = question;
-      const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-      const system = clusterOf({
-        variant: { ...variant, rules: { ...variant.rules, bug } },
-        scenario: { ...scenario, budgets },
-        regime: overrideConfig(regime, { maxCampaigns: null }),
-      });
-      let state: State | undefined = system.initial[0];
-      for (const choice of some) {
-        if (state === undefined) return;
-        const steps: readonly { readonly after: State }[] = plainSuccessors(system, state).steps;
-        const after = steps[choice % Math.max(1, steps.length)]?.after;
-        if (after !== undefined) judge(system, state, after);
-        state = after;
-      }
-    }),
-    seeded(context, isDeep ? 3000 : 25),
+    fc.property(
+      randomQuestion,
+      fc.constantFrom(...mutationNames),
+      choices,
+      (question, bug, some) => {
+        const { variant, regime, scenario } = question;
+        const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
+        const system = createCluster({
+          variant: { ...variant, rules: { ...variant.rules, bug } },
+          scenario: { ...scenario, budgets },
+          regime: overrideConfig(regime, { maxCampaigns: null }),
+        });
+        let state: State | undefined = system.initial[0];
+        for (const choice of some) {
+          if (state === undefined) return;
+          const steps: readonly { readonly after: State }[] = computeSuccessors(
+            system,
+            state,
+          ).steps;
+          const after = steps[choice % Math.max(1, steps.length)]?.after;
+          if (after !== undefined) judge(system, state, after);
+          state = after;
+        }
+      },
+    ),
+    seededRunOptions(context, isDeep ? 3000 : 25),
   );
 });
 
 /** Where steps of these kinds lead to, one after the other, each the first of its kind. */
 function after(system: Cluster, ...kinds: readonly string[]): State {
   return kinds.reduce<State>((state, kind) => {
-    const step = plainSuccessors(system, state).steps.find(
+    const step = computeSuccessors(system, state).steps.find(
       ({ move }) => (move as { readonly action: { readonly kind: string } }).action.kind === kind,
     );
     assert.ok(step !== undefined, `no ${kind} is possible`);
@@ -189,22 +201,24 @@ const faults = {
 } as const;
 
 test("what was under way to a member that crashes is lost", () => {
-  const system = clusterOf(setupOf("etcd-3.4", { ...faults, regime: {} }));
+  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, regime: {} }));
   const crashed = after(system, "propose", "crash").parts.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
 test("a server of etcd 3.4 that restarts is given electionTick - 2 ticks once peers connect", () => {
-  const system = clusterOf(setupOf("etcd-3.4", { ...faults, electionTick: 10, regime: {} }));
+  const system = createCluster(
+    resolveSetup("etcd-3.4", { ...faults, electionTick: 10, regime: {} }),
+  );
   const owed = after(system, "crash", "restart").parts.map(({ owedTicks }) => owedTicks);
   assert.equal(Math.max(...owed), 8);
 });
 
 test("a channel holds no more messages than its capacity", () => {
   const regime = { capacity: 2, delay: "async", skew: "async" } as const;
-  const system = clusterOf(setupOf("etcd-3.4", { ...faults, regime }));
+  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, regime }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
-    plainSuccessors(system, after(system, ...proposals)).refused;
+    computeSuccessors(system, after(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);
   assert.deepEqual(refusedAfter("propose", "propose"), ["capacity"]);
 });

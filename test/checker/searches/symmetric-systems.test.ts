@@ -7,10 +7,10 @@ import type { TestContext } from "node:test";
 import fc from "fast-check";
 
 import type { Property } from "../../../checker/explore/system.ts";
-import { canonicalOf, relabelled, stateKey } from "../../../checker/explore/successors.ts";
+import { canonicalize, applyRelabelling, stateKey } from "../../../checker/explore/successors.ts";
 import { plainSearch } from "./plain-search.ts";
 import { countsOf, exploring } from "./exploring.ts";
-import { seeded } from "../../support/seeded.ts";
+import { seededRunOptions } from "../../support/seeded.ts";
 import {
   permutations,
   renaming,
@@ -31,13 +31,13 @@ async function forTables(
   numRuns: number,
   holds: (given: SymmetricTables) => Promise<void>,
 ): Promise<void> {
-  await fc.assert(fc.asyncProperty(symmetricTables, holds), seeded(context, numRuns));
+  await fc.assert(fc.asyncProperty(symmetricTables, holds), seededRunOptions(context, numRuns));
 }
 
 /** The same text for a state and every renaming of it. */
 function orbitOf(system: SymmetricSystem, state: State): string {
   const keys = permutations(system.slots).map((to) =>
-    stateKey(system, relabelled(state, renaming(to))),
+    stateKey(system, applyRelabelling(state, renaming(to))),
   );
   return keys.sort()[0] ?? "";
 }
@@ -143,7 +143,7 @@ test("a canonical form that drops what a step may ask is caught", async (context
     const places = async (system: SymmetricSystem): Promise<string> => {
       const explored = await exploring(system, { keepsGraph: true });
       const seen = Array.from({ length: explored.states }, (_, at) => {
-        const { parts, shared } = canonicalOf(reduced, explored.stateAt(at));
+        const { parts, shared } = canonicalize(reduced, explored.stateAt(at));
         return JSON.stringify([parts.map(({ place }) => place), shared]);
       });
       return JSON.stringify([...new Set(seen)].sort());

@@ -5,41 +5,50 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { evaluate } from "../../../checker/check/evaluate.ts";
+import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { machineOf, walk } from "../../../checker/check/concretize.ts";
-import { adapted } from "../../../checker/properties/user-property.ts";
-import { canonicalOf, plainSuccessors, relabelled, stateKey } from "../../../checker/explore/successors.ts";
+import { createStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
+import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
-  progressPropertyNamed,
-  propertyNamed,
+  canonicalize,
+  computeSuccessors,
+  applyRelabelling,
+  stateKey,
+} from "../../../checker/explore/successors.ts";
+import {
+  findProgressProperty,
+  findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
 import type { Property } from "../../../checker/explore/system.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { refuseReductions, searchesFor } from "../../../checker/check/plan.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { renamedEnvironment, senderOf } from "../../../model/cluster/environment.ts";
+import { permuteEnvironment, decodeSenderLabel } from "../../../model/cluster/environment.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
-import { lanRegime, overrideConfig } from "../../../model/cluster/config.ts";
-import type { Regime } from "../../../model/cluster/config.ts";
-import { classesOf, permutationsOf, renaming } from "../../../model/reductions/symmetry.ts";
-import type { SeenEnvironment } from "../../../model/cluster/environment.ts";
-import type { SeenMember } from "../../../model/cluster/member.ts";
-import { replay } from "../../../traces/trace/record.ts";
+import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
+import type { SearchConfig } from "../../../model/cluster/config.ts";
+import {
+  computeSymmetryClasses,
+  listSymmetryPermutations,
+  createMemberPermuter,
+} from "../../../model/reductions/symmetry.ts";
+import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
+import type { MemberObservation } from "../../../model/cluster/member.ts";
+import { replaySteps } from "../../../traces/trace/record.ts";
 import { exploring } from "./exploring.ts";
 import { forQuestions, withRegime } from "./random-questions.ts";
 import { isDeep } from "../../support/deep.ts";
 
 type State = Cluster["initial"][number];
-type ClusterProperty = Property<SeenMember, SeenEnvironment>;
+type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 
 const times = (runs: number): number => (isDeep ? 12 * runs : runs);
 
-const symmetricOf = (question: Setup): Cluster =>
-  clusterOf(withRegime(question, { symmetry: true }));
+const symmetricOf = (question: ModelSetup): Cluster =>
+  createCluster(withRegime(question, { symmetry: true }));
 
 /** What a state offers, without names: where each step leads, renamed as asked. */
 function offered(
@@ -47,9 +56,9 @@ function offered(
   state: State,
   renamed: (state: State) => State = (after) => after,
 ): readonly string[] {
-  const { steps, refused } = plainSuccessors(cluster, state);
+  const { steps, refused } = computeSuccessors(cluster, state);
   const led = steps.map(({ move, marks, after }) => {
-    const flags = marks - (senderOf(marks) << 5);
+    const flags = marks - (decodeSenderLabel(marks) << 5);
     return `${move.kind} ${flags} ${stateKey(cluster, renamed(after))}`;
   });
   // Which of several bounds refuses a step first is a matter of order.
@@ -65,14 +74,14 @@ test("renaming members commutes with every step of every variant, mutant, scenar
     for (const number of random) {
       const renaming = symmetries[number % symmetries.length];
       if (renaming === undefined) return;
-      const renamed = (after: State): State => relabelled(after, renaming);
+      const renamed = (after: State): State => applyRelabelling(after, renaming);
       const [found, expected] = [
         offered(cluster, renamed(state)),
         offered(cluster, state, renamed),
       ];
       assert.deepEqual(found, expected, renaming.key);
       compared += 1;
-      const { steps } = plainSuccessors(cluster, state);
+      const { steps } = computeSuccessors(cluster, state);
       const step = steps[number % Math.max(1, steps.length)];
       if (step === undefined) return;
       state = step.after;
@@ -85,11 +94,11 @@ test("renaming members commutes with every step of every variant, mutant, scenar
 type OrbitOf = (state: State) => string;
 
 /** The same text for a state and every renaming of it; the key of each part is made once. */
-function orbitsIn(cluster: Cluster, { regime, scenario }: Setup): OrbitOf {
+function orbitsIn(cluster: Cluster, { regime, scenario }: ModelSetup): OrbitOf {
   const unchanged = cluster.initial[0].parts.map((_, slot) => slot);
-  const classes = classesOf(cluster.slots, scenario);
-  const renamings = [unchanged, ...permutationsOf(cluster.slots, classes)];
-  const renamers = renamings.map((to) => renaming(to, regime));
+  const classes = computeSymmetryClasses(cluster.slots, scenario);
+  const renamings = [unchanged, ...listSymmetryPermutations(cluster.slots, classes)];
+  const renamers = renamings.map((to) => createMemberPermuter(to, regime));
   const keys = renamings.map(() => new Map<State["parts"][number], string>());
   const keyOf = (part: State["parts"][number], at: number): string => {
     const known = keys[at]?.get(part);
@@ -103,7 +112,7 @@ function orbitsIn(cluster: Cluster, { regime, scenario }: Setup): OrbitOf {
       const placed = parts.map((_, slot) =>
         keyOf(parts[to.indexOf(slot)] as State["parts"][number], at),
       );
-      return [...placed, cluster.sharedKey(renamedEnvironment(shared, to))].join("|");
+      return [...placed, cluster.sharedKey(permuteEnvironment(shared, to))].join("|");
     });
     return texts.sort()[0] ?? "";
   };
@@ -113,7 +122,7 @@ const sizeMax = isDeep ? 2000 : 250;
 
 /** Of each orbit found at the depths that a search has seen whole, the least depth. */
 async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
-  const limits = { ...noLimits, statesMax: sizeMax };
+  const limits = { ...noLimits, maxStates: sizeMax };
   const explored = await exploring(cluster, { limits, keepsGraph: true });
   const depths = new Map<string, number>();
   for (let number = 0; number < explored.states; number += 1) {
@@ -132,7 +141,7 @@ function walked(
   to: number,
 ) {
   const path = explored.pathTo(to);
-  const taken = walk(cluster, path.slice(1));
+  const taken = concretizePath(cluster, path.slice(1));
   return taken?.at(-1)?.after ?? cluster.initial[0];
 }
 
@@ -140,7 +149,7 @@ test("with symmetry a search finds each class of states, at its least depth, and
   let [classes, fewer] = [0, 0];
   await forQuestions(context, times(8), async (given) => {
     const question = withRegime(given, { por: false });
-    const [named, symmetric] = [clusterOf(question), symmetricOf(question)];
+    const [named, symmetric] = [createCluster(question), symmetricOf(question)];
     const orbitOf = orbitsIn(named, question);
     const [full, reduced] = [await orbitsOf(named, orbitOf), await orbitsOf(symmetric, orbitOf)];
     const to = Math.min(full.wholeTo, reduced.wholeTo);
@@ -148,7 +157,7 @@ test("with symmetry a search finds each class of states, at its least depth, and
     assert.deepEqual(upTo(reduced), upTo(full));
     const last = reduced.explored.states - 1;
     for (const state of [last, Math.floor(last / 2)]) {
-      const real = canonicalOf(named, walked(symmetric, reduced.explored, state));
+      const real = canonicalize(named, walked(symmetric, reduced.explored, state));
       assert.equal(orbitOf(real), orbitOf(reduced.explored.stateAt(state)));
     }
     classes += upTo(full).length;
@@ -182,26 +191,26 @@ const seenMember = fc.record({
   panic: fc.constantFrom(null, null, "a panic"),
 });
 
-const renamedSeen = (member: SeenMember, to: readonly number[]): SeenMember =>
+const renamedSeen = (member: MemberObservation, to: readonly number[]): MemberObservation =>
   ({
     ...member,
     id: to[member.id - 1],
     vote: member.vote === 0 ? 0 : to[member.vote - 1],
-  }) as SeenMember;
+  }) as MemberObservation;
 
 /** Does it say the same of these states and steps, and of the same ones renamed? */
 function saysTheSame(
   { checkState, checkTransition, relevant }: ClusterProperty,
-  [before, after]: readonly [readonly SeenMember[], readonly SeenMember[]],
+  [before, after]: readonly [readonly MemberObservation[], readonly MemberObservation[]],
   to: readonly number[],
 ): boolean {
   const shared = { campaigns: 1, stepDowns: 1 };
-  const says = (of: readonly SeenMember[], then: readonly SeenMember[]): unknown => [
+  const says = (of: readonly MemberObservation[], then: readonly MemberObservation[]): unknown => [
     checkState === null || checkState({ parts: of, shared }) === null,
     relevant({ parts: of, shared }),
     of.map((member, slot) => checkTransition?.(member, then[slot] ?? member) == null).sort(),
   ];
-  const placed = (members: readonly SeenMember[]): readonly SeenMember[] =>
+  const placed = (members: readonly MemberObservation[]): readonly MemberObservation[] =>
     members.map((member) => renamedSeen(member, to)).sort((a, b) => a.id - b.id);
   return (
     JSON.stringify(says(before, after)) === JSON.stringify(says(placed(before), placed(after)))
@@ -211,8 +220,8 @@ function saysTheSame(
 const seenSteps = fc
   .tuple(fc.tuple(seenMember, seenMember, seenMember), fc.tuple(seenMember, seenMember, seenMember))
   .map(([before, after]) => {
-    const asMembers = (drawn: readonly object[]): readonly SeenMember[] =>
-      drawn.map((one, slot) => ({ ...one, id: slot + 1 }) as SeenMember);
+    const asMembers = (drawn: readonly object[]): readonly MemberObservation[] =>
+      drawn.map((one, slot) => ({ ...one, id: slot + 1 }) as MemberObservation);
     return [asMembers(before), asMembers(after)] as const;
   });
 
@@ -228,16 +237,19 @@ const firstLeads: ClusterProperty = {
 };
 
 /** The symmetry of the searches for these properties. */
-const symmetryFor = (properties: readonly ClusterProperty[], regime: Regime = lanRegime): string =>
-  searchesFor({ properties, progress: [] }, regime)
+const symmetryFor = (
+  properties: readonly ClusterProperty[],
+  regime: SearchConfig = defaultSearchConfig,
+): string =>
+  planSearches({ properties, progress: [] }, regime)
     .map(({ regime: own }) => own.reductions.symmetry)
     .join();
 
 test("every property for which symmetry is used says the same of renamed members", (context) => {
   const listed = [
     ...safetyProperties,
-    propertyNamed("ElectionRounds:0"),
-    propertyNamed("StepDowns:0"),
+    findInvariant("ElectionRounds:0"),
+    findInvariant("StepDowns:0"),
   ];
   const seed = Math.floor(Math.random() * 2 ** 31);
   context.diagnostic(`seed ${seed}`);
@@ -258,8 +270,8 @@ test("every property for which symmetry is used says the same of renamed members
   );
 });
 
-const bootstrap = (variant: string): Setup =>
-  setupOf(variant, {
+const bootstrap = (variant: string): ModelSetup =>
+  resolveSetup(variant, {
     scenario: "bootstrap",
     electionTick: 2,
     budgets: { crashes: 0, restarts: 0 },
@@ -274,7 +286,10 @@ const leadsFirst = (slot: number): ClusterProperty => ({
 
 test("symmetry would hide what a property that names a member asks, so it is refused there", async () => {
   const properties = [0, 1, 2].map(leadsFirst);
-  const [named, symmetric] = [clusterOf(bootstrap("etcd-3.4")), symmetricOf(bootstrap("etcd-3.4"))];
+  const [named, symmetric] = [
+    createCluster(bootstrap("etcd-3.4")),
+    symmetricOf(bootstrap("etcd-3.4")),
+  ];
   const broken = async (cluster: Cluster): Promise<readonly boolean[]> =>
     (await exploring(cluster, { properties })).violations.map((violation) => violation !== null);
   assert.deepEqual(await broken(named), [true, true, true]);
@@ -282,8 +297,11 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     (await broken(symmetric)).includes(false),
     "nothing is hidden, so this test shows nothing",
   );
-  const own = adapted({ name: "Mine", description: "Mine.", checkState: () => null }, "mine.ts");
-  const rounds = progressPropertyNamed("ElectionRounds");
+  const own = adaptUserProperty(
+    { name: "Mine", description: "Mine.", checkState: () => null },
+    "mine.ts",
+  );
+  const rounds = findProgressProperty("ElectionRounds");
   assert.ok(rounds !== null);
   for (const asked of [
     { properties: [own], progress: [] },
@@ -291,29 +309,31 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   ]) {
     const given = { symmetry: true } as const;
     assert.throws(
-      () => refuseReductions(asked, lanRegime, given),
+      () => rejectUnsoundReductions(asked, defaultSearchConfig, given),
       /--symmetry: .* could hide what/,
     );
     assert.ok(
-      searchesFor(asked, lanRegime).every(({ regime }) => regime.reductions.symmetry === false),
+      planSearches(asked, defaultSearchConfig).every(
+        ({ regime }) => regime.reductions.symmetry === false,
+      ),
     );
   }
   assert.equal(symmetryFor([...safetyProperties, own]), "true,false");
   assert.equal(
-    symmetryFor(safetyProperties, overrideConfig(lanRegime, { symmetry: false })),
+    symmetryFor(safetyProperties, overrideConfig(defaultSearchConfig, { symmetry: false })),
     "false",
   );
 });
 
-const run = silentRun(noLimits);
+const run = createSilentContext(noLimits);
 
 for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "bootstrap")) {
   test(`${name} is caught at the same depth with symmetry, by steps that its members can take`, async () => {
-    const property = propertyNamed(caughtBy);
+    const property = findInvariant(caughtBy);
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
-      evaluate(
-        withRegime(setupOf(name, { budgets: {}, regime: { por: false } }), { symmetry }),
+      evaluateInvariants(
+        withRegime(resolveSetup(name, { budgets: {}, regime: { por: false } }), { symmetry }),
         [property],
         false,
         run,
@@ -322,7 +342,7 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
     const trace = reduced.evaluated[0]?.trace;
     assert.ok(trace !== undefined && trace !== null, "not caught");
     assert.equal(trace.steps.length, full.evaluated[0]?.trace?.steps.length);
-    const replayed = replay(trace, machineOf(full.cluster));
+    const replayed = replaySteps(trace, createStateMachine(full.cluster));
     assert.ok(replayed.ok, replayed.ok ? "" : replayed.why);
   });
 }

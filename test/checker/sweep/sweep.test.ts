@@ -7,14 +7,14 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { sweepTable } from "../../../checker/commands/sweep.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { buildSweepTable } from "../../../checker/commands/sweep.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { answerTo, cellsOf, readPlan } from "../../../checker/sweep/jobs.ts";
-import { outcomeOf } from "../../../checker/sweep/queue.ts";
-import { storeIn } from "../../../checker/sweep/store.ts";
-import type { Sweep, SweepPlan } from "../../../traces/schema/sweep.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { runJob, expandSweepPlan, readSweepPlan } from "../../../checker/sweep/jobs.ts";
+import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
+import { openResultCache } from "../../../checker/sweep/store.ts";
+import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { root } from "../../support/figures.ts";
 import { quorate } from "../commands/in-process.ts";
 
@@ -26,7 +26,7 @@ function folderFor(context: TestContext): string {
 
 test("a sweep gives what its commands print, and asks again only what is new", async (context) => {
   const folder = folderFor(context);
-  const swept = async (matrix: object): Promise<Sweep> => {
+  const swept = async (matrix: object): Promise<SweepReport> => {
     const path = join(folder, "plan.json");
     const head = {
       format: "quorate-sweep-plan",
@@ -49,7 +49,7 @@ test("a sweep gives what its commands print, and asks again only what is new", a
       "1",
     );
     assert.equal(code, 3, `${err} its searches are cut`);
-    const read = readDocument("quorate-sweep", out);
+    const read = parseDocument("quorate-sweep", out);
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };
@@ -65,17 +65,17 @@ test("a sweep gives what its commands print, and asks again only what is new", a
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
 
-const plan = readPlan(join(root, "test", "checker", "sweep", "election-ticks.plan.json"));
+const plan = readSweepPlan(join(root, "test", "checker", "sweep", "election-ticks.plan.json"));
 
 test("an answer that was damaged, or that time cut, is asked again", async (context) => {
   const folder = folderFor(context);
-  const store = storeIn(folder, "rules");
+  const store = openResultCache(folder, "rules");
   const [cell, other] = plan.cells;
   assert.ok(cell !== undefined && other !== undefined);
-  const answer = await answerTo({ ...cell, ask: "odds" }, silentRun(noLimits));
+  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noLimits));
   store.put(cell.id, answer);
   assert.deepEqual(store.get(cell.id), JSON.parse(JSON.stringify(answer)));
-  assert.equal(storeIn(folder, "others").get(cell.id), null, "other rules, other answers");
+  assert.equal(openResultCache(folder, "others").get(cell.id), null, "other rules, other answers");
   const [file = ""] = readdirSync(join(folder, "rules"));
   writeFileSync(join(folder, "rules", file), JSON.stringify(answer).slice(0, 300));
   assert.equal(store.get(cell.id), null);
@@ -93,7 +93,7 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
   store.put(other.id, { format: "quorate-report", version: 2, results: [], explorations });
   assert.equal(store.get(other.id), null);
   assert.throws(
-    () => storeIn("/dev/null/x", "rules").put(cell.id, answer),
+    () => openResultCache("/dev/null/x", "rules").put(cell.id, answer),
     /cannot be written .* Give a folder/,
   );
 });
@@ -101,8 +101,8 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
 test("what Redis returns counts only if it is an answer to the question", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
-  const answer = await answerTo({ ...cell, ask: "odds" }, silentRun(noLimits));
-  assert.deepEqual(outcomeOf(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
+  const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noLimits));
+  assert.deepEqual(validateJobOutcome(cell, { answer }).answer, JSON.parse(JSON.stringify(answer)));
   const foreign = { ...answer, variant: "raft-basic" };
   for (const returned of [
     null,
@@ -113,7 +113,7 @@ test("what Redis returns counts only if it is an answer to the question", async 
     { answer: { ...answer, mean: "x" } },
     { answer: foreign },
   ]) {
-    const { answer: read, failed } = outcomeOf(cell, returned);
+    const { answer: read, failed } = validateJobOutcome(cell, returned);
     assert.deepEqual([read, typeof failed], [null, "string"], JSON.stringify(returned));
   }
 });
@@ -142,13 +142,13 @@ test("the stored answers are what the checker finds now", async () => {
   assert.equal(quick.length, 2);
   for (const cell of quick) {
     const { id, fields, command } = cell;
-    const answer = await answerTo(cell, silentRun(noLimits));
+    const answer = await runJob(cell, createSilentContext(noLimits));
     const cells = [{ id, fields, command, answer }];
     const found = { format: "quorate-sweep", version: 2, name: "", rules: "", cells } as const;
     const {
       head: titles,
       rows: [row = []],
-    } = sweepTable(found);
+    } = buildSweepTable(found);
     const isSame = (one: ReadonlyMap<string, string>): boolean =>
       one.get("variant") === fields.variant &&
       one.get("electionTick") === "3" &&
@@ -183,7 +183,7 @@ const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan
 });
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>
-  cellsOf(plan, root).map(({ command }) => command);
+  expandSweepPlan(plan, root).map(({ command }) => command);
 
 test("a matrix is every combination, the first axis slowest, and a range has both its ends", () => {
   assert.deepEqual(
@@ -224,15 +224,16 @@ test("each cell has its own limits: those of the last override that fits, else t
       { match: { electionTick: 5 }, limits: { maxSeconds: 1 } },
     ],
   });
-  const limits = cellsOf(plan, root).map((cell) => cell.limits);
+  const limits = expandSweepPlan(plan, root).map((cell) => cell.limits);
   assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
 });
 
 test("a cell's id is of its question: what asks the same is one cell, and what differs is another", () => {
   const ids = (more: object): readonly string[] =>
-    cellsOf(planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }), root).map(
-      ({ id }) => id,
-    );
+    expandSweepPlan(
+      planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }),
+      root,
+    ).map(({ id }) => id);
   const changes = [
     {},
     { electionTick: [6] },
@@ -262,7 +263,7 @@ test("a variant's file beside the plan is part of the question", (context) => {
   const idWith = (preVote: boolean): string | undefined => {
     const variant = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
     writeFileSync(join(folder, "mine.json"), JSON.stringify({ ...variant, rules: { preVote } }));
-    return readPlan(path).cells[0]?.id;
+    return readSweepPlan(path).cells[0]?.id;
   };
   assert.notEqual(idWith(true), idWith(false));
 });
@@ -298,10 +299,10 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
     [{ ...plan, format: "quorate-sweep" }, /this is a quorate-sweep, not a quorate-sweep-plan/],
   ];
   const errorOf = (document: unknown): string => {
-    const read = readDocument("quorate-sweep-plan", JSON.stringify(document));
+    const read = parseDocument("quorate-sweep-plan", JSON.stringify(document));
     if (!read.ok) return read.error;
     try {
-      return `no error, but ${cellsOf(read.value, root).length} cells`;
+      return `no error, but ${expandSweepPlan(read.value, root).length} cells`;
     } catch (error) {
       return String(error);
     }

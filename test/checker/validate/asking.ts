@@ -6,7 +6,7 @@ import type { Variant } from "../../../model/cluster/variants.ts";
 import type { Validation } from "../../../traces/schema/documents.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
-import { validate } from "../../../checker/validate/validate.ts";
+import { validateHistory } from "../../../checker/validate/validate.ts";
 
 export function variantOf(name: string): Variant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
@@ -25,4 +25,4 @@ export const asked = (
   variant: string,
   electionTick: number,
 ): Omit<Validation, "explainedBy"> =>
-  validate(history, { variant: variantOf(variant), electionTick }, step, () => false);
+  validateHistory(history, { variant: variantOf(variant), electionTick }, step, () => false);

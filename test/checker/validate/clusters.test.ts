@@ -6,9 +6,9 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validationOf } from "../../../checker/commands/validate.ts";
-import { breachesOf } from "../../../traces/logs/history/invariants.ts";
-import type { History, Member, RaftLine } from "../../../traces/logs/history/history.ts";
+import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
+import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
+import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
 import { asked, historyIn } from "./asking.ts";
 import { randomHistory, randomOf } from "./random-history.ts";
 import { isDeep } from "../../support/deep.ts";
@@ -42,7 +42,7 @@ const changes: Readonly<Record<string, Change>> = {
 
 const changedBy = (history: History, change: Change, seed: number): History => {
   const random = randomOf(seed);
-  const members = history.members.map((member): Member => ({
+  const members = history.members.map((member): MemberHistory => ({
     ...member,
     raft: change(member.raft, random),
   }));
@@ -59,7 +59,7 @@ test(
       const history = await historyIn(...logsOf(name));
       const each = Object.entries(changes);
       for (const [how, change] of isDeep ? each : each.slice(seed % each.length).slice(0, 1)) {
-        const found = validationOf(
+        const found = validateAgainstVariants(
           changedBy(history, change, seed + 1),
           { variant: "auto" },
           () => false,
@@ -95,7 +95,7 @@ test("what a mutant prints is refused where it breaks a rule", (context) => {
   for (const name of mutants) {
     const broken = seeds
       .map((seed) => randomHistory(`mutant:${name}`, seed, 500))
-      .filter((history) => breachesOf(history).length > 0);
+      .filter((history) => findHistoryViolations(history).length > 0);
     const missed = broken.filter(
       (history) => asked(history, "etcd-3.4", 5).verdict === "explained",
     );

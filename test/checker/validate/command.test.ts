@@ -8,26 +8,33 @@ import test from "node:test";
 import { fileURLToPath } from "node:url";
 
 import { UsageError } from "../../../checker/usage-error.ts";
-import { validateLogs } from "../../../checker/commands/validate.ts";
-import type { ValidateOptions } from "../../../checker/commands/validate.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { runValidateCommand } from "../../../checker/commands/validate.ts";
+import type { ValidateCommandOptions } from "../../../checker/commands/validate.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
-const options: ValidateOptions = { variant: "auto", member: [], format: "text", maxSeconds: 60 };
+const options: ValidateCommandOptions = {
+  variant: "auto",
+  member: [],
+  format: "text",
+  maxSeconds: 60,
+};
 
 async function run(
   paths: readonly string[],
-  given: Partial<ValidateOptions>,
+  given: Partial<ValidateCommandOptions>,
 ): Promise<{ readonly code: number; readonly out: string }> {
   const lines: string[] = [];
-  const code = await validateLogs(paths, { ...options, ...given }, (text) => lines.push(text));
+  const code = await runValidateCommand(paths, { ...options, ...given }, (text) =>
+    lines.push(text),
+  );
   return { code, out: lines.join("\n") };
 }
 
 test("auto takes the version of the log, and exits 0", async () => {
   const found = await run([incident], { format: "json" });
   assert.equal(found.code, 0);
-  const read = readDocument("quorate-validation", found.out);
+  const read = parseDocument("quorate-validation", found.out);
   assert.ok(read.ok, read.ok ? "" : read.error);
   assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "explained"]);
 });
@@ -44,7 +51,7 @@ test("what no variant so named can print exits 1 and names line and guard", asyn
 test("a search that runs out of time is cut and exits 3", async () => {
   const found = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(found.code, 3);
-  const read = readDocument("quorate-validation", found.out);
+  const read = parseDocument("quorate-validation", found.out);
   assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
 });
 
@@ -53,12 +60,13 @@ test("what cannot be read, or names nothing, is one error with its mend", async 
   context.after(() => rmSync(folder, { recursive: true }));
   const empty = join(folder, "empty.log");
   writeFileSync(empty, "nothing of raft\n");
-  const cases: readonly (readonly [readonly string[], Partial<ValidateOptions>, RegExp])[] = [
-    [["nowhere.log"], {}, /nowhere\.log/],
-    [[empty], {}, /empty\.log/],
-    [[incident], { variant: "etcd-9" }, /no variant "etcd-9"/],
-    [[incident], { member: ["mn-0"] }, /--member mn-0: give a name, "=" and the id/],
-  ];
+  const cases: readonly (readonly [readonly string[], Partial<ValidateCommandOptions>, RegExp])[] =
+    [
+      [["nowhere.log"], {}, /nowhere\.log/],
+      [[empty], {}, /empty\.log/],
+      [[incident], { variant: "etcd-9" }, /no variant "etcd-9"/],
+      [[incident], { member: ["mn-0"] }, /--member mn-0: give a name, "=" and the id/],
+    ];
   for (const [paths, given, expected] of cases) {
     await assert.rejects(run(paths, given), (error) => {
       assert.ok(error instanceof UsageError);

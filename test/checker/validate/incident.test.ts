@@ -5,21 +5,21 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validationOf } from "../../../checker/commands/validate.ts";
-import type { History, Member, RaftLine } from "../../../traces/logs/history/history.ts";
-import { parseLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
+import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
+import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import { historyOf } from "../../traces/logs/reading.ts";
 import { asked, historyIn } from "./asking.ts";
 
 const incident = await historyIn(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
 
-const changed = (change: (member: Member) => readonly RaftLine[]): History => ({
+const changed = (change: (member: MemberHistory) => readonly RaftLine[]): History => ({
   ...incident,
   members: incident.members.map((member) => ({ ...member, raft: change(member) })),
 });
 
 test("every line is explained by 3.1.4, and by no variant with later rules", () => {
-  const found = validationOf(incident, { variant: "auto" }, () => false);
+  const found = validateAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(found.variant, "etcd-3.1.4");
   assert.equal(found.verdict, "explained");
   assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
@@ -95,7 +95,7 @@ const reworded = (from: RegExp, to: string): History =>
   changed(({ raft }) =>
     raft.map((line) => {
       const text = line.text.replace(from, to);
-      const said = parseLogLine(text);
+      const said = parseRaftLine(text);
       assert.ok(said !== null);
       return { ...line, text, said };
     }),

@@ -5,12 +5,12 @@ import { basename } from "node:path";
 
 import { replay } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 
 /** Asserts that a trace replays, ticks regularly, and prints each line that it cites on time. */
 export function assertMatchesLogs(trace: Trace, history: History): void {
-  assert.ok(readDocument("quorate-trace", JSON.stringify(trace)).ok);
+  assert.ok(parseDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(replay(trace).ok);
   assert.ok(trace.history !== undefined);
   const { lines, stepTimesMs, clockStartMs, toleranceMs } = trace.history;

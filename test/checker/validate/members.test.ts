@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { validationOf } from "../../../checker/commands/validate.ts";
+import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
 import { asked, historyIn } from "./asking.ts";
 import { changingHistory } from "./random-history.ts";
@@ -16,7 +16,11 @@ import { changingHistory } from "./random-history.ts";
 const recorded = await historyIn(join(dirname(fileURLToPath(import.meta.url)), "members"));
 
 test("changes of membership and snapshots are explained, every line of them", () => {
-  const { variant, verdict, lines } = validationOf(recorded, { variant: "auto" }, () => false);
+  const { variant, verdict, lines } = validateAgainstVariants(
+    recorded,
+    { variant: "auto" },
+    () => false,
+  );
   assert.deepEqual([variant, verdict], ["etcd-3.4+prevote", "explained"]);
   assert.deepEqual(lines, { raft: 180, matched: 180, missing: 0, ignored: 2 });
 });

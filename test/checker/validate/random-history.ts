@@ -1,14 +1,14 @@
 /** Histories that the model prints by itself: random steps of members under a seed. */
 
-import { freshNode } from "../../../model/raft/restart.ts";
-import { index, noNode, nodeId, term } from "../../../model/raft/node.ts";
+import { createNode } from "../../../model/raft/restart.ts";
+import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/node.ts";
 import type { NodeId, NodeState } from "../../../model/raft/node.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { compacted } from "../../../model/raft/membership.ts";
-import { snapshotReport, step } from "../../../model/raft/step.ts";
-import { logLine, parseLogLine } from "../../../traces/logs/etcd/raft-lines.ts";
+import { compactLog } from "../../../model/raft/membership.ts";
+import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
+import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
 import { variantOf } from "./asking.ts";
 
@@ -57,13 +57,13 @@ export function changingHistory(variant: string, seed: number, steps: number): H
     if (random() < 0.01) cluster.holds[slot] = cluster.holds[slot] !== true;
     if (choice < 0.003) take(cluster, slot, restart, random);
     else if (choice < 0.02) {
-      cluster.nodes[slot] = { ...node, log: compacted(node.log, node.applied ?? node.commit) };
+      cluster.nodes[slot] = { ...node, log: compactLog(node.log, node.applied ?? node.commit) };
     } else if (choice < 0.03 && waiting !== undefined) {
-      const message = snapshotReport(node, waiting.id, false);
+      const message = createSnapshotStatusMessage(node, waiting.id, false);
       take(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
     } else if (choice < 0.04 && node.role === "leader") {
       const kind = (["addVoter", "addLearner", "remove"] as const)[below(3)] ?? "remove";
-      const change = { kind, member: nodeId(below(5) + 1) };
+      const change = { kind, member: asNodeId(below(5) + 1) };
       take(cluster, slot, { kind: "propose", change, draws: "open" }, random);
     } else randomStep(cluster, random);
   });
@@ -105,7 +105,7 @@ export function randomOf(seed: number): () => number {
 function newCluster(variant: string, size: 3 | 5): Cluster {
   const { rules: version } = variantOf(variant);
   const slots = Array.from({ length: size }, (_, slot) => slot);
-  const members = slots.map((slot) => nodeId(slot + 1));
+  const members = slots.map((slot) => asNodeId(slot + 1));
   const rules: Rules = {
     ...version,
     members,
@@ -114,17 +114,17 @@ function newCluster(variant: string, size: 3 | 5): Cluster {
     maxInflight: 256,
     oneEntryPerAppend: false,
   };
-  const start = { term: term(0), last: index(0) };
+  const start = { term: asTerm(0), last: asIndex(0) };
   const base =
     size === 3 ? start : { ...start, membership: { voters: members.slice(0, 3), learners: [] } };
-  const log = { base, runs: [{ term: term(1), last: index(3) }] };
-  const old = { term: term(1), vote: noNode, commit: index(3), log };
-  const fresh = { term: term(0), vote: noNode, commit: index(0), log: { base, runs: [] } };
+  const log = { base, runs: [{ term: asTerm(1), last: asIndex(3) }] };
+  const old = { term: asTerm(1), vote: noNode, commit: asIndex(3), log };
+  const fresh = { term: asTerm(0), vote: noNode, commit: asIndex(0), log: { base, runs: [] } };
   const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     rules,
     nodes: members.map((id) => ({
-      ...freshNode(id, id > 3 ? fresh : old, rules, "open"),
+      ...createNode(id, id > 3 ? fresh : old, rules, "open"),
       electionElapsed: advance,
     })),
     pools: slots.map(() => []),
@@ -137,7 +137,7 @@ function newCluster(variant: string, size: 3 | 5): Cluster {
 }
 
 function print({ lines, now, starts }: Cluster, slot: number, text: string): void {
-  const said = parseLogLine(text);
+  const said = parseRaftLine(text);
   if (said === null) throw new Error(`no template has: ${text}`);
   const own = lines[slot] ?? [];
   const place = { file: ids[slot] ?? "", line: own.length + 1 };
@@ -172,7 +172,7 @@ function take(cluster: Cluster, slot: number, input: Input, random: () => number
   if (input.kind === "restart") cluster.starts[slot] = (cluster.starts[slot] ?? 0) + 1;
   const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
   for (const event of done.events) {
-    const line = logLine(event, rules.wording, idOf);
+    const line = formatRaftEvent(event, rules.wording, idOf);
     if (line !== null && line.level !== "D") print(cluster, slot, line.text);
   }
   for (const message of done.sent) {

@@ -5,15 +5,15 @@
 
 import fc from "fast-check";
 
-import { setupOf } from "../../../checker/check/setup.ts";
-import type { Setup } from "../../../checker/check/setup.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { mutants, variants } from "../../../model/cluster/variants.ts";
 import { noFaults } from "../../../model/cluster/config.ts";
 import type { Budgets, ConfigOverrides } from "../../../model/cluster/config.ts";
 import { scenarios } from "../../../model/cluster/scenarios.ts";
 import type { ScenarioFile, VariantFile } from "../../../traces/schema/documents.ts";
-import { ruleFields } from "../../../traces/schema/model-schema.ts";
+import { ruleFieldSchemas } from "../../../traces/schema/model-schema.ts";
 
 /** Plain data: what a failure prints, a user can ask. */
 export interface Question {
@@ -23,9 +23,9 @@ export interface Question {
 }
 
 /** null: the files contradict themselves, as a usage error says. */
-export function setupIn({ variant, scenario, regime }: Question): Setup | null {
+export function setupIn({ variant, scenario, regime }: Question): ModelSetup | null {
   try {
-    return setupOf(variant, { scenario, regime });
+    return resolveSetup(variant, { scenario, regime });
   } catch (error) {
     if (error instanceof UsageError) return null;
     throw error;
@@ -51,7 +51,7 @@ const wordsOf = (field: object): readonly unknown[] =>
   "enum" in field ? (field.enum as unknown[]) : [true, false];
 
 const changedRule = fc
-  .constantFrom(...Object.entries(ruleFields).filter(([rule]) => rule !== "wording"))
+  .constantFrom(...Object.entries(ruleFieldSchemas).filter(([rule]) => rule !== "wording"))
   .chain(([rule, field]) => fc.constantFrom(...wordsOf(field)).map((word) => ({ [rule]: word })));
 
 const bases = ["etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"] as const;

@@ -15,7 +15,7 @@ import { kinds, linksJudge, oddsJudge, reductionsJudge } from "./judges.ts";
 import { isDeep } from "../../support/deep.ts";
 
 const deepSeconds = Number(process.env["QUORATE_DEEP_SECONDS"] ?? 2400);
-const statesMax = isDeep ? 1000 : 200;
+const maxStates = isDeep ? 1000 : 200;
 const tests = 4;
 
 /** Rounds of questions, with seeds that count up, until enough are answered. `judge`: how many agree. */
@@ -52,7 +52,7 @@ async function forAny<Question>(
 
 for (const [name, kind] of Object.entries(kinds)) {
   test(`no reduction changes an answer about ${name}`, async (context) => {
-    await forAny(context, anyQuestion, reductionsJudge(kind, statesMax));
+    await forAny(context, anyQuestion, reductionsJudge(kind, maxStates));
   });
 }
 

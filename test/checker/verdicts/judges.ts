@@ -5,19 +5,19 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { exactness } from "../../../checker/analysis/markov/distribution.ts";
-import { progressOf } from "../../../checker/analysis/progress.ts";
-import { evaluateAll } from "../../../checker/check/evaluate.ts";
-import { oddsOf } from "../../../checker/check/odds.ts";
-import { replayed } from "../../../checker/check/replay.ts";
-import { silentRun } from "../../../checker/check/search-context.ts";
-import { forProgress } from "../../../checker/check/plan.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import { propertiesNamed } from "../../../checker/check/user-files.ts";
+import { probabilityTolerance } from "../../../checker/analysis/markov/distribution.ts";
+import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { evaluateProperties } from "../../../checker/check/evaluate.ts";
+import { computeOdds } from "../../../checker/check/odds.ts";
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { withProgressReductions } from "../../../checker/check/plan.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
-import { propertyNamed } from "../../../checker/properties/properties.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { lanRegime, noFaults, overrideConfig } from "../../../model/cluster/config.ts";
+import { defaultSearchConfig, noFaults, overrideConfig } from "../../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { LinksTable } from "../../../traces/schema/documents.ts";
@@ -73,19 +73,24 @@ async function answersTo(
   question: Question,
   { properties, bounds }: Kind,
   reductions: ConfigOverrides,
-  statesMax: number,
+  maxStates: number,
 ): Promise<ReadonlyMap<string, Answer> | null> {
   const setup = setupIn({ ...question, regime: { ...question.regime, ...bounds, ...reductions } });
   if (setup === null) return null;
-  const run = silentRun({ ...noLimits, statesMax });
-  const { results } = await evaluateAll(setup, propertiesNamed(properties), run, (trace) => {
-    const found = replayed(trace, propertyNamed(trace.property));
-    assert.ok(
-      found.ok,
-      found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`,
-    );
-    return "";
-  });
+  const run = createSilentContext({ ...noLimits, maxStates });
+  const { results } = await evaluateProperties(
+    setup,
+    resolveProperties(properties),
+    run,
+    (trace) => {
+      const found = verifyTrace(trace, findInvariant(trace.property));
+      assert.ok(
+        found.ok,
+        found.ok ? "" : `${trace.property}: its trace does not replay: ${found.why}`,
+      );
+      return "";
+    },
+  );
   const closed = results.filter(({ verdict }) => verdict !== "unknown");
   return new Map(
     closed.map(({ property, verdict, worst = null }) => [property, { verdict, worst }]),
@@ -94,11 +99,11 @@ async function answersTo(
 
 /** Answers with every reduction, and with none. */
 export const reductionsJudge =
-  (kind: Kind, statesMax: number): Judge =>
+  (kind: Kind, maxStates: number): Judge =>
   async (question) => {
-    const reduced = await answersTo(question, kind, {}, statesMax);
+    const reduced = await answersTo(question, kind, {}, maxStates);
     if (reduced === null || reduced.size === 0) return 0;
-    const whole = await answersTo(question, kind, kind.off, 8 * statesMax);
+    const whole = await answersTo(question, kind, kind.off, 8 * maxStates);
     const both = [...reduced].flatMap(([property, one]) => {
       const other = whole?.get(property);
       return other === undefined ? [] : [{ property, one, other }];
@@ -119,8 +124,8 @@ export const oddsJudge =
     if (asked === null) return 0;
     // The odds say that they assume this.
     const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
-    const { distribution, truncatedProbability } = oddsOf(setup, { maxStates: 2000 });
-    if (truncatedProbability > exactness) return 0;
+    const { distribution, truncatedProbability } = computeOdds(setup, { maxStates: 2000 });
+    if (truncatedProbability > probabilityTolerance) return 0;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
       // A run that ends too early may make a first sample differ, but no later one.
       const patience = sample === 1 ? 1 : 5;
@@ -155,17 +160,17 @@ export async function linksJudge({
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
   const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
-  const regime = forProgress(overrideConfig(lanRegime, { delay: "sync" }));
+  const regime = withProgressReductions(overrideConfig(defaultSearchConfig, { delay: "sync" }));
   const start = { scenario: "leader-crash", budgets: noFaults, electionTick, broken } as const;
-  const setup = { ...setupOf(variant, start), regime };
-  const cluster = clusterOf(setup);
-  const limits = { ...noLimits, statesMax: 5000 };
+  const setup = { ...resolveSetup(variant, start), regime };
+  const cluster = createCluster(setup);
+  const limits = { ...noLimits, maxStates: 5000 };
   const found = [];
   for (const parts of endsOfRounds(cluster.initial[0].parts, electionTick)) {
     const initial: Cluster["initial"] = [{ ...cluster.initial[0], parts }];
     const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
     if (explored.stopReason !== null) return 0;
-    found.push(progressOf(explored));
+    found.push(analyzeProgress(explored));
   }
   const verdicts = found.map(
     ({ liveness }) => liveness.find(({ name }) => name === "StableLeaderReachable")?.verdict,

@@ -5,10 +5,10 @@ import test from "node:test";
 
 import { check, odds } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
-import { clusterOf, setupOf } from "../../../checker/check/setup.ts";
-import { machineOf } from "../../../checker/check/concretize.ts";
-import { replayed } from "../../../checker/check/replay.ts";
-import { propertyNamed } from "../../../checker/properties/properties.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { verifyTrace } from "../../../checker/check/replay.ts";
+import { findInvariant } from "../../../checker/properties/properties.ts";
 import { recordTrace } from "../../../traces/trace/record.ts";
 import type { MachineState, MachineStep } from "../../../traces/trace/record.ts";
 import { chanceError, differenceOf, simulated } from "./simulation.ts";
@@ -38,7 +38,7 @@ async function answers(asked: ModelConfig, ...properties: readonly string[]): Pr
   const regime = { delay: "sync", ...asked.regime } as const;
   const { results, traces } = await check({ ...asked, regime }, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
-    const found = replayed(trace, propertyNamed(trace.property));
+    const found = verifyTrace(trace, findInvariant(trace.property));
     assert.ok(found.ok, found.ok ? "" : found.why);
   }
   return Object.fromEntries(results.map((one) => [one.property, one.worst ?? one.verdict]));
@@ -142,8 +142,10 @@ test("where only a network that has no losses left is reduced, a trace shows mem
 
 test("in a cluster of one's own that operators may change, the logs say who is a member", () => {
   const cluster = [member("mn-0"), member("mn-1"), leader];
-  const setup = setupOf("etcd-3.4", { scenario: scenario({ extends: "replace-member", cluster }) });
-  const [{ parts }] = clusterOf(setup).initial;
+  const setup = resolveSetup("etcd-3.4", {
+    scenario: scenario({ extends: "replace-member", cluster }),
+  });
+  const [{ parts }] = createCluster(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
   for (const { node } of parts) assert.deepEqual(node.log.base.membership, membership);
 });
@@ -152,7 +154,7 @@ test("odds draw each member's timeout from its own range", () => {
   const slow = { electionTick: 6 };
   const own = scenario({ electionTick: 2, memberOverrides: { "mn-0": slow, "sn-2": slow } });
   const { distribution } = odds({ variant: "etcd-3.5", scenario: own });
-  const ticks = simulated(setupOf("etcd-3.5", { scenario: own }), {
+  const ticks = simulated(resolveSetup("etcd-3.5", { scenario: own }), {
     runs: 60,
     seed: 1,
     patience: 2,
@@ -186,11 +188,11 @@ test("a timeout of thousands of ticks is searched as any other", async () => {
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
 function forged(property: string, reason: string): Trace {
   const healthy = { scenario: "leader-crash", electionTick: 3, regime: { delay: "sync" } } as const;
-  const setup = setupOf("etcd-3.5", {
+  const setup = resolveSetup("etcd-3.5", {
     ...healthy,
     budgets: { crashes: 0, restarts: 0, proposals: 0 },
   });
-  const machine = machineOf(clusterOf(setup));
+  const machine = createStateMachine(createCluster(setup));
   const isCalm = ({ events }: MachineStep): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
   const path: MachineStep[] = [];
@@ -216,7 +218,7 @@ test("a lasso whose cycle holds only heartbeats shows nothing without end", () =
     "EventuallyStableLeader",
     "EventuallyFollowed",
   ]) {
-    const found = replayed(forged(property, "there is no bound"), null);
+    const found = verifyTrace(forged(property, "there is no bound"), null);
     assert.ok(!found.ok && found.why.includes(`nothing in its cycle breaks ${property}`), property);
   }
 });

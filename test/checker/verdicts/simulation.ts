@@ -2,12 +2,16 @@
  * What `quorate odds` solves, simulated: the rules, with timeouts drawn by chance.
  */
 
-import type { Setup } from "../../../checker/check/setup.ts";
-import { hasUsableLeader } from "../../../checker/properties/invariants.ts";
-import { carries } from "../../../model/cluster/member.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { hasLeaderWithQuorum } from "../../../checker/properties/invariants.ts";
+import { isLinkUp } from "../../../model/cluster/member.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { lanRegime, noFaults } from "../../../model/cluster/config.ts";
-import { initialState, rulesBySlot, settingsOf } from "../../../model/cluster/scenarios.ts";
+import { defaultSearchConfig, noFaults } from "../../../model/cluster/config.ts";
+import {
+  createInitialState,
+  resolveMemberRules,
+  clusterSettingsOf,
+} from "../../../model/cluster/scenarios.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
@@ -40,13 +44,17 @@ type Undrawn =
 
 /** In a run all members tick in one order, and every message arrives before the next one ticks. */
 export function simulated(
-  { variant, scenario }: Setup,
+  { variant, scenario }: ModelSetup,
   { runs, seed, patience }: Sampling,
 ): Sampled {
   const random = randomFrom(seed);
-  const rules = { ...variant.rules, ...settingsOf(scenario) };
-  const bySlot = rulesBySlot(rules, scenario);
-  const start = initialState(rules, { ...scenario, budgets: noFaults }, lanRegime).parts;
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const bySlot = resolveMemberRules(rules, scenario);
+  const start = createInitialState(
+    rules,
+    { ...scenario, budgets: noFaults },
+    defaultSearchConfig,
+  ).parts;
   const quiet = patience * 2 * Math.max(...bySlot.map(({ electionTick }) => electionTick));
   return Array.from({ length: runs }, () => lastElection(start, bySlot, random, quiet));
 }
@@ -87,13 +95,13 @@ function lastElection(
     members[slot] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
     if (member.node.role === "leader" && node.role !== "leader") disturbed = now;
-    if (panic === null) sent.push(...own.filter(({ from, to }) => carries(member, from, to)));
+    if (panic === null) sent.push(...own.filter(({ from, to }) => isLinkUp(member, from, to)));
   };
   const deliverAll = (): void => {
     for (let message = sent.shift(); message !== undefined; message = sent.shift()) {
       const { from, to } = message;
       const receiver = members[to - 1];
-      if (receiver !== undefined && carries(receiver, from, to))
+      if (receiver !== undefined && isLinkUp(receiver, from, to))
         take(to - 1, { kind: "deliver", message });
     }
   };
@@ -108,7 +116,7 @@ function lastElection(
       take(slot, { kind: "tick", fires: false });
       deliverAll();
     }
-    if (now - disturbed > quiet && hasUsableLeader(members)) return last;
+    if (now - disturbed > quiet && hasLeaderWithQuorum(members)) return last;
   }
   return Infinity;
 }

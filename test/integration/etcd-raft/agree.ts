@@ -1,9 +1,9 @@
 /** Does the library do what the model says? And if not: the shortest schedule that shows it. */
 
-import type { Difference } from "../../../checker/conformance/replay.ts";
-import type { ActionLine, Header } from "../../../checker/conformance/recording.ts";
-import { replayOf } from "../../../checker/conformance/replay.ts";
-import type { EventKind } from "../../../model/raft/events.ts";
+import type { RecordingMismatch } from "../../../checker/conformance/replay.ts";
+import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
+import { createRecordingReplayer } from "../../../checker/conformance/replay.ts";
+import type { RaftEventKind } from "../../../model/raft/events.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { isRefusal } from "./driver.ts";
 import type { Answered, Driver } from "./driver.ts";
@@ -15,7 +15,7 @@ export interface Disagreement {
   readonly at: number;
   readonly move: Move | null;
   /** `recorded` is the library's value, `computed` the model's. */
-  readonly difference: Difference;
+  readonly difference: RecordingMismatch;
 }
 
 export interface Held {
@@ -24,9 +24,9 @@ export interface Held {
   readonly moves: readonly Move[];
   readonly disagreement: Disagreement | null;
   /** The kinds of log lines that the model printed. */
-  readonly printed: ReadonlySet<EventKind>;
+  readonly printed: ReadonlySet<RaftEventKind>;
   /** What the driver wrote: a recording, as far as the two agree and one action further. */
-  readonly recording: readonly (Header | ActionLine)[];
+  readonly recording: readonly (RecordingHeader | RecordedAction)[];
 }
 
 /** Runs the moves on the library, and what that wrote down through the model. */
@@ -49,9 +49,9 @@ function comparison(
   if (header === undefined || isRefusal(header) || !("config" in header)) {
     throw new Error(`the driver did not begin: ${JSON.stringify(header)}`);
   }
-  const replay = replayOf(header, rules);
-  const recording: (Header | ActionLine)[] = [header];
-  const differs = (at: number, difference: Difference): Omit<Held, "printed"> => ({
+  const replay = createRecordingReplayer(header, rules);
+  const recording: (RecordingHeader | RecordedAction)[] = [header];
+  const differs = (at: number, difference: RecordingMismatch): Omit<Held, "printed"> => ({
     actions: recording.length - 1,
     moves: made,
     disagreement: { at, move: made[at] ?? null, difference },

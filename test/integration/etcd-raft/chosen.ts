@@ -1,10 +1,10 @@
 /** Schedules for rules that random walks do not reach. */
 
-import { etcd34 } from "../../../model/cluster/variants.ts";
-import { index, nodeId, noNode, term } from "../../../model/raft/node.ts";
+import { etcd34Rules } from "../../../model/cluster/variants.ts";
+import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/node.ts";
 import type { Log } from "../../../model/raft/node.ts";
-import { freshNode } from "../../../model/raft/restart.ts";
-import { joined, lastTerm } from "../../../model/raft/log.ts";
+import { createNode } from "../../../model/raft/restart.ts";
+import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import type { MembersWalk } from "./members.ts";
 import type { Move } from "./schedule.ts";
@@ -14,7 +14,7 @@ const ticks = (name: string, count: number): readonly Move[] =>
   Array.from({ length: count }, (_, at) => ({
     name: `${name}${at + 1}`,
     type: "tick",
-    node: nodeId(1),
+    node: asNodeId(1),
     draws,
   }));
 const deliver = (name: string, message: string): Move => ({
@@ -58,9 +58,9 @@ function schedule(
   { logs = [], oneEntryPerAppend = false }: Own = {},
 ): MembersWalk {
   const rules: Rules = {
-    ...etcd34,
+    ...etcd34Rules,
     checkQuorum: true,
-    members: [1, 2, 3, 4].slice(0, members).map(nodeId),
+    members: [1, 2, 3, 4].slice(0, members).map(asNodeId),
     electionTick: 3,
     heartbeatTick: 1,
     maxInflight: 256,
@@ -72,11 +72,14 @@ function schedule(
   };
   const nodes = rules.members.map((id, slot) => {
     const { base = { term: 0, last: 0 }, terms = [] } = logs[slot] ?? {};
-    const entries = terms.map((own, at) => ({ term: term(own), last: index(base.last + at + 1) }));
-    const start = { term: term(base.term), last: index(base.last), membership };
-    const log: Log = { base: start, runs: joined(entries) };
+    const entries = terms.map((own, at) => ({
+      term: asTerm(own),
+      last: asIndex(base.last + at + 1),
+    }));
+    const start = { term: asTerm(base.term), last: asIndex(base.last), membership };
+    const log: Log = { base: start, runs: mergeEntryRuns(entries) };
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
-    return freshNode(id, disk, rules, id === 1 ? 3 : 5);
+    return createNode(id, disk, rules, id === 1 ? 3 : 5);
   });
   return { start: { name, nodes, inFlight: [] }, moves, rules };
 }
@@ -97,11 +100,11 @@ export const chosen: readonly MembersWalk[] = [
     {
       name: "remove",
       type: "proposeChange",
-      node: nodeId(1),
-      change: { kind: "remove", member: nodeId(3) },
+      node: asNodeId(1),
+      change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
-    { name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(3), draws },
+    { name: "transfer", type: "transferLeader", node: asNodeId(1), to: asNodeId(3), draws },
     deliver("second", "remove.0"),
     deliver("removed", "second.0"),
     ...ticks("lead", 1),
@@ -117,8 +120,8 @@ export const chosen: readonly MembersWalk[] = [
     {
       name: "remove",
       type: "proposeChange",
-      node: nodeId(1),
-      change: { kind: "remove", member: nodeId(3) },
+      node: asNodeId(1),
+      change: { kind: "remove", member: asNodeId(3) },
       draws,
     },
     // From here on the removal is committed, and not applied by the second member.
@@ -128,11 +131,11 @@ export const chosen: readonly MembersWalk[] = [
       deliver("committed", "took3.0"),
       deliver("told", "committed.0"),
     ].map(slowly),
-    slowly({ name: "transfer", type: "transferLeader", node: nodeId(1), to: nodeId(2), draws }),
+    slowly({ name: "transfer", type: "transferLeader", node: asNodeId(1), to: asNodeId(2), draws }),
     slowly(deliver("ask", "transfer.0")),
     deliver("granted", "ask.1"),
     slowly(deliver("counted", "granted.0")),
-    { name: "apply", type: "tick", node: nodeId(2), draws },
+    { name: "apply", type: "tick", node: asNodeId(2), draws },
     deliver("agreed", "ask.0"),
     deliver("led", "agreed.0"),
   ]),
@@ -166,7 +169,7 @@ export const chosen: readonly MembersWalk[] = [
       deliver("second", "on.0"),
       deliver("more", "second.0"),
       // One entry is lost, so the next one is refused, and the member is probed from where it is.
-      { name: "propose", type: "propose", node: nodeId(1), draws },
+      { name: "propose", type: "propose", node: asNodeId(1), draws },
       deliver("gap", "propose.0"),
       deliver("probe", "gap.0"),
       deliver("far", "late.0"),

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-import type { ActionLine, Header } from "../../../checker/conformance/recording.ts";
+import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
 
 /** Where Debian's packages of Go libraries are, as sources. */
 const gopath = "/usr/share/gocode";
@@ -19,7 +19,7 @@ const sources = ["main.go", "records.go", "trace.go"].map((name) => join(here, n
 export interface Refusal {
   readonly refused: string;
 }
-export type Answered = Header | ActionLine | Refusal;
+export type Answered = RecordingHeader | RecordedAction | Refusal;
 
 export const isRefusal = (answer: Answered): answer is Refusal => "refused" in answer;
 

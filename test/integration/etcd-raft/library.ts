@@ -5,15 +5,15 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
 
-import { traceIn } from "../../../checker/commands/export.ts";
-import { clusterOf, setupOf, variantNamed } from "../../../checker/check/setup.ts";
+import { readTraceFile } from "../../../checker/commands/export.ts";
+import { createCluster, resolveSetup, resolveVariant } from "../../../checker/check/setup.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
-import type { EventKind } from "../../../model/raft/events.ts";
+import type { RaftEventKind } from "../../../model/raft/events.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { etcd34 } from "../../../model/cluster/variants.ts";
-import { templates } from "../../../traces/logs/etcd/raft-lines.ts";
-import { writeWhole } from "../../../traces/schema/write.ts";
+import { etcd34Rules } from "../../../model/cluster/variants.ts";
+import { raftLineTemplates } from "../../../traces/logs/etcd/raft-lines.ts";
+import { writeFileAtomic } from "../../../traces/schema/write.ts";
 import { held, shrunk } from "./agree.ts";
 import type { Held } from "./agree.ts";
 import { chosen } from "./chosen.ts";
@@ -71,7 +71,7 @@ const number = (name: "walks" | "steps" | "seed" | "states" | "searched"): numbe
 };
 
 const say = (text: string): void => console.log(text);
-const taken = new Set<EventKind>();
+const taken = new Set<RaftEventKind>();
 
 /** One schedule on the library. A disagreement is shrunk, told and written down. */
 async function tried(driver: Driver, { start, moves }: Lowered, rules: Rules): Promise<Held> {
@@ -85,7 +85,7 @@ async function tried(driver: Driver, { start, moves }: Lowered, rules: Rules): P
   for (const move of short.moves) say(`  ${moveText(move)}`);
   say(`  ${differenceText(difference)}`);
   const text = short.held.recording.map((line) => `${JSON.stringify(line)}\n`).join("");
-  const written = writeWhole(values.out, "disagreement.jsonl", text);
+  const written = writeFileAtomic(values.out, "disagreement.jsonl", text);
   if (!written.ok) say(written.error);
   const other = otherRules(rules);
   if (other.length > 0) say(`The model had rules that are not the library's: ${other.join(", ")}.`);
@@ -97,9 +97,9 @@ async function tried(driver: Driver, { start, moves }: Lowered, rules: Rules): P
 const notOfTheLibrary: readonly string[] = ["checkQuorum", "preVote", "restartTicks"];
 
 const otherRules = (rules: Rules): readonly string[] =>
-  Object.entries(etcd34)
+  Object.entries(etcd34Rules)
     .filter(([name]) => !notOfTheLibrary.includes(name))
-    .flatMap(([name, value]) => (rules[name as keyof typeof etcd34] === value ? [] : [name]));
+    .flatMap(([name, value]) => (rules[name as keyof typeof etcd34Rules] === value ? [] : [name]));
 
 const noTally: Tally = { sequences: 0, actions: 0, disagreements: 0 };
 
@@ -134,8 +134,8 @@ async function stepsOneByOne(driver: Driver): Promise<Tally> {
       ] as const) {
         const labels = { termNormalization: false, maxCampaigns: 3 } as const;
         const budgets = { proposals: 1, transfers: 1 };
-        const asked = clusterOf(
-          setupOf(variant, { scenario, budgets, regime: { ...regime, ...labels } }),
+        const asked = createCluster(
+          resolveSetup(variant, { scenario, budgets, regime: { ...regime, ...labels } }),
         );
         const short = { ...asked, initial: [shortened(asked.initial[0])] } as const;
         for (const one of singleSteps(short, number("states"))) {
@@ -159,7 +159,7 @@ async function findingsReplayed(
   return tally;
 }
 
-const walkVariants = [...libraryVariants.map(variantNamed), preVoteAlone];
+const walkVariants = [...libraryVariants.map(resolveVariant), preVoteAlone];
 
 async function walked(driver: Driver): Promise<Tally> {
   let tally = noTally;
@@ -275,7 +275,7 @@ async function everything(driver: Driver): Promise<boolean> {
   );
   const withReads = () => membersWalked(driver, null, true);
   const reads = await timed("the same with reads", withReads, tallyText);
-  const kinds = Object.keys(templates) as readonly EventKind[];
+  const kinds = Object.keys(raftLineTemplates) as readonly RaftEventKind[];
   const missed = kinds.filter((kind) => !taken.has(kind));
   say(`kinds of log lines printed: ${taken.size} of ${kinds.length}; never: ${missed.join(", ")}`);
   const hunt = await timed(
@@ -319,7 +319,7 @@ async function main(): Promise<number> {
       return (await membersWalked(driver, record, values.reads)).disagreements === 0 ? 0 : 1;
     }
     if (values.trace.length === 0) return (await everything(driver)) ? 0 : 1;
-    const traces = values.trace.map((path) => foundIn(traceIn(path)));
+    const traces = values.trace.map((path) => foundIn(readTraceFile(path)));
     const tally = await timed("traces", () => findingsReplayed(driver, traces), tallyText);
     return tally.disagreements === 0 ? 0 : 1;
   } finally {

@@ -4,17 +4,17 @@
  * mind: the number of ticks at which it runs out, or any that is no less than what it survives.
  */
 
-import { mayCampaign } from "../../../model/raft/membership.ts";
+import { isPromotable } from "../../../model/raft/membership.ts";
 import { noIndex } from "../../../model/raft/node.ts";
 import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { step } from "../../../model/raft/step.ts";
-import type { OpenInput } from "../../../model/cluster/transitions.ts";
-import type { Machine, MachineState, MachineStep } from "../../../traces/trace/record.ts";
-import { randomOf } from "../../../checker/check/simulate.ts";
-import type { Random } from "../../../checker/check/simulate.ts";
+import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
+import type { StateMachine, MachineState, MachineStep } from "../../../traces/trace/record.ts";
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../../checker/check/simulate.ts";
 import { copyName, rendered, sentName } from "./schedule.ts";
 import type { Move, Rendered, Start } from "./schedule.ts";
 
@@ -32,7 +32,7 @@ export interface Lowered {
 /** One of the schedules that the execution stands for: the seed picks what it leaves open. */
 export function lowered({ name, initial, steps }: Execution, rules: Rules, seed: number): Lowered {
   const turns = turnsOf(initial, steps, rules);
-  const { first, draws } = drawn(initial, turns, rules, randomOf(seed));
+  const { first, draws } = drawn(initial, turns, rules, createSeededRandom(seed));
   const bag: { readonly name: string; readonly message: Message }[] = [];
   const sender = (message: Message): string => {
     const at = bag.findIndex((sent) => messageKey(sent.message) === messageKey(message));
@@ -61,7 +61,7 @@ export const closed = (node: NodeState, timeout: number): NodeState => ({
 });
 
 /** What one step of the cluster is to the node that it happens to; null: nothing. */
-export function inputOf({ action }: Pick<MachineStep, "action">): OpenInput | null {
+export function inputOf({ action }: Pick<MachineStep, "action">): InputWithoutDraws | null {
   switch (action.kind) {
     case "tick":
     case "advance":
@@ -138,7 +138,7 @@ function movesOf(
 
 interface Turn {
   readonly slot: number;
-  readonly input: OpenInput | null;
+  readonly input: InputWithoutDraws | null;
   readonly before: NodeState;
   readonly after: NodeState;
   /** How many timeouts the step draws. */
@@ -170,7 +170,7 @@ function drawn(
   initial: MachineState,
   turns: readonly Turn[],
   rules: Rules,
-  random: Random,
+  random: SeededRandom,
 ): { readonly first: readonly number[]; readonly draws: readonly (readonly number[])[] } {
   const longest = 2 * rules.electionTick - 1;
   const from = (least: number): number => least + random.below(longest - least + 1);
@@ -223,7 +223,7 @@ export function leavesAt(
     nodeKey({
       ...closed(node, 0),
       pendingConfIndex: noIndex,
-      electionElapsed: mayCampaign(node, rules) ? node.electionElapsed : 0,
+      electionElapsed: isPromotable(node, rules) ? node.electionElapsed : 0,
     });
   for (const [at, move] of made.moves.entries()) {
     const after = made.after[at] ?? null;
@@ -237,8 +237,8 @@ export function leavesAt(
 }
 
 /** A walk, or any list of actions, as an execution of the machine. */
-export function watched(machine: Machine): {
-  readonly machine: Machine;
+export function watched(machine: StateMachine): {
+  readonly machine: StateMachine;
   readonly execution: (name: string, actions: readonly MachineStep["action"][]) => Execution;
 } {
   const asked: { readonly state: MachineState; readonly steps: readonly MachineStep[] }[] = [];

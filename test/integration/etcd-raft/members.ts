@@ -1,13 +1,13 @@
 /** Random schedules in which members come and go, logs are compacted, and what is committed waits. */
 
-import { randomOf } from "../../../checker/check/simulate.ts";
-import type { Random } from "../../../checker/check/simulate.ts";
-import { etcd34 } from "../../../model/cluster/variants.ts";
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import type { SeededRandom } from "../../../checker/check/simulate.ts";
+import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { votersOf } from "../../../model/raft/membership.ts";
-import { index, noIndex, nodeId, noNode, noTerm } from "../../../model/raft/node.ts";
+import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/node.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import { freshNode } from "../../../model/raft/restart.ts";
+import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import type { Lowered } from "./lowered.ts";
 import { copyName, mayForget, rendered, sentName, startName } from "./schedule.ts";
@@ -22,17 +22,17 @@ export interface MembersWalk extends Lowered {
  * `hasReads`: servers also ask to read, now and then with an id that they have used before.
  */
 export function membersWalk(seed: number, steps: number, hasReads = false): MembersWalk {
-  const random = randomOf(seed);
+  const random = createSeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => {
     const found = items[random.below(items.length)];
     if (found === undefined) throw new Error("nothing to pick");
     return found;
   };
   const drawn: Rules = {
-    ...etcd34,
+    ...etcd34Rules,
     preVote: pick([false, true]),
     checkQuorum: pick([true, true, false]),
-    members: [1, 2, 3, 4, 5].slice(0, pick([3, 4, 5])).map(nodeId),
+    members: [1, 2, 3, 4, 5].slice(0, pick([3, 4, 5])).map(asNodeId),
     electionTick: pick([2, 3, 5]),
     heartbeatTick: 1,
     maxInflight: pick([256, 1, 2]),
@@ -46,7 +46,7 @@ export function membersWalk(seed: number, steps: number, hasReads = false): Memb
   const base = { term: noTerm, last: noIndex, membership: { voters, learners } };
   const disk = { term: noTerm, vote: noNode, commit: noIndex, log: { base, runs: [] } };
   const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
-  const nodes = rules.members.map((id) => freshNode(id, disk, rules, timeout()));
+  const nodes = rules.members.map((id) => createNode(id, disk, rules, timeout()));
   const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
   const moves: Move[] = [];
   let state: Schedule = { nodes, flying: [] };
@@ -68,11 +68,11 @@ export function membersWalk(seed: number, steps: number, hasReads = false): Memb
 const readIn = (
   { members }: Rules,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
-  random: Random,
+  random: SeededRandom,
 ): Move => ({
   ...common,
   type: "readIndex",
-  node: nodeId(1 + random.below(members.length)),
+  node: asNodeId(1 + random.below(members.length)),
   context: "abcdef".charAt(random.below(6)),
 });
 
@@ -86,13 +86,13 @@ function moveIn(
   { nodes, flying }: Schedule,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   rules: Rules,
-  random: Random,
+  random: SeededRandom,
 ): Move | null {
   const node = nodes[random.below(nodes.length)];
   const leader = nodes.find(({ role }) => role === "leader") ?? node;
   const sent = flying[random.below(Math.min(flying.length, 4))];
   if (node === undefined || leader === undefined) return null;
-  const other = nodeId(1 + random.below(nodes.length));
+  const other = asNodeId(1 + random.below(nodes.length));
   const { name } = common;
   const waiting = leader.progress.find(({ state }) => state === "snapshot");
   if (waiting !== undefined && random.below(8) === 0) {
@@ -114,7 +114,7 @@ function moveIn(
     return { ...common, type: "proposeChange", node: leader.id, change: { kind, member: other } };
   }
   if (chance < 96) {
-    const to = index(node.log.base.last + 1 + random.below(4));
+    const to = asIndex(node.log.base.last + 1 + random.below(4));
     return mayForget(node, to) ? { name, type: "compact", node: node.id, to } : null;
   }
   if (chance < 97)

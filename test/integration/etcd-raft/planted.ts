@@ -1,7 +1,7 @@
 /** Rules that are not the library's: each must be found out, and the shortest schedule be short. */
 
-import type { Difference } from "../../../checker/conformance/replay.ts";
-import { etcd314, etcd34, mutants } from "../../../model/cluster/variants.ts";
+import type { RecordingMismatch } from "../../../checker/conformance/replay.ts";
+import { etcd314Rules, etcd34Rules, mutants } from "../../../model/cluster/variants.ts";
 import type { ScenarioName } from "../../../model/cluster/scenarios.ts";
 import type { Variant } from "../../../model/cluster/variants.ts";
 import { held, shrunk } from "./agree.ts";
@@ -27,7 +27,7 @@ export interface Caught {
   readonly found: number;
   readonly shortest: number;
   readonly moves: readonly Move[];
-  readonly difference: Difference | null;
+  readonly difference: RecordingMismatch | null;
 }
 
 type Options = Pick<Variant["rules"], "checkQuorum" | "preVote">;
@@ -42,10 +42,10 @@ const optionsThatMatter: { readonly [rule: string]: Options } = {
 export const planted: readonly Planted[] = [
   ...ruleNames().map((rule): Planted => {
     const options = optionsThatMatter[rule] ?? { checkQuorum: true, preVote: true };
-    const rules = { ...etcd34, ...options, [rule]: etcd314[rule] };
+    const rules = { ...etcd34Rules, ...options, [rule]: etcd314Rules[rule] };
     const description = `etcd-3.4 with ${rule} of 3.1.4`;
     return {
-      name: `${rule}: ${String(etcd314[rule])}`,
+      name: `${rule}: ${String(etcd314Rules[rule])}`,
       variant: { name: description, description, rules, caughtBy: null },
       // Of four voters two refusals end a campaign, or three: some 400 walks of `replace-member` show it.
       scenario: rule === "tally" ? "partition" : null,
@@ -57,18 +57,18 @@ export const planted: readonly Planted[] = [
   }),
   ...mutants.map((mutant): Planted => {
     const { checkQuorum, preVote, bug } = mutant.rules;
-    const rules = { ...etcd34, checkQuorum, preVote, bug };
+    const rules = { ...etcd34Rules, checkQuorum, preVote, bug };
     const variant = { ...mutant, rules };
     return { name: mutant.name, variant, scenario: mutant.scenario, alike: null };
   }),
 ];
 
-type Rule = keyof typeof etcd34;
+type Rule = keyof typeof etcd34Rules;
 
 /** Restart ticks are the server's: no schedule here has any that the variant does not give. */
 function ruleNames(): readonly Rule[] {
-  const all = Object.keys(etcd34) as readonly Rule[];
-  return all.filter((rule) => etcd34[rule] !== etcd314[rule] && rule !== "restartTicks");
+  const all = Object.keys(etcd34Rules) as readonly Rule[];
+  return all.filter((rule) => etcd34Rules[rule] !== etcd314Rules[rule] && rule !== "restartTicks");
 }
 
 /** Walks until the library disagrees, then shrinks. */

@@ -1,7 +1,11 @@
 /** The driver against recordings that another program made of the same library. */
 
-import { linesOf, readLine, recordingsOf } from "../../../checker/conformance/recording.ts";
-import { firstDifference } from "../../../checker/conformance/replay.ts";
+import {
+  readNonBlankLines,
+  parseRecordingLine,
+  findRecordingFiles,
+} from "../../../checker/conformance/recording.ts";
+import { findFirstMismatch } from "../../../checker/conformance/replay.ts";
 import type { Json } from "../../../checker/conformance/recording.ts";
 import { isRefusal } from "./driver.ts";
 import type { Driver } from "./driver.ts";
@@ -29,15 +33,15 @@ export async function recordedAgain(driver: Driver, paths: readonly string[]): P
       const kept = Object.entries(JSON.parse(text) as Record<string, Json>);
       const recorded = Object.fromEntries(kept.filter(([name]) => !remarks.includes(name)));
       const again = JSON.parse(JSON.stringify(answer)) as Json;
-      const found = firstDifference(recorded, again, isRefusal(answer) ? "refused" : "line");
+      const found = findFirstMismatch(recorded, again, isRefusal(answer) ? "refused" : "line");
       if (found !== null) differences.push(`${where}: ${JSON.stringify(found)}`);
     }
     batch = [];
   };
   let isOurs = false;
-  for (const path of recordingsOf(paths)) {
-    for await (const { text, where } of linesOf(path)) {
-      const line = readLine(text, where);
+  for (const path of findRecordingFiles(paths)) {
+    for await (const { text, where } of readNonBlankLines(path)) {
+      const line = parseRecordingLine(text, where);
       if (line.kind === "header") isOurs = line.header.raft === "3.4.23";
       if (!isOurs) continue;
       if (line.kind === "header") traces += 1;

@@ -1,6 +1,6 @@
 /** Moves and differences in words. */
 
-import type { Difference } from "../../../checker/conformance/replay.ts";
+import type { RecordingMismatch } from "../../../checker/conformance/replay.ts";
 import type { Json } from "../../../checker/conformance/recording.ts";
 import type { Move } from "./schedule.ts";
 
@@ -35,7 +35,7 @@ export function moveText(move: Move): string {
 const drawsText = (draws: readonly number[]): string =>
   draws.length === 0 ? "" : ` (timeout ${draws.join(", then ")})`;
 
-export const differenceText = ({ field, recorded, computed }: Difference): string =>
+export const differenceText = ({ field, recorded, computed }: RecordingMismatch): string =>
   `${field}: the library has ${valueText(recorded)}, the model ${valueText(computed)}`;
 
 const valueText = (value: Json | undefined): string =>

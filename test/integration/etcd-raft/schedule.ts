@@ -4,22 +4,30 @@
  * is passed over.
  */
 
-import type { Header, JsonObject, RecordedState } from "../../../checker/conformance/recording.ts";
-import { recordedChange, recordedMessage, recordedState } from "../../../checker/conformance/replay.ts";
-import type { EventKind } from "../../../model/raft/events.ts";
-import type { Change, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
+import type {
+  RecordingHeader,
+  JsonObject,
+  RecordedState,
+} from "../../../checker/conformance/recording.ts";
+import {
+  toRecordedChange,
+  toRecordedMessage,
+  toRecordedState,
+} from "../../../checker/conformance/replay.ts";
+import type { RaftEventKind } from "../../../model/raft/events.ts";
+import type { ConfChange, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { compacted } from "../../../model/raft/membership.ts";
-import { snapshotReport, step } from "../../../model/raft/step.ts";
+import { compactLog } from "../../../model/raft/membership.ts";
+import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
 
 /** `name` is unique in its schedule; `draws`: the random timeouts, as many as are needed. */
 export type Move = { readonly name: string; readonly hold?: boolean } & (
   | {
       readonly type: "proposeChange";
       readonly node: NodeId;
-      readonly change: Change;
+      readonly change: ConfChange;
       readonly draws: readonly number[];
     }
   /** Passed over where that is not applied, or forgotten already. */
@@ -68,7 +76,7 @@ export interface Start {
 
 export interface Rendered {
   /** As the driver takes them, in order: the trace's header first. */
-  readonly lines: readonly [Header, ...JsonObject[]];
+  readonly lines: readonly [RecordingHeader, ...JsonObject[]];
   /** The moves of the lines after the header; those passed over are not among them. */
   readonly moves: readonly Move[];
   /** The model's nodes after each of these; null where the library is to panic. */
@@ -76,7 +84,7 @@ export interface Rendered {
   /** What the last of them sent. */
   readonly sent: readonly Message[];
   /** The kinds of log lines that they printed. */
-  readonly printed: ReadonlySet<EventKind>;
+  readonly printed: ReadonlySet<RaftEventKind>;
 }
 
 interface Sent {
@@ -95,11 +103,11 @@ export function rendered(start: Start, moves: readonly Move[], rules: Rules): Re
     return last;
   };
   for (const [at, message] of start.inFlight.entries()) put(startName(at), message);
-  const lines: [Header, ...JsonObject[]] = [headerOf(start, rules)];
+  const lines: [RecordingHeader, ...JsonObject[]] = [headerOf(start, rules)];
   const taken: Move[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
-  const printed = new Set<EventKind>();
+  const printed = new Set<RaftEventKind>();
   for (const move of moves) {
     const found = "message" in move ? bag.get(move.message) : null;
     if (found === undefined) continue;
@@ -156,7 +164,7 @@ export const mayForget = ({ log, commit, applied = commit }: NodeState, to: Inde
   to > log.base.last && to <= applied;
 
 const forgetting = (node: NodeState | undefined, to: Index): NodeState | null =>
-  node !== undefined && mayForget(node, to) ? { ...node, log: compacted(node.log, to) } : null;
+  node !== undefined && mayForget(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
 
 const isBagMove = (move: Move): move is BagMove =>
   move.type === "drop" || move.type === "duplicate";
@@ -175,7 +183,7 @@ function inputOf(
     case "proposeChange":
       return { id: move.node, input: { kind: "propose", change: move.change, draws } };
     case "reportSnapshot": {
-      const message = snapshotReport(nodeIn(nodes, move.node), move.of, move.reject);
+      const message = createSnapshotStatusMessage(nodeIn(nodes, move.node), move.of, move.reject);
       return { id: move.node, input: { kind: "deliver", message, draws } };
     }
     case "transferLeader":
@@ -212,7 +220,7 @@ function heldAction(
   const { type } = move;
   switch (type) {
     case "proposeChange":
-      return { type, node, change: recordedChange(move.change), draws };
+      return { type, node, change: toRecordedChange(move.change), draws };
     case "reportSnapshot":
       return { type, node, of: move.of, reject: move.reject, draws };
     case "tick":
@@ -229,7 +237,7 @@ function heldAction(
   }
 }
 
-function headerOf({ name, nodes, inFlight }: Start, rules: Rules): Header {
+function headerOf({ name, nodes, inFlight }: Start, rules: Rules): RecordingHeader {
   return {
     raft: "3.4.23",
     trace: name,
@@ -244,12 +252,14 @@ function headerOf({ name, nodes, inFlight }: Start, rules: Rules): Header {
       ...(rules.readOnly && { readOnly: rules.readOnly }),
     },
     initial: nodes.map((node) => ({
-      ...(recordedState(node, "3.4.23", rules) as RecordedState),
+      ...(toRecordedState(node, "3.4.23", rules) as RecordedState),
       id: node.id,
     })),
     inFlight: inFlight.map(
       (message, at) =>
-        recordedMessage(message, at + 1, rules) as NonNullable<Header["inFlight"]>[number],
+        toRecordedMessage(message, at + 1, rules) as NonNullable<
+          RecordingHeader["inFlight"]
+        >[number],
     ),
   };
 }

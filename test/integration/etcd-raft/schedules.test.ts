@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { variantNamed } from "../../../checker/check/setup.ts";
-import { nodeId } from "../../../model/raft/node.ts";
+import { resolveVariant } from "../../../checker/check/setup.ts";
+import { asNodeId } from "../../../model/raft/node.ts";
 import { shrunk } from "./agree.ts";
 import type { Held } from "./agree.ts";
 import { leavesAt, lowered } from "./lowered.ts";
@@ -15,7 +15,7 @@ test("a schedule follows the walk that it was made of, whatever draws the seed l
   let moves = 0;
   for (let seed = 1; seed <= 8; seed += 1) {
     const { execution, rules } = walkOf(
-      variantNamed(seed % 2 ? "etcd-3.4" : "etcd-3.4+prevote"),
+      resolveVariant(seed % 2 ? "etcd-3.4" : "etcd-3.4+prevote"),
       seed,
       60,
     );
@@ -29,7 +29,7 @@ test("a schedule follows the walk that it was made of, whatever draws the seed l
 });
 
 test("a schedule whose first draw is another's leaves the walk, and that is seen", () => {
-  const { execution, rules } = walkOf(variantNamed("etcd-3.4"), 3, 80);
+  const { execution, rules } = walkOf(resolveVariant("etcd-3.4"), 3, 80);
   const { start, moves } = lowered(execution, rules, 1);
   const late = moves.map((move) => ("draws" in move ? { ...move, draws: [] } : move));
   const early = start.nodes.map((node) => ({ ...node, timeout: 1 }));
@@ -39,7 +39,7 @@ test("a schedule whose first draw is another's leaves the walk, and that is seen
   );
 });
 
-const tickAt = (name: string): Move => ({ name, type: "tick", node: nodeId(1), draws: [] });
+const tickAt = (name: string): Move => ({ name, type: "tick", node: asNodeId(1), draws: [] });
 
 /** Disagrees once all of these have been made, at the last of them. */
 const disagreeing =

@@ -3,7 +3,7 @@
  * do. Every gap between the positions that the start names stays a gap, of this many at most.
  */
 
-import { index } from "../../../model/raft/node.ts";
+import { asIndex } from "../../../model/raft/node.ts";
 import type { Index, NodeState } from "../../../model/raft/node.ts";
 import type { MachineState } from "../../../traces/trace/record.ts";
 
@@ -19,7 +19,7 @@ export function shortened({ parts, shared }: MachineState): MachineState {
   )) {
     number += Math.min(at - before, gapMax);
     before = at;
-    moved.set(at, index(number));
+    moved.set(at, asIndex(number));
   }
   const to = (at: Index): Index => {
     const found = moved.get(at);

@@ -4,11 +4,11 @@
  * uses that step again.
  */
 
-import { plainSuccessors, stateKey } from "../../../checker/explore/successors.ts";
+import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { OpenInput } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
 import type { MachineState } from "../../../traces/trace/record.ts";
 import { closed, inputOf } from "./lowered.ts";
 import type { Lowered } from "./lowered.ts";
@@ -16,14 +16,14 @@ import { startName } from "./schedule.ts";
 import type { Move } from "./schedule.ts";
 
 /** Each distinct pair of a member's state and an input, offered within the first so many states. */
-export function* singleSteps(cluster: Cluster, statesMax: number): Generator<Lowered> {
+export function* singleSteps(cluster: Cluster, maxStates: number): Generator<Lowered> {
   const [start] = cluster.initial;
   const seen = new Set<string>();
   const states = new Set([stateKey(cluster, start)]);
   const waiting: MachineState[] = [start];
   const others = start.parts.map(({ node }) => closed(node, node.timeout));
   for (let state = waiting.shift(); state !== undefined; state = waiting.shift()) {
-    for (const { slot, move, after } of plainSuccessors(cluster, state).steps) {
+    for (const { slot, move, after } of computeSuccessors(cluster, state).steps) {
       const node = state.parts[slot]?.node;
       const input = inputOf(move);
       if (node !== undefined && input !== null) {
@@ -33,7 +33,7 @@ export function* singleSteps(cluster: Cluster, statesMax: number): Generator<Low
         seen.add(key);
       }
       const reached = stateKey(cluster, after);
-      if (states.size >= statesMax || states.has(reached)) continue;
+      if (states.size >= maxStates || states.has(reached)) continue;
       states.add(reached);
       waiting.push(after);
     }
@@ -42,7 +42,7 @@ export function* singleSteps(cluster: Cluster, statesMax: number): Generator<Low
 
 function alone(
   node: NodeState,
-  input: OpenInput,
+  input: InputWithoutDraws,
   others: readonly NodeState[],
   { rules }: Cluster,
 ): Lowered {
@@ -68,14 +68,14 @@ function alone(
 /** Of an open timeout: one that runs out at this tick, or not, as the search has it. */
 function timeoutFor(
   { timeout, timeoutOpen, electionElapsed, role }: NodeState,
-  input: OpenInput,
+  input: InputWithoutDraws,
 ): number {
   const isReached = role !== "leader" && electionElapsed + 1 >= timeout;
   if (input.kind !== "tick" || !timeoutOpen || !isReached) return timeout;
   return input.fires ? electionElapsed + 1 : electionElapsed + 2;
 }
 
-function moveOf(input: OpenInput, { id }: NodeState, draws: readonly number[]): Move {
+function moveOf(input: InputWithoutDraws, { id }: NodeState, draws: readonly number[]): Move {
   switch (input.kind) {
     case "tick":
     case "propose":

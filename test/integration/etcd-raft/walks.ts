@@ -1,16 +1,16 @@
 /** Random walks of the checker's machine, over variants, scenarios and regimes as a seed has them. */
 
-import { machineOf } from "../../../checker/check/concretize.ts";
-import { setupOf } from "../../../checker/check/setup.ts";
+import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
 import { actionsOf } from "../../checker/searches/exploring.ts";
-import { randomOf } from "../../../checker/check/simulate.ts";
-import { cluster } from "../../../model/reductions/compose.ts";
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
+import { createReducedCluster } from "../../../model/reductions/compose.ts";
 import type { Budgets, ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { scenarioNames, scenarios, settingsOf } from "../../../model/cluster/scenarios.ts";
+import { scenarioNames, scenarios, clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
 import type { ScenarioName } from "../../../model/cluster/scenarios.ts";
 import type { Variant } from "../../../model/cluster/variants.ts";
-import { etcd34 } from "../../../model/cluster/variants.ts";
+import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import { shortened } from "./shortened.ts";
 import { watched } from "./lowered.ts";
 import type { Execution } from "./lowered.ts";
@@ -36,7 +36,7 @@ const regimes: readonly ConfigOverrides[] = [
 export const preVoteAlone: Variant = {
   name: "etcd-3.4+prevote+no-check-quorum",
   description: "Pre-vote without check-quorum.",
-  rules: { ...etcd34, checkQuorum: false, preVote: true },
+  rules: { ...etcd34Rules, checkQuorum: false, preVote: true },
   caughtBy: null,
 };
 
@@ -55,12 +55,12 @@ export function walkOf(
   steps: number,
   scenario: ScenarioName | null = null,
 ): Walked {
-  const random = randomOf(seed);
+  const random = createSeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item;
   const drawn = pick(walkedScenarios);
   const name = scenario ?? drawn;
   const isReplaced = scenarios.some((one) => one.name === name && one.steps !== undefined);
-  const question = setupOf("etcd-3.4", {
+  const question = resolveSetup("etcd-3.4", {
     scenario: name,
     members: pick([3, 3, 5]) + (isReplaced ? 1 : 0),
     electionTick: pick([2, 3, 5, 10]),
@@ -72,10 +72,14 @@ export function walkOf(
     oneEntryPerAppend: pick([false, true]),
     targets: [1, 2, 3, 4, 5],
   };
-  const rules = { ...variant.rules, ...settingsOf(set), maxInflight: pick([256, 256, 1, 2]) };
-  const asked = cluster(variant.name, rules, set, question.regime);
+  const rules = {
+    ...variant.rules,
+    ...clusterSettingsOf(set),
+    maxInflight: pick([256, 256, 1, 2]),
+  };
+  const asked = createReducedCluster(variant.name, rules, set, question.regime);
   const short = { ...asked, initial: [shortened(asked.initial[0])] } as const;
-  const { machine, execution } = watched(machineOf(short));
+  const { machine, execution } = watched(createStateMachine(short));
   const actions = actionsOf(machine, seed, steps);
   return { execution: execution(`${variant.name} from ${set.name}, seed ${seed}`, actions), rules };
 }

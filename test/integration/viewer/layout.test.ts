@@ -7,7 +7,7 @@ import type { Page } from "playwright-core";
 
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
-import { tracePage } from "../../../traces/viewer/page.tsx";
+import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { closeBrowser, opened } from "../../traces/viewer/browser.ts";
 import { once } from "../../traces/viewer/once.ts";
 import { generateIncidentReport } from "../../traces/viewer/report.ts";
@@ -159,7 +159,7 @@ describe("HTML report layout", () => {
     );
     const trace = traces["StableLeaderReachable"];
     assert.ok(trace !== undefined);
-    const { page } = await opened(await tracePage(trace));
+    const { page } = await opened(await renderTracePage(trace));
     assert.match(await page.innerText(".topology p"), /mn-0 ↔ mn-1, mn-0 ↔ sn-2, mn-1 → sn-2/);
     assert.equal(await page.locator(".drawing .cycle").count(), 2);
     assert.ok((await page.locator('.drawing [data-sign="preCampaign"]').count()) > 0);

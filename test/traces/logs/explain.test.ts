@@ -5,10 +5,10 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import { fileURLToPath } from "node:url";
 
-import { explainLogs } from "../../../checker/commands/explain.ts";
+import { runExplainCommand } from "../../../checker/commands/explain.ts";
 import type { ExplainCommandOptions } from "../../../checker/commands/explain.ts";
 import type { Explanation } from "../../../traces/schema/explanation.ts";
-import { readDocument } from "../../../traces/schema/read.ts";
+import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "../../checker/commands/in-process.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "samples/incident.txt");
@@ -30,7 +30,7 @@ async function asked(
     quiet: true,
     ...options,
   } as const;
-  const code = await explainLogs(paths, all, (line) => lines.push(line));
+  const code = await runExplainCommand(paths, all, (line) => lines.push(line));
   return { code, text: lines.join("\n") };
 }
 
@@ -131,9 +131,9 @@ test("the model says what the same start would have done under what helps", asyn
 
 test("an explanation fits its schema, and an edited one is refused with the place", async () => {
   const { text } = await asked([incident]);
-  assert.equal(readDocument("quorate-explanation", text).ok, true);
+  assert.equal(parseDocument("quorate-explanation", text).ok, true);
   const edited = text.replace('"kind": "staleCandidate"', '"kind": "bad luck"');
-  const read = readDocument("quorate-explanation", edited);
+  const read = parseDocument("quorate-explanation", edited);
   assert.match(read.ok ? "" : read.error, /causes/);
 });
 

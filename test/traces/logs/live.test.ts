@@ -16,10 +16,10 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { arrivals } from "../../../checker/commands/follow.ts";
+import { createArrivalTracker } from "../../../checker/commands/follow.ts";
 import { leaderNews } from "../../../traces/logs/diagnosis/follow.ts";
-import type { Stamp } from "../../../traces/logs/history/history.ts";
-import { localLogs } from "../../../traces/logs/ingest/discover.ts";
+import type { Timestamp } from "../../../traces/logs/history/history.ts";
+import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
 import { root } from "../../support/figures.ts";
 import { cli, until } from "../../checker/sweep/processes.ts";
 import { historyOf, id, json } from "./reading.ts";
@@ -72,12 +72,12 @@ test("a log that grows is told as it happens, torn lines too, and Ctrl-C gives o
 type Arrival = readonly [at: number, waited: number, age: number | null];
 
 function newOnes(lines: readonly Arrival[]): readonly boolean[] {
-  const { arrive, isNew } = arrivals();
+  const { arrive, isNew } = createArrivalTracker();
   return lines.map(([at, waited, age]) => {
     arrive(at * 1000, waited * 1000);
     // The writer's clock is five hours ahead.
     const ms = (at - (age ?? 0) + 18_000) * 1000;
-    const stamp: Stamp = { ms, resolutionMs: 1, aheadMs: 0, basis: "local" };
+    const stamp: Timestamp = { ms, resolutionMs: 1, aheadMs: 0, basis: "local" };
     return isNew(age === null ? null : stamp);
   });
 }
@@ -156,7 +156,7 @@ test("of a log without end the latest lines are kept, and what a member said onc
     (_, at) => `raft: ${id} became follower at term ${at + 1}`,
   );
   const text = ["etcdmain: etcd Version: 3.4.9", ...lines].join("\n");
-  const { members, sources } = await historyOf({ "x.log": text }, { keptMax: 100 });
+  const { members, sources } = await historyOf({ "x.log": text }, { maxRecords: 100 });
   assert.equal(members[0]?.version, "3.4.9");
   const terms = members[0].raft.flatMap(({ said: { fields } }) =>
     "term" in fields ? [fields.term] : [],
@@ -209,7 +209,7 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
   );
   mkdirSync(join(top, "var/log/containers"));
   symlinkSync(join(top, pod, "etcd/0.log"), join(top, "var/log/containers/etcd-cp-1.log"));
-  const found = [...localLogs(top)];
+  const found = [...discoverLocalLogs(top)];
   assert.deepEqual(
     found.map(({ place }) => place.replaceAll(`${top}/`, "/")),
     [
@@ -226,5 +226,5 @@ test("the logs of this machine are found: pods first, then Docker, then the jour
   for await (const piece of journal.pieces) text.push(piece);
   const asked = Buffer.concat(text as Uint8Array[]).toString();
   assert.match(asked, /^of --since=-24h .* _SYSTEMD_UNIT=k3s\.service\n$/);
-  assert.deepEqual([...localLogs(join(top, "bin"))].length, 2);
+  assert.deepEqual([...discoverLocalLogs(join(top, "bin"))].length, 2);
 });

@@ -4,18 +4,23 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import type { Event } from "../../../model/raft/events.ts";
-import { index, nodeId, term } from "../../../model/raft/node.ts";
+import type { RaftEvent } from "../../../model/raft/events.ts";
+import { asIndex, asNodeId, asTerm } from "../../../model/raft/node.ts";
 import type { NodeId } from "../../../model/raft/node.ts";
-import { claimsOf, logLine, parseLogLine, templates } from "../../../traces/logs/etcd/raft-lines.ts";
-import type { Wording } from "../../../traces/logs/etcd/raft-lines.ts";
+import {
+  matchLineTemplates,
+  formatRaftEvent,
+  parseRaftLine,
+  raftLineTemplates,
+} from "../../../traces/logs/etcd/raft-lines.ts";
+import type { LogWordingVersion } from "../../../traces/logs/etcd/raft-lines.ts";
 
 /** A field by its name: what any event may hold there. */
-const nodes = fc.integer({ min: 1, max: 5 }).map(nodeId);
-const anyNode = fc.integer({ min: 0, max: 5 }).map(nodeId);
-const indexes = fc.nat({ max: 2_700_000 }).map(index);
-const terms = fc.nat({ max: 100_000 }).map(term);
-const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(nodeId));
+const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
+const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
+const indexes = fc.nat({ max: 2_700_000 }).map(asIndex);
+const terms = fc.nat({ max: 100_000 }).map(asTerm);
+const members = fc.constantFrom([1, 2, 3], [1, 2, 3, 4, 5]).map((ids) => ids.map(asNodeId));
 const counts = fc.nat({ max: 300 });
 
 const eventFields = {
@@ -27,7 +32,7 @@ const eventFields = {
   vote: anyNode,
   peers: members,
   voters: members,
-  learners: fc.constantFrom([], [4, 5]).map((ids) => ids.map(nodeId)),
+  learners: fc.constantFrom([], [4, 5]).map((ids) => ids.map(asNodeId)),
   change: fc.record({ kind: fc.constantFrom("addVoter", "addLearner", "remove"), member: nodes }),
   term: terms,
   logTerm: terms,
@@ -69,11 +74,11 @@ const typesOf = (kind: string): fc.Arbitrary<string> => {
     : fc.constantFrom("MsgVote", "MsgPreVote");
 };
 
-const kinds = Object.keys(templates);
+const kinds = Object.keys(raftLineTemplates);
 const events = fc
   .constantFrom(...kinds)
   .chain((kind) => fc.record({ ...eventFields, kind: fc.constant(kind), type: typesOf(kind) }))
-  .map((fields) => fields as unknown as Event);
+  .map((fields) => fields as unknown as RaftEvent);
 
 /** Ids of every length, as real members have them. */
 const digit = fc.integer({ min: 0, max: 15 });
@@ -84,18 +89,18 @@ const idSets = fc
   .uniqueArray(hexId, { minLength: 5, maxLength: 5 })
   .map((ids) => (node: NodeId) => ids[node - 1] ?? "0");
 
-const wordings = fc.constantFrom<Wording>("3.1", "3.4", "3.5");
+const wordings = fc.constantFrom<LogWordingVersion>("3.1", "3.4", "3.5");
 
 test("every line that is printed reads back, and is claimed by one template alone", () => {
   const printed = new Set<string>();
   const property = fc.property(events, wordings, idSets, (event, wording, idOf) => {
-    const line = logLine(event, wording, idOf);
+    const line = formatRaftEvent(event, wording, idOf);
     if (line === null) {
       assert.equal(`${event.kind} ${wording}`, "switchedConfiguration 3.1");
       return;
     }
     printed.add(`${event.kind} ${wording}`);
-    const claims = claimsOf(line.text);
+    const claims = matchLineTemplates(line.text);
     assert.equal(claims.length, 1, line.text);
     const [claim] = claims;
     assert.equal(claim?.kind, event.kind);
@@ -109,7 +114,7 @@ test("every line that is printed reads back, and is claimed by one template alon
 });
 
 /** Each field that was read is that of the event; ids are read as their hex. */
-function assertReadsBack(fields: object, event: Event, idOf: (node: NodeId) => string): void {
+function assertReadsBack(fields: object, event: RaftEvent, idOf: (node: NodeId) => string): void {
   const values: Readonly<Record<string, unknown>> = { ...event };
   const ids = new Set(["node", "from", "to", "peer", "lead", "vote"]);
   for (const [name, read] of Object.entries(fields)) {
@@ -125,27 +130,32 @@ function assertReadsBack(fields: object, event: Event, idOf: (node: NodeId) => s
 
 test("ids are printed in the order of their values, voters in decimal", () => {
   const idOf = (node: NodeId): string => ["60d0", "4bc7", "ff"][node - 1] ?? "";
-  const voters = [1, 2, 3].map(nodeId);
-  const event: Event = { kind: "switchedConfiguration", node: nodeId(2), voters, learners: [] };
+  const voters = [1, 2, 3].map(asNodeId);
+  const event: RaftEvent = {
+    kind: "switchedConfiguration",
+    node: asNodeId(2),
+    voters,
+    learners: [],
+  };
   assert.equal(
-    logLine(event, "3.4", idOf)?.text,
+    formatRaftEvent(event, "3.4", idOf)?.text,
     "4bc7 switched to configuration voters=(255 19399 24784)",
   );
 });
 
 test("what raft does not print is no line", () => {
   const line = "4bc7 became leader at term 2";
-  assert.notEqual(parseLogLine(line), null);
+  assert.notEqual(parseRaftLine(line), null);
   const others = ["", "peer 4bc7 became active", `${line} `, ` ${line}`, `G${line}`, `${line}x`];
   for (const text of others) {
-    assert.equal(parseLogLine(text), null, text);
+    assert.equal(parseRaftLine(text), null, text);
   }
 });
 
 const [mn1, sn2] = ["8296553e8d2c027d", "60d080439b99d9ca"];
 
 test("lines of the incident read as what they say", () => {
-  assert.deepEqual(parseLogLine(`${mn1} is starting a new election at term 151`), {
+  assert.deepEqual(parseRaftLine(`${mn1} is starting a new election at term 151`), {
     kind: "startingElection",
     wordings: ["3.1", "3.4", "3.5"],
     level: "I",
@@ -153,7 +163,7 @@ test("lines of the incident read as what they say", () => {
     fields: { node: mn1, term: 151 },
   });
   assert.deepEqual(
-    parseLogLine(`raft.node: ${sn2} changed leader from ${sn2} to ${mn1} at term 152`),
+    parseRaftLine(`raft.node: ${sn2} changed leader from ${sn2} to ${mn1} at term 152`),
     {
       kind: "changedLeader",
       wordings: ["3.1", "3.4", "3.5"],
@@ -172,5 +182,5 @@ test("every raft line of the incident's analysis is read in 3.1's words", wholeI
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
   const ofRaft = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));
   assert.ok(ofRaft.length > 50, `${ofRaft.length} lines`);
-  for (const line of ofRaft) assert.ok(parseLogLine(line)?.wordings.includes("3.1"), line);
+  for (const line of ofRaft) assert.ok(parseRaftLine(line)?.wordings.includes("3.1"), line);
 });

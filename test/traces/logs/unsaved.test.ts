@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { breachesOf } from "../../../traces/logs/history/invariants.ts";
+import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
 import { historyOf, id } from "./reading.ts";
 
 const other = "b1b2c3d4e5f60718";
@@ -31,7 +31,7 @@ async function broken(
     "a.log": own.map(line).join("\n"),
     "b.log": [`${other} became follower at term 2`, ...elsewhere].join("\n"),
   };
-  return breachesOf(await historyOf(files)).map(({ check }) => check);
+  return findHistoryViolations(await historyOf(files)).map(({ check }) => check);
 }
 
 /** A process begins with the first line of `starts`. */

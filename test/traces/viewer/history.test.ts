@@ -4,22 +4,22 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { storyOf } from "../../../traces/logs/history/member-summary.ts";
+import { analyzeHistory } from "../../../traces/logs/history/member-summary.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
-import { loggedRun } from "../../../traces/timeline/from-logs.ts";
-import type { FactKind, Story } from "../../../traces/timeline/timeline.ts";
-import { storyOfLog } from "../../../traces/timeline/build.ts";
-import { timeScale, timeText } from "../../../traces/viewer/time-scale.ts";
+import { buildLoggedRun } from "../../../traces/timeline/from-logs.ts";
+import type { TimelineEventKind, Timeline } from "../../../traces/timeline/timeline.ts";
+import { buildLogTimeline } from "../../../traces/timeline/build.ts";
+import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
 import { incident } from "./incident.ts";
 
-function told(history: History): Story {
-  const story = storyOf(history);
-  return storyOfLog(loggedRun(story, story.moments.all));
+function told(history: History): Timeline {
+  const story = analyzeHistory(history);
+  return buildLogTimeline(buildLoggedRun(story, story.moments.all));
 }
 
 /** The first moment that says so. */
-function momentOf(story: Story, says: RegExp): Story["moments"][number] {
+function momentOf(story: Timeline, says: RegExp): Timeline["moments"][number] {
   const found = story.moments.find((moment) => says.test(moment.says));
   assert.ok(found, `${says}`);
   return found;
@@ -40,7 +40,7 @@ test("mn-1 comes back before the deposition that its answer causes", async () =>
 test("no message arrives before it is sent, and no time goes back on the axis", async () => {
   const story = told(await incident());
   for (const { sentAt, endsAt } of story.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
-  const { positions, breaks } = timeScale(story, 10);
+  const { positions, breaks } = createTimeScale(story, 10);
   assert.deepEqual(
     positions,
     positions.toSorted((one, other) => one - other),
@@ -67,7 +67,7 @@ test("the story has the facts that the explanation counts", async () => {
   const history = await incident();
   const { episodes } = explain(history, { ask: null });
   const { moments } = told(history);
-  const signed = (kind: FactKind): number =>
+  const signed = (kind: TimelineEventKind): number =>
     moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind)).length;
   const count = (of: (one: (typeof episodes)[number]) => readonly unknown[]): number =>
     episodes.reduce((sum, episode) => sum + of(episode).length, 0);
@@ -105,7 +105,7 @@ test("a leader without a log of its own is known by those that follow it", async
 
 test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
   const timeline = told(await incident());
-  const { marks, breaks } = timeScale(timeline, 10);
+  const { marks, breaks } = createTimeScale(timeline, 10);
   const positions = marks
     .map(({ position }) => position)
     .filter((position) => position > (breaks[0]?.to ?? 0));
@@ -114,7 +114,7 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
     .map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
   assert.ok(distances.length > 3);
   assert.equal(new Set(distances).size, 1);
-  const labels = timeline.moments.map(({ at }) => timeText(timeline, at));
+  const labels = timeline.moments.map(({ at }) => formatStepTime(timeline, at));
   for (const [i, label] of labels.entries())
     assert.ok(timeline.moments[i]?.lines[0]?.place?.stamp?.includes(label));
   const shown = labels.filter((label) => label !== "");

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
-import { explanationPage } from "../../../traces/viewer/page.tsx";
+import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
 import { historyIn } from "../../checker/validate/asking.ts";
 
 export const incidentFile = join(
@@ -17,5 +17,5 @@ export const incident = (): Promise<History> => historyIn(incidentFile);
 
 export async function incidentPage(): Promise<string> {
   const history = await incident();
-  return await explanationPage(history, explain(history, { ask: null }));
+  return await renderExplanationPage(history, explain(history, { ask: null }));
 }

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { choicesAfter } from "../../../checker/browser/live.ts";
-import { clusterIn, machineOf } from "../../../checker/check/concretize.ts";
-import { replay } from "../../../traces/trace/record.ts";
-import { livedTrace } from "../../../traces/viewer/live-panel.tsx";
+import { listNextSteps } from "../../../checker/browser/live.ts";
+import { createClusterForTrace, createStateMachine } from "../../../checker/check/concretize.ts";
+import { replaySteps } from "../../../traces/trace/record.ts";
+import { extendTraceWithLiveSteps } from "../../../traces/viewer/live-panel.tsx";
 import { foundFrom } from "./traces.ts";
 
 const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
@@ -14,7 +14,7 @@ const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 test("what the trace does next is among the choices, at every step", async () => {
   const trace = await deposed;
   for (const [after, { hash }] of trace.steps.entries()) {
-    const { choices } = choicesAfter({ trace, after, mayFail: false, chosen: [] });
+    const { choices } = listNextSteps({ trace, after, mayFail: false, chosen: [] });
     assert.ok(
       choices.some((choice) => choice.hash === hash),
       `after ${after} steps`,
@@ -25,16 +25,16 @@ test("what the trace does next is among the choices, at every step", async () =>
 test("steps taken instead make a trace that replays", async () => {
   const trace = await deposed;
   const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
-  const here = choicesAfter(request);
+  const here = listNextSteps(request);
   assert.equal(here.taken.length, 3);
-  const lived = livedTrace(trace, { ...here, request });
-  assert.ok(replay(lived, machineOf(clusterIn(lived))).ok);
+  const lived = extendTraceWithLiveSteps(trace, { ...here, request });
+  assert.ok(replaySteps(lived, createStateMachine(createClusterForTrace(lived))).ok);
 });
 
 test("where things may fail, members crash and messages are lost, and not otherwise", async () => {
   const trace = await deposed;
   const kinds = (mayFail: boolean): ReadonlySet<string> => {
-    const { choices } = choicesAfter({ trace, after: 2, mayFail, chosen: [] });
+    const { choices } = listNextSteps({ trace, after: 2, mayFail, chosen: [] });
     return new Set(choices.map(({ action }) => action.kind));
   };
   for (const kind of ["crash", "isolate", "lose", "propose"]) {

@@ -8,8 +8,8 @@ import { gzipSync } from "node:zlib";
 import type { Page } from "playwright-core";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { explainedRun, headOf } from "../../../traces/viewer/page-data.ts";
-import { openPage } from "../../../traces/viewer/page.tsx";
+import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
+import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
 import { lassoTrace } from "../toy-traces.ts";
 import { closeBrowser, opened, shows, withoutChromium } from "./browser.ts";
 import { incident, incidentFile } from "./incident.ts";
@@ -18,7 +18,7 @@ import { whenDeep } from "../../support/deep.ts";
 
 const skip = withoutChromium;
 const text = readFileSync(incidentFile, "utf8");
-const html = once(() => openPage({ name: "incident.txt", text }));
+const html = once(() => renderFileDropPage({ name: "incident.txt", text }));
 const one = once(async () => opened(await html()));
 
 interface Dropped {
@@ -52,7 +52,7 @@ test(
   async () => {
     const { page } = await one();
     const history = await incident();
-    const { title } = headOf(explainedRun(history, explain(history, { ask: null })));
+    const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
     await drop(page, packed("incident.txt.gz", gzipSync(text)));
     await page.waitForSelector(".chart");
     assert.equal(await page.textContent("h1"), title);

@@ -7,7 +7,7 @@ import test from "node:test";
 
 import type { Page } from "playwright-core";
 
-import { tracePage } from "../../../traces/viewer/page.tsx";
+import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { arrivesAt, closeBrowser, opened, shows, stepOf, withoutChromium } from "./browser.ts";
 import type { Looks, Opened } from "./browser.ts";
 import { hostile, marker } from "./hostile.ts";
@@ -20,7 +20,7 @@ const skip = withoutChromium;
 
 const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
-const page = deposed.then(tracePage);
+const page = deposed.then(renderTracePage);
 const historyPage = once(incidentPage);
 
 /** The number of the step at which sn-2 follows mn-1. */
@@ -133,7 +133,7 @@ test("the drawing has the bands, signs and arrows of the trace", { skip }, async
     assert.ok((await page.locator(".drawing .arrow.ignored").count()) > 0);
     assert.match((await page.locator(".drawing text.term").first().textContent()) ?? "", /^15\d$/);
   });
-  await on(await tracePage(await lasso), {}, async ({ page }) => {
+  await on(await renderTracePage(await lasso), {}, async ({ page }) => {
     const { loop = 0 } = await lasso;
     await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
     await page.waitForSelector('.cycle[data-lap="1"]', { state: "attached" });
@@ -161,7 +161,7 @@ test(
   { skip: skip || whenDeep },
   async () => {
     const long = lengthened(await deposed, 3000);
-    await on(await tracePage(long), { hash: "#step=2000" }, async ({ page }) => {
+    await on(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
       await page.keyboard.press("e");
       assert.ok((await page.locator(".row").count()) <= 200);
       await page.waitForSelector('[aria-current=step][href="#step=2000"]');
@@ -173,7 +173,7 @@ test(
 );
 
 test("nothing in a trace is taken for markup or runs", { skip }, async () => {
-  const html = await tracePage(hostile(await deposed));
+  const html = await renderTracePage(hostile(await deposed));
   assert.ok(!html.includes("<img") && !html.includes(marker));
   await on(html, { hash: "#step=5" }, async ({ page }) => {
     assert.equal(await page.evaluate("window.wasRun"), undefined);

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { tracePage } from "../../../traces/viewer/page.tsx";
+import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { lassoTrace } from "../toy-traces.ts";
 
 /** Whatever names no place: nothing, inline, made by the page itself, or bound to one text. */
 const local = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
 
 test("a page's policy forbids everything remote, and stands before all that it governs", async () => {
-  const html = await tracePage(lassoTrace);
+  const html = await renderTracePage(lassoTrace);
   const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]+)">/.exec(html);
   assert.ok(policy);
   const before = html.slice(0, policy.index);

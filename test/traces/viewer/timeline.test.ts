@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { storyOfTrace } from "../../../traces/timeline/build.ts";
-import { lanesOf } from "../../../traces/viewer/sequence-diagram.tsx";
-import { visible } from "../../../traces/viewer/page-data.ts";
-import { momentsWith } from "../../../traces/viewer/run-view.tsx";
-import { bandShare, termColours } from "../../../traces/viewer/icons.tsx";
-import { rowsOf } from "../../../traces/viewer/timeline.tsx";
+import { buildTraceTimeline } from "../../../traces/timeline/build.ts";
+import { buildMemberLanes } from "../../../traces/viewer/sequence-diagram.tsx";
+import { escapeInvisibleCharacters } from "../../../traces/viewer/page-data.ts";
+import { searchSteps } from "../../../traces/viewer/run-view.tsx";
+import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/icons.tsx";
+import { buildTimelineRows } from "../../../traces/viewer/timeline.tsx";
 import { mixed, nearest } from "./colour-vision.ts";
 import { foundFrom, lengthened } from "./traces.ts";
 
@@ -17,7 +17,7 @@ const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 
 test("each message that is delivered is an arrow from the step that sent it", async () => {
   const trace = await deposed;
-  const { arrows, moments } = storyOfTrace(trace);
+  const { arrows, moments } = buildTraceTimeline(trace);
   const delivered = trace.steps.filter(({ action }) => action.kind === "deliver");
   const ended = arrows.filter(({ fate }) => fate === "delivered" || fate === "ignored");
   assert.equal(ended.length, delivered.length);
@@ -31,7 +31,7 @@ test("each message that is delivered is an arrow from the step that sent it", as
 });
 
 test("a request for a vote is ignored if nobody answers it, and only then", async () => {
-  const { arrows, moments } = storyOfTrace(await deposed);
+  const { arrows, moments } = buildTraceTimeline(await deposed);
   const requests = arrows.filter(({ type, endsAt }) => type === "MsgVote" && endsAt !== null);
   assert.ok(requests.some(({ fate }) => fate === "ignored"));
   for (const { fate, endsAt, from } of requests) {
@@ -44,7 +44,7 @@ test("a request for a vote is ignored if nobody answers it, and only then", asyn
 });
 
 test("under 3.1.4 the deposed leader takes the rejoiner for its leader: a false lead", async () => {
-  const story = storyOfTrace(await deposed);
+  const story = buildTraceTimeline(await deposed);
   const moment = story.moments.find(({ facts }) => facts.length > 0);
   const at = moment?.at;
   assert.deepEqual(
@@ -54,15 +54,15 @@ test("under 3.1.4 the deposed leader takes the rejoiner for its leader: a false 
       ["falseLead", "sn-2"],
     ],
   );
-  const lane = lanesOf(story).find(({ name }) => name === "sn-2");
+  const lane = buildMemberLanes(story).find(({ name }) => name === "sn-2");
   const lead = lane?.leads.find(({ from }) => from === at)?.value;
   assert.deepEqual(lead, { lead: "mn-1", isFalse: true, hasLease: true });
   assert.equal(lane?.leads[0]?.value.isFalse, false);
 });
 
 test("a lane's bands follow each other without a gap, and say what the states say", async () => {
-  const story = storyOfTrace(await deposed);
-  for (const { name, bands } of lanesOf(story)) {
+  const story = buildTraceTimeline(await deposed);
+  for (const { name, bands } of buildMemberLanes(story)) {
     assert.equal(bands[0]?.from, -1);
     assert.equal(bands.at(-1)?.to, story.moments.length);
     for (const [at, { from, value }] of bands.entries()) {
@@ -76,17 +76,20 @@ test("a lane's bands follow each other without a gap, and say what the states sa
 
 test("a lasso's cycle is bracketed from its first step, lap by lap", async () => {
   const trace = await lasso;
-  const { loop, moments } = storyOfTrace(trace);
+  const { loop, moments } = buildTraceTimeline(trace);
   assert.ok(loop !== null && trace.loop !== undefined);
   assert.equal(loop.from, trace.loop);
   assert.equal(loop.from + 2 * loop.lap, moments.length);
 });
 
 test("every step has a row, its own or that of its event, and none has two", async () => {
-  for (const story of [storyOfTrace(lengthened(await deposed, 500)), storyOfTrace(await lasso)]) {
+  for (const story of [
+    buildTraceTimeline(lengthened(await deposed, 500)),
+    buildTraceTimeline(await lasso),
+  ]) {
     const count = story.moments.length;
-    assert.equal(rowsOf(story, true).length, count);
-    const rows = rowsOf(story, false);
+    assert.equal(buildTimelineRows(story, true).length, count);
+    const rows = buildTimelineRows(story, false);
     const held = rows.flatMap(({ at, to }) =>
       Array.from({ length: to - at + 1 }, (_, one) => at + one),
     );
@@ -99,8 +102,8 @@ test("every step has a row, its own or that of its event, and none has two", asy
 });
 
 test("a text is found in lines, in any case", async () => {
-  const story = storyOfTrace(await deposed);
-  const found = momentsWith(story, "LEASE IS NOT EXPIRED");
+  const story = buildTraceTimeline(await deposed);
+  const found = searchSteps(story, "LEASE IS NOT EXPIRED");
   assert.ok(found.length > 0);
   for (const at of found) {
     assert.match(JSON.stringify(story.moments[at]?.lines), /lease is not expired/);
@@ -113,7 +116,7 @@ test("the colours of neighbouring terms differ for every kind of colour vision",
     for (const [at, colour] of termColours.entries()) {
       for (const ahead of [1, 2]) {
         assert.ok(nearest(colour, after(at + ahead)) > 15, `${colour} ${after(at + ahead)}`);
-        const band = (one: string): string => mixed(one, ground, bandShare / 100);
+        const band = (one: string): string => mixed(one, ground, followerBandOpacityPercent / 100);
         assert.ok(nearest(band(colour), band(after(at + ahead))) > 7, `${colour} on ${ground}`);
       }
     }
@@ -121,6 +124,6 @@ test("the colours of neighbouring terms differ for every kind of colour vision",
 });
 
 test("characters that nobody sees, or that turn a line round, are shown by their codes", () => {
-  assert.equal(visible("a\u0000b\u202ec\nd"), "a⟨U+0000⟩b⟨U+202E⟩c⟨U+000A⟩d");
-  assert.equal(visible("plain, é, 日本"), "plain, é, 日本");
+  assert.equal(escapeInvisibleCharacters("a\u0000b\u202ec\nd"), "a⟨U+0000⟩b⟨U+202E⟩c⟨U+000A⟩d");
+  assert.equal(escapeInvisibleCharacters("plain, é, 日本"), "plain, é, 日本");
 });

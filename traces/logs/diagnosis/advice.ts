@@ -1,8 +1,8 @@
 /** What to do, most useful first: what fits the cause, its reason and the running version. */
 
 import type { RaftLine } from "../history/history.ts";
-import { minorOf } from "../ingest/versions.ts";
-import { grouped } from "../ingest/members.ts";
+import { toComparableVersion } from "../ingest/versions.ts";
+import { groupToMap } from "../ingest/members.ts";
 import { byReason, isUnheard, refusedFrom } from "./cause.ts";
 import type { FoundCause, Kind } from "./cause.ts";
 import { action, replacementOf, returnOf, unionOf } from "./data-safety.ts";
@@ -39,7 +39,7 @@ const nothing: ForCause = () => [];
 const unreached: ForCause = (cause, situation) => {
   const parts = isolatedMember(cause, situation) === null ? byReason(cause) : [cause];
   const all = parts.flatMap((part) => forPeers(part, situation, situation.namesOf(part.members)));
-  const byKind = grouped(all, ({ kind }) => kind);
+  const byKind = groupToMap(all, ({ kind }) => kind);
   const joined = [...byKind.values()].flatMap((same) =>
     same
       .slice(0, 1)
@@ -351,7 +351,9 @@ function forRejoiner(situation: Situation): readonly Action[] {
 }
 
 export const versionOf = ({ history }: Situation): number | null =>
-  history.members.map(({ version }) => minorOf(version)).find((minor) => minor !== null) ?? null;
+  history.members
+    .map(({ version }) => toComparableVersion(version))
+    .find((minor) => minor !== null) ?? null;
 
 /** Is a member down when the logs end? Its own log is the best evidence. */
 export const isGone = ({ members }: FoundCause, { unreached, views, leader }: Situation): boolean =>

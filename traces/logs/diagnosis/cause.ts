@@ -1,9 +1,9 @@
 /** A cause that lines support, and what is needed to find one. */
 
 import type { History, ServerEvent } from "../history/history.ts";
-import type { Moment } from "../history/causal-order.ts";
-import type { Delay, LogStory, View } from "../history/member-summary.ts";
-import { grouped } from "../ingest/members.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import type { SlowOperation, LogAnalysis, MemberSummary } from "../history/member-summary.ts";
+import { groupToMap } from "../ingest/members.ts";
 import { reasonAmong, reasonOf } from "./outages.ts";
 import type { Reason, Unreached } from "./outages.ts";
 
@@ -47,21 +47,21 @@ export interface FoundCause {
   readonly error: string | null;
   /** How long the slowest sync or heartbeat took. */
   readonly tookMs: number | null;
-  readonly lines: readonly Moment[];
+  readonly lines: readonly HistoryEvent[];
 }
 
 /** The logs, and what each member's lines show. */
 export interface Scene {
   readonly history: History;
-  readonly story: LogStory;
-  readonly views: readonly View[];
+  readonly story: LogAnalysis;
+  readonly views: readonly MemberSummary[];
   readonly unreached: readonly Unreached[];
 }
 
 export const found = (
   kind: Kind,
   members: readonly string[],
-  lines: readonly Moment[],
+  lines: readonly HistoryEvent[],
   more: Partial<Pick<FoundCause, "reason" | "error" | "tookMs">> = {},
 ): FoundCause => ({
   kind,
@@ -83,7 +83,7 @@ export function byReason(cause: FoundCause): readonly FoundCause[] {
       if (!("event" in line) || !("peer" in line.event) || !("error" in line.event)) return [];
       return line.event.peer === id && line.event.error !== null ? [line.event.error] : [];
     });
-  const parts = grouped(cause.members, (id) => reasonAmong(errorsOf(id)));
+  const parts = groupToMap(cause.members, (id) => reasonAmong(errorsOf(id)));
   if (cause.kind !== "peersUnreachable" || parts.size < 2 || parts.has(null)) return [cause];
   return [...parts].map(([reason, members]) => {
     const error = errorsOf(members[0] ?? "").findLast((one) => reasonOf(one) === reason) ?? null;
@@ -92,7 +92,7 @@ export function byReason(cause: FoundCause): readonly FoundCause[] {
 }
 
 /** Who stands for election, as a line shows it; null: it does not. */
-export function candidateIn({ member, line }: Moment): string | null {
+export function candidateIn({ member, line }: HistoryEvent): string | null {
   if (!("said" in line)) return null;
   const { kind, fields } = line.said;
   if (kind === "leaseNotExpired") return fields.from;
@@ -101,7 +101,7 @@ export function candidateIn({ member, line }: Moment): string | null {
 }
 
 /** Connections that are refused for a certificate; null: there are none. */
-export function refusedIn(moments: readonly Moment[]): FoundCause | null {
+export function refusedIn(moments: readonly HistoryEvent[]): FoundCause | null {
   const lines = moments.filter(
     (moment) => reasonOf(refusalIn(moment)?.error ?? "") === "certificate",
   );
@@ -115,7 +115,7 @@ export function refusedIn(moments: readonly Moment[]): FoundCause | null {
 
 type Refusal = Extract<ServerEvent, { readonly kind: "connectionRejected" }>;
 
-const refusalIn = ({ line }: Moment): Refusal | null =>
+const refusalIn = ({ line }: HistoryEvent): Refusal | null =>
   "event" in line && line.event.kind === "connectionRejected" ? line.event : null;
 
 /** Whose connections are refused, by address. */
@@ -137,7 +137,11 @@ export const isOfConnections = ({ kind }: FoundCause): boolean =>
   kind === "peersUnreachable" || kind === "linkLost";
 
 /** Followers notice late that their leader has gone; broken connections show it sooner. */
-export function beganWith(cause: FoundCause, noticed: Moment, electionMs: number): Moment {
+export function beganWith(
+  cause: FoundCause,
+  noticed: HistoryEvent,
+  electionMs: number,
+): HistoryEvent {
   const { ms: noticedMs } = noticed;
   if (noticedMs === null || (!isOfConnections(cause) && cause.kind !== "memberRemoved"))
     return noticed;
@@ -147,7 +151,7 @@ export function beganWith(cause: FoundCause, noticed: Moment, electionMs: number
 
 export function slowFound(
   id: string,
-  delays: readonly Delay[],
+  delays: readonly SlowOperation[],
   isLeader: boolean,
 ): FoundCause | null {
   if (delays.length === 0) return null;

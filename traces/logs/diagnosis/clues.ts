@@ -1,14 +1,14 @@
 /** Where the logs do not show the cause: what they still say about where to look. */
 
-import type { Moment } from "../history/causal-order.ts";
-import { namesLeader } from "../history/causal-order.ts";
-import { ofKind } from "../history/member-summary.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { isLeaderMessageType } from "../history/causal-order.ts";
+import { filterByKind } from "../history/member-summary.ts";
 import type { Situation } from "./advice.ts";
 import { candidateIn } from "./cause.ts";
 import type { FoundCause } from "./cause.ts";
 
 /** Whose message came only after its term was over; null: the line is about something else. */
-function lateSenderIn({ line }: Moment): string | null {
+function lateSenderIn({ line }: HistoryEvent): string | null {
   if (!("said" in line) || line.said.kind !== "lowerTerm") return null;
   const { type, from } = line.said.fields;
   // A candidate that is behind asks at once, in its old term.
@@ -19,7 +19,7 @@ function lateSenderIn({ line }: Moment): string | null {
 const lateMin = 3;
 
 /** Lines of messages that came too late, if they are more than chance. */
-export function lateAmong(moments: readonly Moment[]): readonly Moment[] {
+export function lateAmong(moments: readonly HistoryEvent[]): readonly HistoryEvent[] {
   const late = moments.filter((moment) => lateSenderIn(moment) !== null);
   return late.length < lateMin ? [] : late;
 }
@@ -31,7 +31,7 @@ export function clueTo({ lines: [first] }: FoundCause, situation: Situation): st
     troubles: [worst],
     namesOf,
   } = situation;
-  const isNear = ({ ms }: Moment): boolean =>
+  const isNear = ({ ms }: HistoryEvent): boolean =>
     ms === null || (ms >= (worst?.from.ms ?? ms) - nearMs && ms <= (worst?.to?.ms ?? ms) + nearMs);
   const near = story.moments.all.filter(isNear);
   const late = new Set(lateAmong(near).flatMap((moment) => lateSenderIn(moment) ?? []));
@@ -40,8 +40,8 @@ export function clueTo({ lines: [first] }: FoundCause, situation: Situation): st
   const candidate = first === undefined ? null : candidateIn(first);
   if (candidate !== null)
     return `${namesOf([candidate])} asked for votes, as no leader reached it in time.`;
-  const replaced = ofKind("deposed", story.facts).find(
-    ({ by, moment }) => namesLeader(by?.type ?? "") && isNear(moment),
+  const replaced = filterByKind("deposed", story.facts).find(
+    ({ by, moment }) => isLeaderMessageType(by?.type ?? "") && isNear(moment),
   );
   return replaced === undefined
     ? null

@@ -1,11 +1,11 @@
 /** Who holds which data, and the only advice after which a member's data are gone from it. */
 
 import { quorumOf } from "../ingest/members.ts";
-import type { Breach } from "../history/invariants.ts";
-import type { History, Member } from "../history/history.ts";
-import { listed } from "../../timeline/narrate.ts";
-import { timeOfDay } from "../history/timestamps.ts";
-import { isId } from "../etcd/server-lines.ts";
+import type { HistoryViolation } from "../history/invariants.ts";
+import type { History, MemberHistory } from "../history/history.ts";
+import { formatList } from "../../timeline/narrate.ts";
+import { formatTimeOfDay } from "../history/timestamps.ts";
+import { isMemberId } from "../etcd/server-lines.ts";
 import type { FoundCause, Kind } from "./cause.ts";
 import type { ActionKind } from "../../schema/explanation.ts";
 
@@ -113,7 +113,7 @@ export const recoveryOf = (program: string, folder: string, peers: string): Acti
 /** Where a rule of Raft is violated, members may differ, whatever else is wrong. */
 export function withCopyFirst(
   actions: readonly Action[],
-  violations: readonly Breach[],
+  violations: readonly HistoryViolation[],
 ): readonly Action[] {
   if (violations.length === 0 || actions.some(({ message }) => message.startsWith("Copy ")))
     return actions;
@@ -134,7 +134,7 @@ export function lastEntryOf(
 ): (Entry & { when: string }) | null {
   const entries = members.flatMap(({ raft }) =>
     raft.flatMap(({ said, stamp }) => {
-      const time = timeOfDay(stamp);
+      const time = formatTimeOfDay(stamp);
       return entriesIn(said).map((entry) => ({
         ...entry,
         when: time === null ? "" : ` by ${time}`,
@@ -149,7 +149,7 @@ export function lastEntryOf(
 function entriesIn({
   kind,
   fields,
-}: Member["raft"][number]["said"]): readonly (Entry & { member: string })[] {
+}: MemberHistory["raft"][number]["said"]): readonly (Entry & { member: string })[] {
   switch (kind) {
     case "newRaft":
       return [{ member: fields.node, term: fields.lastTerm, index: fields.lastIndex }];
@@ -178,7 +178,7 @@ export function clustersIn({ members }: Pick<History, "members">): ReadonlyMap<s
     }
   }
   // A member whose log does not have its id may be the one that a peer names.
-  for (const { id } of members.filter((member) => !isId(member.id))) {
+  for (const { id } of members.filter((member) => !isMemberId(member.id))) {
     const isSame = ([other, cluster]: [string, string]): boolean =>
       cluster === clusters.get(id) && members.every((member) => member.id !== other);
     const [double] = [...clusters].filter(isSame);
@@ -196,7 +196,7 @@ const ofData: ReadonlySet<Kind> = new Set([
 
 /** `kinds`: of the causes, the first one first. null: the logs can say nothing about the data. */
 export function dataSays(
-  violations: readonly Breach[],
+  violations: readonly HistoryViolation[],
   kinds: readonly Kind[],
   told: Told,
 ): string | null {
@@ -234,7 +234,7 @@ function holdersSay({ history, namesOf }: Told): string | null {
   const hold = hidden.length > 1 ? "hold" : "holds";
   const all = [
     ...held.slice(0, 5),
-    ...(hidden.length === 0 ? [] : [`what ${listed(hidden)} ${hold} is not shown`]),
+    ...(hidden.length === 0 ? [] : [`what ${formatList(hidden)} ${hold} is not shown`]),
   ];
   const caveat =
     held.length === 0 ? "" : " These are lower bounds: the logs do not show later writes.";

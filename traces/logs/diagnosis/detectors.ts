@@ -1,30 +1,34 @@
 /** Why members had no leader: every cause that lines support, the one that began it first. */
 
-import { namesLeader } from "../history/causal-order.ts";
+import { isLeaderMessageType } from "../history/causal-order.ts";
 import type { RaftLine, ServerEvent } from "../history/history.ts";
-import { grouped, quorumOf } from "../ingest/members.ts";
-import type { Moment } from "../history/causal-order.ts";
+import { groupToMap, quorumOf } from "../ingest/members.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
 import { candidateIn, found, refusedIn, slowFound, unreachedFound } from "./cause.ts";
 import type { FoundCause, Scene } from "./cause.ts";
 import { electionMsOf, lengthOf } from "./outages.ts";
 import type { Outage, Unreached } from "./outages.ts";
-import { ofKind } from "../history/member-summary.ts";
-import type { Gap, LogFact, View } from "../history/member-summary.ts";
+import { filterByKind } from "../history/member-summary.ts";
+import type {
+  LeaderlessInterval,
+  LoggedElectionEvent,
+  MemberSummary,
+} from "../history/member-summary.ts";
 
 /** An outage, with the lines from shortly before to shortly after it. */
 interface Context extends Outage {
   readonly scene: Scene;
   readonly raft: readonly RaftMoment[];
   readonly server: readonly ServerMoment[];
-  readonly facts: readonly LogFact[];
+  readonly facts: readonly LoggedElectionEvent[];
   readonly electionMs: number;
 }
 
-interface RaftMoment extends Moment {
+interface RaftMoment extends HistoryEvent {
   readonly line: RaftLine;
 }
-interface ServerMoment extends Moment {
-  readonly line: Extract<Moment["line"], { readonly event: ServerEvent }>;
+interface ServerMoment extends HistoryEvent {
+  readonly line: Extract<HistoryEvent["line"], { readonly event: ServerEvent }>;
 }
 
 /** A follower campaigns one to two election timeouts after its leader has gone. */
@@ -69,7 +73,7 @@ const causesForAll: readonly CauseOf[] = [
 ];
 const causesForOne: readonly CauseOf[] = [
   (context) =>
-    ofKind("campaign", context.facts)[0]?.by === "transfer" ? handedOver(context) : null,
+    filterByKind("campaign", context.facts)[0]?.by === "transfer" ? handedOver(context) : null,
   (context) => slow(context, context.gaps[0].member, false),
   campaignedBefore,
   (context) => (context.gaps[0].isStart ? restarted(context) : null),
@@ -83,7 +87,7 @@ function contextOf(outage: Outage, scene: Scene): Context {
   const electionMs = electionMsOf(scene.history);
   const { all } = scene.story.moments;
   const startMs = outage.from.ms === null ? null : outage.from.ms - timeoutsBefore * electionMs;
-  const isNear = ({ ms, position }: Moment): boolean => {
+  const isNear = ({ ms, position }: HistoryEvent): boolean => {
     const isLate = outage.to !== null && position > outage.to.position;
     if (ms === null || startMs === null)
       return !isLate && position >= outage.from.position - nearMax;
@@ -101,7 +105,7 @@ function contextOf(outage: Outage, scene: Scene): Context {
 }
 const nearMax = 20;
 
-const viewIn = ({ scene }: Context, id: string | null): View | undefined =>
+const viewIn = ({ scene }: Context, id: string | null): MemberSummary | undefined =>
   scene.views.find(({ member }) => member.id === id);
 
 /**
@@ -148,7 +152,7 @@ function removedLeader({ server, lost }: Context): FoundCause | null {
 interface Deposed {
   readonly by: string;
   readonly message: string;
-  readonly line: Moment;
+  readonly line: HistoryEvent;
   /** Of the leader, before and after. */
   readonly term: number;
   readonly newTerm: number;
@@ -156,8 +160,8 @@ interface Deposed {
 
 /** Leaders that stepped down for a higher term of a member that does not lead. */
 const depositions = ({ facts }: Context): readonly Deposed[] =>
-  ofKind("deposed", facts).flatMap(({ term, newTerm, by, before: line }) => {
-    if (by === null || line === null || namesLeader(by.type)) return [];
+  filterByKind("deposed", facts).flatMap(({ term, newTerm, by, before: line }) => {
+    if (by === null || line === null || isLeaderMessageType(by.type)) return [];
     return [{ by: by.from, message: by.type, line, term, newTerm }];
   });
 
@@ -174,7 +178,7 @@ const rejoinerOf = (all: readonly Deposed[]): FoundCause | null =>
 function rejoinedFromAway(context: Context): FoundCause | null {
   return rejoinerOf(
     depositions(context).filter(({ by, line }) => {
-      const isBefore = ({ from }: { readonly from: Moment }): boolean =>
+      const isBefore = ({ from }: { readonly from: HistoryEvent }): boolean =>
         from.position < line.position;
       const campaigned = viewIn(context, by)?.gaps.some(
         (gap) => isBefore(gap) && gap.campaigns.length > (gap.returns === null ? 1 : 0),
@@ -190,10 +194,10 @@ function rejoinedFromAway(context: Context): FoundCause | null {
 /** Its own log shows it: a leader that has far fewer terms reaches it. */
 function cameBack({ raft, facts }: Context): FoundCause | null {
   const campaigned = new Set(
-    ofKind("campaign", facts).map(({ member, term }) => `${member} ${term}`),
+    filterByKind("campaign", facts).map(({ member, term }) => `${member} ${term}`),
   );
   const lines = raft.filter(({ line: { said } }) => {
-    if (said.kind !== "lowerTerm" || !namesLeader(said.fields.type)) return false;
+    if (said.kind !== "lowerTerm" || !isLeaderMessageType(said.fields.type)) return false;
     const { node, term, messageTerm } = said.fields;
     return term > messageTerm + 1 && campaigned.has(`${node} ${term}`);
   });
@@ -215,7 +219,7 @@ const isFirstStart = ({ line: { said } }: RaftMoment): boolean =>
   said.kind === "newRaft" && said.fields.term === 0 && said.fields.lastIndex === 0;
 
 /** Starts of members that had run before. */
-function startsIn({ raft, server }: Context): readonly Moment[] {
+function startsIn({ raft, server }: Context): readonly HistoryEvent[] {
   const first = new Set(
     raft.filter(isFirstStart).map(({ member, line }) => `${member.id} ${line.process}`),
   );
@@ -274,12 +278,12 @@ function unreached(context: Context): FoundCause | null {
   return best === undefined ? null : unreachedFound(best);
 }
 
-const isSoon = ({ to }: Unreached, from: Moment, electionMs: number): boolean =>
+const isSoon = ({ to }: Unreached, from: HistoryEvent, electionMs: number): boolean =>
   to?.ms != null && from.ms !== null && from.ms - to.ms <= timeoutsBefore * electionMs;
 
 /** The old leader still led while its successor did: it stood still, without a line that says so. */
 function stoodStill({ lost, from, gaps, electionMs, scene }: Context): FoundCause | null {
-  const woke = ofKind("deposed", scene.story.facts).find(
+  const woke = filterByKind("deposed", scene.story.facts).find(
     ({ member, moment }) => member === lost && moment.position > from.position,
   )?.moment;
   const successions = gaps.flatMap(({ member, to }) => (member === lost ? [] : (to?.ms ?? [])));
@@ -293,7 +297,9 @@ function stoodStill({ lost, from, gaps, electionMs, scene }: Context): FoundCaus
 
 /** Before 3.3 a deposed leader follows the sender of the higher term, and ignores its vote requests. */
 function falseLeads({ facts, from }: Context): FoundCause | null {
-  const own = ofKind("falseLead", facts).filter(({ moment }) => moment.position >= from.position);
+  const own = filterByKind("falseLead", facts).filter(
+    ({ moment }) => moment.position >= from.position,
+  );
   const lines = own.map(({ moment }) => moment);
   return own.length < 2
     ? null
@@ -307,8 +313,10 @@ function falseLeads({ facts, from }: Context): FoundCause | null {
 /** A candidate campaigns again and again with a log that cannot win, and raises the term each time. */
 function staleCandidate({ facts }: Context): FoundCause | null {
   // The rejection of a pre-vote has no term.
-  const stale = ofKind("rejected", facts).filter(({ isBehind, term }) => isBehind && term !== null);
-  const byCandidate = grouped(stale, ({ candidate }) => candidate);
+  const stale = filterByKind("rejected", facts).filter(
+    ({ isBehind, term }) => isBehind && term !== null,
+  );
+  const byCandidate = groupToMap(stale, ({ candidate }) => candidate);
   const termsOf = (all: Readonly<typeof stale>): number =>
     new Set(all.map(({ term }) => term)).size;
   const [worst] = [...byCandidate].toSorted(([, one], [, other]) => termsOf(other) - termsOf(one));
@@ -412,7 +420,7 @@ function restarted(context: Context): FoundCause | null {
   return starts.length === 0 ? null : restartFound(starts);
 }
 
-function restartFound(starts: readonly Moment[]): FoundCause {
+function restartFound(starts: readonly HistoryEvent[]): FoundCause {
   const members = starts
     .map(({ member }) => member)
     .toSorted((one, other) => (one.name < other.name ? -1 : 1));
@@ -429,7 +437,7 @@ function restartFound(starts: readonly Moment[]): FoundCause {
 }
 
 /** A cluster of one elects itself at every start. */
-function electedAlone({ raft, lost, scene: { history } }: Context): readonly Moment[] {
+function electedAlone({ raft, lost, scene: { history } }: Context): readonly HistoryEvent[] {
   const hasAsked = history.clusterSize !== 1 && history.absent.length + history.members.length > 1;
   const own = raft.filter(({ line }) => line.said.kind === "becameLeader");
   const isCandidate = raft.some(({ line }) => line.said.kind === "becameCandidate");
@@ -437,25 +445,31 @@ function electedAlone({ raft, lost, scene: { history } }: Context): readonly Mom
 }
 
 /** The campaigns of a gap that no quorum is seen to have refused, granted or ignored. */
-function unheardIn({ member, campaigns }: Gap, { facts, scene }: Context): readonly Moment[] {
+function unheardIn(
+  { member, campaigns }: LeaderlessInterval,
+  { facts, scene }: Context,
+): readonly HistoryEvent[] {
   const othersNeeded = Math.max(1, quorumOf(scene.history.clusterSize ?? 3) - 1);
   const heard = facts.filter(
     (fact) => "candidate" in fact && fact.candidate === member && fact.member !== member,
   );
-  const byCampaign = grouped(heard, ({ moment }) =>
+  const byCampaign = groupToMap(heard, ({ moment }) =>
     campaigns.findLast(({ position }) => position < moment.position),
   );
-  const listenersOf = (one: Moment): number =>
+  const listenersOf = (one: HistoryEvent): number =>
     new Set(byCampaign.get(one)?.map((fact) => fact.member)).size;
   return campaigns.filter((one) => listenersOf(one) < othersNeeded);
 }
 
 function lostQuorum(context: Context): FoundCause | null {
   const { gaps, facts } = context;
-  const stepped = ofKind("lostQuorum", facts).map(({ moment }) => moment);
-  const won = new Set(ofKind("elected", facts).map(({ member, term }) => `${member} ${term}`));
+  const stepped = filterByKind("lostQuorum", facts).map(({ moment }) => moment);
+  const won = new Set(
+    filterByKind("elected", facts).map(({ member, term }) => `${member} ${term}`),
+  );
   // The campaign that wins is the last one of its gap.
-  const hasWon = ({ member, termAfter }: Gap): boolean => won.has(`${member} ${termAfter}`);
+  const hasWon = ({ member, termAfter }: LeaderlessInterval): boolean =>
+    won.has(`${member} ${termAfter}`);
   const asked = gaps.flatMap((gap) =>
     unheardIn(gap, context).filter((one) => !hasWon(gap) || one !== gap.campaigns.at(-1)),
   );

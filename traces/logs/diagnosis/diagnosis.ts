@@ -1,10 +1,10 @@
 /** What went wrong and why, the worst first: the one path from logs to causes. */
 
-import type { Failure, History } from "../history/history.ts";
-import { grouped } from "../ingest/members.ts";
-import type { Moment } from "../history/causal-order.ts";
-import { storyOf } from "../history/member-summary.ts";
-import type { LogStory, View } from "../history/member-summary.ts";
+import type { FatalErrorKind, History } from "../history/history.ts";
+import { groupToMap } from "../ingest/members.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { analyzeHistory } from "../history/member-summary.ts";
+import type { LogAnalysis, MemberSummary } from "../history/member-summary.ts";
 import { found, slowFound, unreachedFound } from "./cause.ts";
 import type { FoundCause, Kind, Scene } from "./cause.ts";
 import { clustersIn } from "./data-safety.ts";
@@ -17,9 +17,9 @@ export interface Trouble {
   /** The first cause, then what followed from it or happened along with it. */
   readonly causes: readonly [FoundCause, ...FoundCause[]];
   readonly outage: Outage | null;
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** null: it lasts until the logs end. */
-  readonly to: Moment | null;
+  readonly to: HistoryEvent | null;
 }
 
 export interface Diagnosis extends Scene {
@@ -30,7 +30,7 @@ export interface Diagnosis extends Scene {
 }
 
 export function diagnose(history: History): Diagnosis {
-  const story = storyOf(history);
+  const story = analyzeHistory(history);
   const views = withKilled(story.views);
   const events = history.members.flatMap(({ server }) => server.map(({ event }) => event));
   const refusals = events.filter(({ kind }) => kind === "connectionRejected");
@@ -69,7 +69,7 @@ const isMereReturn = ({ isAlone, begins }: Outage): boolean => isAlone && begins
  * A member that is cut off campaigns, or misses its peers. One that logs nothing until it is back, in the
  * same process, has stood still.
  */
-function frozenFound(one: Unreached, { history, moments }: LogStory): FoundCause | null {
+function frozenFound(one: Unreached, { history, moments }: LogAnalysis): FoundCause | null {
   const { members, from, to, lines } = one;
   const [id = "", ...more] = members;
   const own = moments.own.get(id) ?? [];
@@ -99,7 +99,7 @@ const isOfFirstStart = ({ from, to }: Unreached, outages: readonly Trouble[]): b
       (to?.position ?? Infinity) <= (outage?.to?.position ?? Infinity),
   );
 
-const kindOfFailure: Readonly<Record<Failure, Kind>> = {
+const kindOfFailure: Readonly<Record<FatalErrorKind, Kind>> = {
   corrupt: "dataCorrupt",
   logLost: "logLost",
   removed: "memberRemoved",
@@ -117,9 +117,9 @@ const ofPeers =
   /could not retrieve cluster information|must include|forgot to set|failed to resolve/;
 
 /** The first thing that a member logs about its end is the reason; later lines repeat it. */
-function failuresIn(views: readonly View[]): readonly Trouble[] {
+function failuresIn(views: readonly MemberSummary[]): readonly Trouble[] {
   return views.flatMap(({ member, failures, gaps, contacts }): readonly Trouble[] => {
-    const byCulprit = grouped(
+    const byCulprit = groupToMap(
       failures,
       ({ event }) => (event.kind === "failure" ? event.member : null) ?? member.id,
     );
@@ -147,7 +147,7 @@ function failuresIn(views: readonly View[]): readonly Trouble[] {
 }
 
 /** Members that were stopped, and do not run when their logs end. */
-function stopsIn(views: readonly View[]): readonly Trouble[] {
+function stopsIn(views: readonly MemberSummary[]): readonly Trouble[] {
   return views.flatMap(({ member, last, hasEnded }): readonly Trouble[] => {
     const end = member.processes.at(-1)?.end;
     if (!hasEnded || last === null || end == null || end === "panic") return [];
@@ -157,7 +157,7 @@ function stopsIn(views: readonly View[]): readonly Trouble[] {
 }
 
 /** Members of different clusters, as they log it about themselves and each other. */
-function otherClusters({ moments, history }: LogStory): readonly Trouble[] {
+function otherClusters({ moments, history }: LogAnalysis): readonly Trouble[] {
   const lines = moments.all.filter(
     ({ line }) => "event" in line && line.event.kind === "clusterIdMismatch",
   );
@@ -169,7 +169,7 @@ function otherClusters({ moments, history }: LogStory): readonly Trouble[] {
   );
   const named = [...lines.map(({ member }) => member.id), ...(clusters.size > 1 ? [] : peers)];
   const ids = new Set([...clusters.keys(), ...named.filter((id) => id !== null)]);
-  const sizes = grouped([...clusters.keys()], (id) => clusters.get(id));
+  const sizes = groupToMap([...clusters.keys()], (id) => clusters.get(id));
   const largest = [...sizes.values()].toSorted((one, other) => other.length - one.length);
   const hasMost = (largest[0]?.length ?? 0) > (largest[1]?.length ?? 0) && largest.length > 1;
   const wrong = hasMost ? [...ids].filter((id) => !largest[0]?.includes(id)) : [...ids];
@@ -181,14 +181,14 @@ function otherClusters({ moments, history }: LogStory): readonly Trouble[] {
  * A voter ignores requests while it hears its leader. If it ignores a candidate again after a whole timeout,
  * the leader was there all the time, and did not reach the candidate.
  */
-function unheardIn({ moments }: LogStory, electionMs: number): readonly Trouble[] {
+function unheardIn({ moments }: LogAnalysis, electionMs: number): readonly Trouble[] {
   const ignored = moments.all.flatMap((moment) => {
     const said = "said" in moment.line ? moment.line.said : null;
     return said?.kind === "leaseNotExpired"
       ? [{ moment, key: `${said.fields.node} ${said.fields.from}` }]
       : [];
   });
-  return [...grouped(ignored, ({ key }) => key)].flatMap(([key, all]): readonly Trouble[] => {
+  return [...groupToMap(ignored, ({ key }) => key)].flatMap(([key, all]): readonly Trouble[] => {
     const lines = all.map(({ moment }) => moment);
     const [from, to] = [lines[0], lines.at(-1)];
     if (from?.ms == null || to?.ms == null || to.ms - from.ms < electionMs) return [];
@@ -198,7 +198,7 @@ function unheardIn({ moments }: LogStory, electionMs: number): readonly Trouble[
 }
 
 /** Slow disks and late heartbeats that cost nobody a leader. A small part of the timeout does no harm. */
-function delaysIn(views: readonly View[], electionMs: number): readonly Trouble[] {
+function delaysIn(views: readonly MemberSummary[], electionMs: number): readonly Trouble[] {
   return views.flatMap(({ member, delays: all }): readonly Trouble[] => {
     const delays = all.filter(({ tookMs }) => tookMs === null || tookMs >= electionMs / 10);
     const slow = slowFound(
@@ -267,7 +267,8 @@ function joined(one: Trouble, other: Trouble): Trouble {
   };
 }
 
-const later = (one: Moment, other: Moment): Moment => (one.position > other.position ? one : other);
+const later = (one: HistoryEvent, other: HistoryEvent): HistoryEvent =>
+  one.position > other.position ? one : other;
 
 const worse = (one: Outage | null, other: Outage | null): Outage | null => {
   if (one === null || other === null) return one ?? other;

@@ -1,19 +1,24 @@
 /** An outage in detail: what happened step by step, how long it took, and why. */
 
-import type { Evidence } from "../history/invariants.ts";
-import type { Line } from "../history/history.ts";
-import type { Moment } from "../history/causal-order.ts";
-import { stampText } from "../history/timestamps.ts";
-import { ofKind } from "../history/member-summary.ts";
-import type { LogFact, LogStory } from "../history/member-summary.ts";
-import { duration, headline, times } from "../../timeline/narrate.ts";
-import { loggedRun } from "../../timeline/from-logs.ts";
+import type { ViolationEvidence } from "../history/invariants.ts";
+import type { HistoryLine } from "../history/history.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { formatTimestamp } from "../history/timestamps.ts";
+import { filterByKind } from "../history/member-summary.ts";
+import type { LoggedElectionEvent, LogAnalysis } from "../history/member-summary.ts";
+import { formatDuration, summarizeEvents, pluralize } from "../../timeline/narrate.ts";
+import { buildLoggedRun } from "../../timeline/from-logs.ts";
 import type { Situation } from "./advice.ts";
 import { causeSays, leaderlessIn } from "./summary.ts";
 import { beganWith } from "./cause.ts";
 import type { FoundCause } from "./cause.ts";
 import type { Trouble } from "./diagnosis.ts";
-import type { Cause, ExplainedEpisode, ExplainedSettings, TimelineEntry } from "../../schema/explanation.ts";
+import type {
+  Cause,
+  ExplainedEpisode,
+  ExplainedSettings,
+  TimelineEntry,
+} from "../../schema/explanation.ts";
 import { electionMsOf } from "./outages.ts";
 import type { Outage } from "./outages.ts";
 import { remediesOf } from "./what-if.ts";
@@ -25,15 +30,15 @@ interface Episode {
   readonly outage: Outage;
   readonly causes: readonly FoundCause[];
   readonly began: Beginning;
-  readonly moments: readonly Moment[];
-  readonly facts: readonly LogFact[];
+  readonly moments: readonly HistoryEvent[];
+  readonly facts: readonly LoggedElectionEvent[];
 }
 
 interface Beginning {
   readonly what: ExplainedEpisode["began"]["what"];
   /** The member that it is about. */
   readonly member: string;
-  readonly moment: Moment;
+  readonly moment: HistoryEvent;
 }
 
 export function episodesOf(
@@ -61,7 +66,7 @@ export function episodesOf(
         member: name,
         message: beginnings[what](name),
         ...moment.line.place,
-        timestamp: stampText(moment.line.stamp),
+        timestamp: formatTimestamp(moment.line.stamp),
       },
       ...factsOf(episode, situation),
       stable:
@@ -102,7 +107,7 @@ function episodeOf(
   const next = outages.find(({ from: { position } }) => position > Math.max(first, over));
   // A member that is cut off meanwhile has its own episode.
   const away = outages.filter((other) => other.outage !== outage && other.outage.isAlone);
-  const isOther = ({ position, member: { id } }: Moment): boolean =>
+  const isOther = ({ position, member: { id } }: HistoryEvent): boolean =>
     isIsolation
       ? id !== member
       : away.some(
@@ -111,7 +116,7 @@ function episodeOf(
             one.from.position <= position &&
             position < (one.to?.position ?? Infinity),
         );
-  const isWithin = (moment: Moment, last: number): boolean =>
+  const isWithin = (moment: HistoryEvent, last: number): boolean =>
     first <= moment.position && moment.position <= last && !isOther(moment);
   const end = isIsolation ? over : (next?.from.position ?? Infinity) - 1;
   const facts = story.facts.filter(
@@ -123,7 +128,7 @@ function episodeOf(
 }
 
 /** An episode lasts as long as these happen. */
-const lengthens: ReadonlySet<LogFact["kind"]> = new Set([
+const lengthens: ReadonlySet<LoggedElectionEvent["kind"]> = new Set([
   "campaign",
   "preCampaign",
   "elected",
@@ -146,13 +151,13 @@ function beginningOf(outage: Outage, cause: FoundCause, { history }: Situation):
   return { what: campaigns.length > 0 ? "election" : "unknown", member, moment };
 }
 
-type Election = LogFact & { readonly kind: "elected" };
+type Election = LoggedElectionEvent & { readonly kind: "elected" };
 
 /** The leader at the end; null: the logs end before, or do not show it. */
 function stableIn({ outage }: Episode, { story }: Situation): Election | null {
   const { to, isAlone } = outage;
   if (to === null && !isAlone) return null;
-  const elections = ofKind("elected", story.facts).filter(
+  const elections = filterByKind("elected", story.facts).filter(
     ({ moment }) => moment.position <= (to?.position ?? Infinity),
   );
   return elections.toSorted((one, other) => other.term - one.term)[0] ?? null;
@@ -174,28 +179,32 @@ type Facts = Pick<
 function factsOf({ facts, began }: Episode, { namesOf }: Situation): Facts {
   const nameOf = (id: string): string => namesOf([id]);
   const startMs = began.moment.ms;
-  const at = ({ member, term, moment: { ms, line } }: LogFact & { readonly term: number }) => ({
+  const at = ({
+    member,
+    term,
+    moment: { ms, line },
+  }: LoggedElectionEvent & { readonly term: number }) => ({
     member: nameOf(member),
     term,
     ...line.place,
     atMs: ms === null || startMs === null ? null : round(ms - startMs),
   });
   const campaigns = (kind: "campaign" | "preCampaign") =>
-    ofKind(kind, facts).map(
+    filterByKind(kind, facts).map(
       (fact) => ({ ...at(fact), why: fact.by === "transfer" ? fact.by : "timeout" }) as const,
     );
   return {
     campaigns: campaigns("campaign"),
     preCampaigns: campaigns("preCampaign"),
-    elections: ofKind("elected", facts).map(at),
-    stepDowns: ofKind("deposed", facts).map((fact) => ({
+    elections: filterByKind("elected", facts).map(at),
+    stepDowns: filterByKind("deposed", facts).map((fact) => ({
       ...at(fact),
       newTerm: fact.newTerm,
       cause: fact.by && { message: fact.by.type, from: nameOf(fact.by.from) },
     })),
-    quorumLosses: ofKind("lostQuorum", facts).map(at),
-    votesIgnoredByLease: ofKind("heldLease", facts).length,
-    falseLeads: ofKind("falseLead", facts).map((fact) => ({
+    quorumLosses: filterByKind("lostQuorum", facts).map(at),
+    votesIgnoredByLease: filterByKind("heldLease", facts).length,
+    falseLeads: filterByKind("falseLead", facts).map((fact) => ({
       ...at(fact),
       lead: nameOf(fact.lead),
     })),
@@ -211,16 +220,16 @@ function summaryOf(
   const leader = stable === null ? "the others" : namesOf([stable.member]);
   if (kind === "isolation")
     return `${namesOf([began.member])} was alone and campaigned; ${leader} did not notice.`;
-  const campaigns = ofKind("campaign", facts).length;
-  const elections = ofKind("elected", facts).length;
-  const stepDowns = ofKind("deposed", facts).length;
-  const work = `${times(campaigns, "campaign")}, ${times(elections, "election")}, ${times(stepDowns, "step-down")}`;
+  const campaigns = filterByKind("campaign", facts).length;
+  const elections = filterByKind("elected", facts).length;
+  const stepDowns = filterByKind("deposed", facts).length;
+  const work = `${pluralize(campaigns, "campaign")}, ${pluralize(elections, "election")}, ${pluralize(stepDowns, "step-down")}`;
   if (stable === null) return `${work}; no leader stays to the end of these logs.`;
   const who = `${leader} (term ${stable.term})`;
   if (elections === 0) {
     return campaigns + stepDowns === 0 ? `${who} stayed leader.` : `${work}; ${who} leads.`;
   }
-  const time = tookMs === null ? "" : ` after ${duration(tookMs)}`;
+  const time = tookMs === null ? "" : ` after ${formatDuration(tookMs)}`;
   const isFirst = causes[0]?.kind === "bootstrap";
   return `${work}; ${isFirst ? "the first stable leader is" : "stable with"} ${who}${time}.`;
 }
@@ -230,13 +239,13 @@ type Times = Pick<ExplainedEpisode, "timeToStableMs" | "timeToStableUncertaintyM
 /** A process, or a link, has existed for some tens of milliseconds when the first line about it is logged. */
 const beforeFirstLineMs = 100;
 
-function timesOf({ facts, began }: Episode, isStable: boolean, story: LogStory): Times {
+function timesOf({ facts, began }: Episode, isStable: boolean, story: LogAnalysis): Times {
   const { moment: first, what } = began;
-  const last = ofKind("elected", facts).at(-1)?.moment;
+  const last = filterByKind("elected", facts).at(-1)?.moment;
   if (isStable && last === undefined) return { timeToStableMs: 0, timeToStableUncertaintyMs: 0 };
   if (!isStable || last?.ms == null || first.ms === null)
     return { timeToStableMs: null, timeToStableUncertaintyMs: null };
-  const halfOf = ({ stamp }: Line): number => (stamp?.resolutionMs ?? 0) / 2;
+  const halfOf = ({ stamp }: HistoryLine): number => (stamp?.resolutionMs ?? 0) / 2;
   const isStart = what === "start" || what === "return";
   const stampsMs = halfOf(first.line) + halfOf(last.line) + clocksApart(first, last, story);
   return {
@@ -245,7 +254,7 @@ function timesOf({ facts, began }: Episode, isStable: boolean, story: LogStory):
   };
 }
 
-function clocksApart(one: Moment, other: Moment, { moments }: LogStory): number {
+function clocksApart(one: HistoryEvent, other: HistoryEvent, { moments }: LogAnalysis): number {
   if (one.member === other.member) return 0;
   const { differences } = moments.clocks;
   return [one, other].reduce((sum, { member }) => {
@@ -254,9 +263,9 @@ function clocksApart(one: Moment, other: Moment, { moments }: LogStory): number 
   }, 0);
 }
 
-function timelineOf({ began, moments }: Episode, story: LogStory): readonly TimelineEntry[] {
+function timelineOf({ began, moments }: Episode, story: LogAnalysis): readonly TimelineEntry[] {
   const startMs = began.moment.ms;
-  return loggedRun(story, moments).steps.flatMap(({ member, atMs, facts, lines: [first] }) => {
+  return buildLoggedRun(story, moments).steps.flatMap(({ member, atMs, facts, lines: [first] }) => {
     if (facts.length === 0 || first === undefined) return [];
     const { file, line, stamp } = first.place;
     return [
@@ -267,7 +276,7 @@ function timelineOf({ began, moments }: Episode, story: LogStory): readonly Time
         file,
         line,
         // The member's name stands before this.
-        message: headline(facts).slice(member.length + 1, -1),
+        message: summarizeEvents(facts).slice(member.length + 1, -1),
       },
     ];
   });
@@ -281,7 +290,7 @@ const causeOf = (cause: FoundCause, situation: Situation): Cause => ({
 
 const linesMax = 12;
 
-function evidenceOf(moment: Moment, { story, namesOf }: Situation): Evidence {
+function evidenceOf(moment: HistoryEvent, { story, namesOf }: Situation): ViolationEvidence {
   const { member, line } = moment;
   const lead = story.facts.find((fact) => fact.kind === "falseLead" && fact.moment === moment);
   const message =

@@ -1,10 +1,10 @@
 /** From a history to its explanation. Pure, except for the model, which is asked only if it is passed in. */
 
-import { breachesOf, checks } from "../history/invariants.ts";
-import type { CheckName } from "../history/invariants.ts";
-import type { ClockDifference } from "../history/causal-order.ts";
-import type { LogStory } from "../history/member-summary.ts";
-import type { History, Member, Settings } from "../history/history.ts";
+import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
+import type { HistoryInvariantName } from "../history/invariants.ts";
+import type { ClockOffset } from "../history/causal-order.ts";
+import type { LogAnalysis } from "../history/member-summary.ts";
+import type { History, MemberHistory, LoggedSettings } from "../history/history.ts";
 import type { Situation } from "./advice.ts";
 import { answerFor, leaderlessIn, situationOf } from "./summary.ts";
 import { diagnose } from "./diagnosis.ts";
@@ -87,7 +87,7 @@ const memberOf = ({
   versionFrom,
   settings,
   processes,
-}: Member): ExplainedMember => ({
+}: MemberHistory): ExplainedMember => ({
   name,
   id,
   version,
@@ -97,8 +97,8 @@ const memberOf = ({
 });
 
 /** The cluster's settings: those that any member logs. Members should not differ in them. */
-function settingsOf({ members }: History, story: LogStory): ExplainedSettings {
-  const any = <Value>(pick: (settings: Settings) => Value | null): Value | null =>
+function settingsOf({ members }: History, story: LogAnalysis): ExplainedSettings {
+  const any = <Value>(pick: (settings: LoggedSettings) => Value | null): Value | null =>
     members.map(({ settings }) => pick(settings)).find((value) => value !== null) ?? null;
   const heartbeatMs = any((settings) => settings.heartbeatMs);
   const electionMs = any((settings) => settings.electionMs);
@@ -114,16 +114,18 @@ function settingsOf({ members }: History, story: LogStory): ExplainedSettings {
 }
 
 function checksOf(history: History): readonly ExplainedCheck[] {
-  const violations = breachesOf(history);
-  return (Object.entries(checks) as [CheckName, string][]).map(([name, message]) => {
-    const own = violations.filter(({ check }) => check === name);
-    return {
-      name,
-      description: message,
-      holds: own.length === 0,
-      violations: own.map(({ message: why, evidence }) => ({ message: why, evidence })),
-    };
-  });
+  const violations = findHistoryViolations(history);
+  return (Object.entries(historyInvariantDescriptions) as [HistoryInvariantName, string][]).map(
+    ([name, message]) => {
+      const own = violations.filter(({ check }) => check === name);
+      return {
+        name,
+        description: message,
+        holds: own.length === 0,
+        violations: own.map(({ message: why, evidence }) => ({ message: why, evidence })),
+      };
+    },
+  );
 }
 
 const clockDifferences = ({ story, namesOf }: Situation): readonly ExplainedClock[] =>
@@ -135,7 +137,7 @@ const clockDifferences = ({ story, namesOf }: Situation): readonly ExplainedCloc
   });
 
 function clockSays(
-  { aheadMs, uncertaintyMs, shown, isContradictory }: ClockDifference,
+  { aheadMs, uncertaintyMs, shown, isContradictory }: ClockOffset,
   own: string,
   other: string,
 ): string {

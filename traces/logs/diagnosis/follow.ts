@@ -1,14 +1,14 @@
 /** The losses and gains of a leader, each in a sentence, while the log is still being written. */
 
-import type { MemberName, Stamp } from "../history/history.ts";
-import type { KeptLine } from "../ingest/log-file.ts";
-import { namesOf, sharesOf } from "../ingest/members.ts";
-import { timeOfDay } from "../history/timestamps.ts";
-import { duration, listed } from "../../timeline/narrate.ts";
+import type { MemberAlias, Timestamp } from "../history/history.ts";
+import type { LogRecord } from "../ingest/log-file.ts";
+import { assignMemberNames, splitByMember } from "../ingest/members.ts";
+import { formatTimeOfDay } from "../history/timestamps.ts";
+import { formatDuration, formatList } from "../../timeline/narrate.ts";
 
 export interface LeaderNews {
   /** Takes the next line; null: its member neither lost nor gained a leader by it. */
-  readonly take: (line: KeptLine, before: readonly KeptLine[]) => string | null;
+  readonly take: (line: LogRecord, before: readonly LogRecord[]) => string | null;
   /** Who leads, after the lines so far; null: no line shows it. */
   readonly now: () => string | null;
 }
@@ -18,18 +18,18 @@ interface Known {
   readonly lead: string | null;
   readonly term: number;
   /** When it lost its leader; null: it has one, or the line had no time. */
-  readonly lostAt: Stamp | null;
+  readonly lostAt: Timestamp | null;
 }
 
 /** `given`: names from the user. */
-export function leaderNews(given: readonly MemberName[]): LeaderNews {
+export function leaderNews(given: readonly MemberAlias[]): LeaderNews {
   const members = new Map<string, Known>();
   const { nameOf, learnFrom } = naming(given);
-  const lose = (id: string, stamp: Stamp | null): void => {
+  const lose = (id: string, stamp: Timestamp | null): void => {
     const { term = 0, lostAt = null } = members.get(id) ?? {};
     members.set(id, { lead: null, term, lostAt: lostAt ?? stamp });
   };
-  const take = ({ said, stamp }: KeptLine): string | null => {
+  const take = ({ said, stamp }: LogRecord): string | null => {
     switch (said?.kind) {
       case "electedLeader":
       case "changedLeader": {
@@ -58,7 +58,7 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
     take: (line, before) => {
       learnFrom(before);
       const message = take(line);
-      const time = timeOfDay(line.stamp);
+      const time = formatTimeOfDay(line.stamp);
       return message === null || time === null ? message : `${time}  ${message}`;
     },
     now: () => {
@@ -73,27 +73,27 @@ export function leaderNews(given: readonly MemberName[]): LeaderNews {
       const [newest] = led.toSorted((one, other) => other.term - one.term);
       if (newest?.lead != null) return `${nameOf(newest.lead)} leads (term ${newest.term}).`;
       const verb = leaderless.length === 1 ? "has" : "have";
-      return members.size === 0 ? null : `${listed(leaderless)} ${verb} no leader.`;
+      return members.size === 0 ? null : `${formatList(leaderless)} ${verb} no leader.`;
     },
   };
 }
 
 /** A name may come with a later line, but not every line is worth a search through all before it. */
-function naming(given: readonly MemberName[]) {
-  let lines: readonly KeptLine[] = [];
+function naming(given: readonly MemberAlias[]) {
+  let lines: readonly LogRecord[] = [];
   let names: ReadonlyMap<string, string> = new Map();
   let searched = 0;
   const nameOf = (id: string): string => {
     if (!names.has(id) && lines.length >= 2 * searched) {
-      names = namesOf(sharesOf([{ drafts: lines, etcds: 1 }]).shares, given);
+      names = assignMemberNames(splitByMember([{ records: lines, etcds: 1 }]).shares, given);
       searched = lines.length;
     }
     return names.get(id) ?? id;
   };
-  return { nameOf, learnFrom: (before: readonly KeptLine[]) => (lines = before) };
+  return { nameOf, learnFrom: (before: readonly LogRecord[]) => (lines = before) };
 }
 
-function timeBetween(from: Stamp | null, to: Stamp | null): string | null {
+function timeBetween(from: Timestamp | null, to: Timestamp | null): string | null {
   if (from === null || to === null || from.basis !== to.basis) return null;
-  return to.ms > from.ms ? duration(to.ms - from.ms) : null;
+  return to.ms > from.ms ? formatDuration(to.ms - from.ms) : null;
 }

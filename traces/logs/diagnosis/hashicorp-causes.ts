@@ -1,10 +1,10 @@
 /** Troubles that only Consul, Nomad and Vault have. */
 
-import { isBehind } from "../etcd/raft-lines.ts";
-import { grouped, quorumOf } from "../ingest/members.ts";
+import { isCandidateLogStale } from "../etcd/raft-lines.ts";
+import { groupToMap, quorumOf } from "../ingest/members.ts";
 import type { ServerEvent } from "../history/history.ts";
-import type { Moment } from "../history/causal-order.ts";
-import type { View } from "../history/member-summary.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import type { MemberSummary } from "../history/member-summary.ts";
 import { found } from "./cause.ts";
 import type { Kind, Scene } from "./cause.ts";
 import type { Trouble } from "./diagnosis.ts";
@@ -23,11 +23,11 @@ export const hashicorpTroubles = (scene: Scene): readonly Trouble[] =>
 function refusedIn({ story: { moments } }: Scene): readonly Trouble[] {
   const refused = moments.all.flatMap((moment) => {
     const said = "said" in moment.line ? moment.line.said : null;
-    return said?.kind === "rejectedVote" && isBehind(said.fields)
+    return said?.kind === "rejectedVote" && isCandidateLogStale(said.fields)
       ? [{ moment, from: said.fields.from }]
       : [];
   });
-  return [...grouped(refused, ({ from }) => from)].flatMap(([from, all]): readonly Trouble[] => {
+  return [...groupToMap(refused, ({ from }) => from)].flatMap(([from, all]): readonly Trouble[] => {
     const lines = all.map(({ moment }) => moment);
     const [first, last] = [lines[0], lines.at(-1)];
     if (first === undefined || last === undefined || lines.length < refusalsMin) return [];
@@ -42,12 +42,12 @@ const refusalsMin = 3;
 type Configured = Extract<ServerEvent, { readonly kind: "configured" }>;
 
 export interface ServerStart {
-  readonly moment: Moment;
+  readonly moment: HistoryEvent;
   readonly event: Configured;
 }
 
 /** A member's starts with the servers that it knew then. */
-export const startsOf = ({ story }: Scene, { member }: View): readonly ServerStart[] =>
+export const startsOf = ({ story }: Scene, { member }: MemberSummary): readonly ServerStart[] =>
   (story.moments.own.get(member.id) ?? []).flatMap((moment) =>
     "event" in moment.line && moment.line.event.kind === "configured"
       ? [{ moment, event: moment.line.event }]
@@ -79,8 +79,8 @@ const isMoved = ({ servers, own }: Configured, id: string): boolean => {
 };
 
 interface Shown {
-  readonly view: View;
-  readonly moment: Moment;
+  readonly view: MemberSummary;
+  readonly moment: HistoryEvent;
 }
 
 /** One trouble for all; it is over when they follow a leader. */
@@ -93,7 +93,7 @@ function troubleOf(kind: Kind, all: readonly Shown[]): Trouble {
       view.gaps.find(({ to, next }) => next !== null && (to?.position ?? 0) > moment.position)
         ?.to ?? null,
   );
-  const positionOf = (end: Moment | null): number => end?.position ?? Infinity;
+  const positionOf = (end: HistoryEvent | null): number => end?.position ?? Infinity;
   const last = ends.toSorted((one, other) => positionOf(one) - positionOf(other)).at(-1);
   const causes = [
     found(
@@ -102,7 +102,7 @@ function troubleOf(kind: Kind, all: readonly Shown[]): Trouble {
       lines,
     ),
   ] as const;
-  return { causes, outage: null, from: lines[0] as Moment, to: last ?? null };
+  return { causes, outage: null, from: lines[0] as HistoryEvent, to: last ?? null };
 }
 
 function ofMembers(scene: Scene, event: ServerEvent["kind"], kind: Kind): readonly Trouble[] {
@@ -126,9 +126,9 @@ function sealedIn(scene: Scene): readonly Trouble[] {
 
 const lastOf = (
   { story }: Scene,
-  { member }: View,
+  { member }: MemberSummary,
   kinds: readonly ServerEvent["kind"][],
-): Moment | null =>
+): HistoryEvent | null =>
   story.moments.own
     .get(member.id)
     ?.findLast(({ line }) => "event" in line && kinds.includes(line.event.kind)) ?? null;

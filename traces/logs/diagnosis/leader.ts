@@ -2,14 +2,14 @@
 
 import { quorumOf } from "../ingest/members.ts";
 import type { History } from "../history/history.ts";
-import type { View } from "../history/member-summary.ts";
+import type { MemberSummary } from "../history/member-summary.ts";
 import type { Answer } from "../../schema/explanation.ts";
 import { electionMsOf, endsEarly } from "./outages.ts";
 
 export type Leader = Answer["leader"];
 
 /** By id. */
-export function leaderOf(views: readonly View[], history: History): Leader {
+export function leaderOf(views: readonly MemberSummary[], history: History): Leader {
   const electionMs = electionMsOf(history);
   const led = views
     .filter((view) => view.lead != null && isStill(view, views, electionMs))
@@ -29,7 +29,7 @@ export function leaderOf(views: readonly View[], history: History): Leader {
 }
 
 /** Does its last line about requests say that they are served? */
-export function isHealthy({ member, hasEnded, contacts }: View): boolean {
+export function isHealthy({ member, hasEnded, contacts }: MemberSummary): boolean {
   const last = member.server.findLast(
     ({ event: { kind } }) => kind === "healthy" || kind === "requestFailed",
   );
@@ -40,7 +40,11 @@ export function isHealthy({ member, hasEnded, contacts }: View): boolean {
 }
 
 /** Does the member still follow this leader, or does a later line contradict that? */
-function isStill(view: View, views: readonly View[], electionMs: number): boolean {
+function isStill(
+  view: MemberSummary,
+  views: readonly MemberSummary[],
+  electionMs: number,
+): boolean {
   const { lead, term, member, hasEnded, contacts, last, delays } = view;
   const own = views.find((one) => one.member.id === lead);
   if (lead === member.id) {
@@ -58,12 +62,12 @@ function isStill(view: View, views: readonly View[], electionMs: number): boolea
 }
 
 /** Consul and Nomad: it has never known any voter. */
-const isNotBootstrapped = ({ member, lead }: View): boolean =>
+const isNotBootstrapped = ({ member, lead }: MemberSummary): boolean =>
   lead == null && member.server.some(({ event }) => event.kind === "notBootstrapped");
 
 /** Do so many members follow nobody that the rest is no quorum? */
 function hasNoQuorum(
-  views: readonly View[],
+  views: readonly MemberSummary[],
   { clusterSize }: History,
   electionMs: number,
 ): boolean {

@@ -1,7 +1,7 @@
 /** Who led, and when nobody did, over the whole time of the logs. */
 
-import type { Moment } from "../history/causal-order.ts";
-import { ofKind } from "../history/member-summary.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { filterByKind } from "../history/member-summary.ts";
 import type { Situation } from "./advice.ts";
 import { leaderlessIn } from "./summary.ts";
 import type { Trouble } from "./diagnosis.ts";
@@ -10,7 +10,7 @@ import { timesWithoutQuorum } from "./outages.ts";
 import type { Span } from "./outages.ts";
 
 interface Change {
-  readonly at: Moment;
+  readonly at: HistoryEvent;
   /** By id; null: nobody from here on, or it is not known who. */
   readonly leader: string | null;
   readonly term: number | null;
@@ -27,9 +27,9 @@ export function reignsOf(situation: Situation): readonly Reign[] {
   const { story, leader: last, namesOf } = situation;
   const [begin] = story.moments.all;
   if (begin === undefined) return [];
-  const elections = ofKind("elected", story.facts);
+  const elections = filterByKind("elected", story.facts);
   const without = timesWithout(situation, begin);
-  const isLed = ({ position }: Moment): boolean =>
+  const isLed = ({ position }: HistoryEvent): boolean =>
     without.every(
       ({ from, to }) => position < from.position || position > (to?.position ?? Infinity),
     );
@@ -75,9 +75,11 @@ export function reignsOf(situation: Situation): readonly Reign[] {
 }
 
 /** The time that the answer names is one, as it says; of others every leader counts, however short. */
-function timesWithout(situation: Situation, begin: Moment): readonly Without[] {
+function timesWithout(situation: Situation, begin: HistoryEvent): readonly Without[] {
   const { views, troubles, outages, story, leader } = situation;
-  const elected = ofKind("elected", story.facts).findLast(({ member }) => member === leader.member);
+  const elected = filterByKind("elected", story.facts).findLast(
+    ({ member }) => member === leader.member,
+  );
   const without = (trouble: Trouble): readonly Without[] => {
     const found = trouble.outage?.isAlone === false ? leaderlessIn(trouble, situation) : null;
     return found === null
@@ -103,7 +105,7 @@ function timesWithout(situation: Situation, begin: Moment): readonly Without[] {
 function lostAt(
   { at, leader }: Change,
   { views, story }: Situation,
-  to: Moment | null,
+  to: HistoryEvent | null,
 ): Pick<Change, "leader" | "term"> {
   const gaps = views
     .flatMap((view) => view.gaps)
@@ -113,6 +115,6 @@ function lostAt(
   const isLoss = leader === null && gaps.every(({ from, isStart }) => !isStart || from !== at);
   const gap = isLoss ? gaps.find(({ lost }) => lost !== null) : undefined;
   const lost = gap?.lost ?? null;
-  const deposed = ofKind("deposed", story.facts).find(({ member }) => member === lost);
+  const deposed = filterByKind("deposed", story.facts).find(({ member }) => member === lost);
   return { leader: lost, term: deposed?.term ?? (gap?.termBefore || null) };
 }

@@ -2,17 +2,17 @@
 
 import { quorumOf } from "../ingest/members.ts";
 import type { History, ServerLine } from "../history/history.ts";
-import type { Moment } from "../history/causal-order.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
 import { silentTimeouts } from "../history/member-summary.ts";
-import type { Gap, LostContact, View } from "../history/member-summary.ts";
+import type { LeaderlessInterval, LostContact, MemberSummary } from "../history/member-summary.ts";
 
 export interface Outage {
   /** "return": of a member that had been cut off while the others had a leader. */
   readonly begins: "start" | "return" | "loss";
-  readonly gaps: readonly [Gap, ...Gap[]];
-  readonly from: Moment;
+  readonly gaps: readonly [LeaderlessInterval, ...LeaderlessInterval[]];
+  readonly from: HistoryEvent;
   /** null: it lasts when the logs end. */
-  readonly to: Moment | null;
+  readonly to: HistoryEvent | null;
   /** The leader that was lost first; null: unknown, or none. */
   readonly lost: string | null;
   /** The leader afterwards. */
@@ -36,7 +36,7 @@ const quietTimeouts = 2;
 /** With hashicorp/raft: its timeouts are longer. */
 const quietTimeoutsOfProducts = 1;
 
-export function outagesOf(views: readonly View[], history: History): readonly Outage[] {
+export function outagesOf(views: readonly MemberSummary[], history: History): readonly Outage[] {
   const electionMs = electionMsOf(history);
   const quietMs =
     electionMs * (history.product === undefined ? quietTimeouts : quietTimeoutsOfProducts);
@@ -62,23 +62,26 @@ export function outagesOf(views: readonly View[], history: History): readonly Ou
 interface Group {
   readonly isAlone: boolean;
   readonly isReturn: boolean;
-  readonly gaps: [Gap, ...Gap[]];
+  readonly gaps: [LeaderlessInterval, ...LeaderlessInterval[]];
 }
 
 interface GapPart {
-  readonly gap: Gap;
+  readonly gap: LeaderlessInterval;
   readonly isReturn: boolean;
 }
 
 /** A member that is cut off disturbs nobody until it returns, so the gap is split there. */
-function splitAtReturn(gap: Gap, views: readonly View[]): readonly GapPart[] {
+function splitAtReturn(
+  gap: LeaderlessInterval,
+  views: readonly MemberSummary[],
+): readonly GapPart[] {
   const { returns, member, campaigns, termAfter } = gap;
   const isLed = views.some((view) => {
     const lead = returns === null || view.member.id === member ? null : leadAt(view, returns);
     return lead !== null && lead !== member;
   });
   if (returns === null || !isLed) return [{ gap, isReturn: false }];
-  const isBefore = ({ position }: Moment): boolean => position < returns.position;
+  const isBefore = ({ position }: HistoryEvent): boolean => position < returns.position;
   const away = { ...gap, to: returns, next: null, campaigns: campaigns.filter(isBefore) };
   const isStart = returns.line.process !== gap.from.line.process;
   const back = { ...gap, from: returns, lost: null, isStart, termBefore: termAfter };
@@ -88,20 +91,24 @@ function splitAtReturn(gap: Gap, views: readonly View[]): readonly GapPart[] {
   ];
 }
 
-function isNear(before: Gap, gap: Gap, quietMs: number): boolean {
+function isNear(before: LeaderlessInterval, gap: LeaderlessInterval, quietMs: number): boolean {
   if (before.to === null || before.to.position >= gap.from.position) return true;
   return before.to.ms !== null && gap.from.ms !== null && gap.from.ms - before.to.ms <= quietMs;
 }
 
 /** Is it the only member without a leader, while the others keep theirs? */
-function isOnlyOne(gap: Gap, views: readonly View[], electionMs: number): boolean {
+function isOnlyOne(
+  gap: LeaderlessInterval,
+  views: readonly MemberSummary[],
+  electionMs: number,
+): boolean {
   const { member, lost, next, from, to } = gap;
   if (lost === member || next === member) return false;
   if (lost !== null && lost === next && gap.termAfter === gap.termBefore) return true;
   if (from.ms === null) return false;
   const noticedMs = Math.min(from.ms + 2 * electionMs, to?.ms ?? Infinity);
   const earliestMs = from.ms - electionMs;
-  const isWithout = (view: View | undefined): boolean =>
+  const isWithout = (view: MemberSummary | undefined): boolean =>
     view?.gaps.some(
       (one) => (one.from.ms ?? 0) <= noticedMs && (one.to?.ms ?? Infinity) >= earliestMs,
     ) === true;
@@ -117,14 +124,14 @@ function isOnlyOne(gap: Gap, views: readonly View[], electionMs: number): boolea
 }
 
 /** The leader that a member followed at a moment; null: none, or its log does not show it. */
-function leadAt({ gaps, lead }: View, { position }: Moment): string | null {
+function leadAt({ gaps, lead }: MemberSummary, { position }: HistoryEvent): string | null {
   const next = gaps.find(({ from }) => from.position > position);
   // A killed process does not log when it ended.
   if (next !== undefined) return next.isStart ? null : next.lost;
   return gaps.at(-1)?.to === null ? null : (lead ?? null);
 }
 
-function outageOf({ gaps, isAlone, isReturn }: Group, views: readonly View[]): Outage {
+function outageOf({ gaps, isAlone, isReturn }: Group, views: readonly MemberSummary[]): Outage {
   const [first] = gaps;
   // Nobody waits for a member that stays away longer than the others are without a leader.
   const led = gaps.filter(({ to, next }) => to === null || next !== null);
@@ -145,23 +152,27 @@ function outageOf({ gaps, isAlone, isReturn }: Group, views: readonly View[]): O
 }
 
 /** Does its log end so long before the others' that it does not show the end? */
-export function endsEarly({ last }: View, views: readonly View[], electionMs: number): boolean {
+export function endsEarly(
+  { last }: MemberSummary,
+  views: readonly MemberSummary[],
+  electionMs: number,
+): boolean {
   const end = Math.max(...views.flatMap((view) => view.last?.ms ?? []));
   return last?.ms != null && end - last.ms > silentTimeouts * electionMs;
 }
 
-const hasEnded = (member: string, views: readonly View[]): boolean =>
+const hasEnded = (member: string, views: readonly MemberSummary[]): boolean =>
   views.find((view) => view.member.id === member)?.hasEnded === true;
 
 export interface Span {
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** null: it lasts until the logs end. */
-  readonly to: Moment | null;
+  readonly to: HistoryEvent | null;
 }
 
 /** What members' logs show, and of how many members the cluster is. */
 interface Seen {
-  readonly views: readonly View[];
+  readonly views: readonly MemberSummary[];
   readonly history: History;
 }
 
@@ -203,7 +214,7 @@ export function timesWithoutQuorum(
     .flatMap(({ from, to }) => [{ at: from, by: 1 }, ...(to === null ? [] : [{ at: to, by: -1 }])])
     .filter(({ at }) => over === null || at.position <= over.position)
     .toSorted((one, other) => one.at.position - other.at.position);
-  const spans: { from: Moment; to: Moment | null }[] = [];
+  const spans: { from: HistoryEvent; to: HistoryEvent | null }[] = [];
   let without = 0;
   for (const { at, by } of changes) {
     const last = spans.at(-1);
@@ -218,7 +229,7 @@ export function timesWithoutQuorum(
 }
 
 /** A leader knows at once that it no longer leads; its followers notice later. */
-function lostAt({ from, lost }: Gap, views: readonly View[]): Moment {
+function lostAt({ from, lost }: LeaderlessInterval, views: readonly MemberSummary[]): HistoryEvent {
   const own = views
     .find(({ member }) => member.id === lost)
     ?.gaps.findLast(
@@ -228,7 +239,10 @@ function lostAt({ from, lost }: Gap, views: readonly View[]): Moment {
   return isSame ? own.from : from;
 }
 
-export function lengthOf({ from, to, member }: Gap, views: readonly View[]): number {
+export function lengthOf(
+  { from, to, member }: LeaderlessInterval,
+  views: readonly MemberSummary[],
+): number {
   const end = to ?? views.find((view) => view.member.id === member)?.last ?? null;
   return end?.ms == null || from.ms === null ? 0 : Math.max(0, end.ms - from.ms);
 }
@@ -277,14 +291,14 @@ export interface Unreached {
   readonly reporters: readonly string[];
   readonly reason: Reason | null;
   readonly error: string | null;
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** null: it lasts when the logs end. */
-  readonly to: Moment | null;
-  readonly lines: readonly Moment[];
+  readonly to: HistoryEvent | null;
+  readonly lines: readonly HistoryEvent[];
 }
 
 /** A killed process logs nothing. But afterwards its host refuses connections, as long as it does not run. */
-export const withKilled = (views: readonly View[]): readonly View[] =>
+export const withKilled = (views: readonly MemberSummary[]): readonly MemberSummary[] =>
   views.map((view) => {
     const {
       member: { id },
@@ -304,7 +318,7 @@ export const withKilled = (views: readonly View[]): readonly View[] =>
 /** Connections that break together are noticed within this time. */
 const togetherMs = 5000;
 
-export function unreachedOf(views: readonly View[]): readonly Unreached[] {
+export function unreachedOf(views: readonly MemberSummary[]): readonly Unreached[] {
   const contacts = views
     .flatMap(({ contacts: own }) => own)
     .filter((contact) => !isBrief(contact))
@@ -339,7 +353,7 @@ function belongs(before: LostContact, contact: LostContact): boolean {
   return apart === null || apart <= togetherMs || before.peer === contact.peer || isSameState;
 }
 
-export const timeBetween = (one: Moment, other: Moment): number | null =>
+export const timeBetween = (one: HistoryEvent, other: HistoryEvent): number | null =>
   one.ms === null || other.ms === null ? null : Math.abs(other.ms - one.ms);
 
 /** The most specific reason in any of these errors. */
@@ -351,7 +365,7 @@ export function reasonAmong(errors: readonly string[]): Reason | null {
 const reasonFor = (...contacts: readonly LostContact[]): Reason | null =>
   reasonAmong(contacts.flatMap(({ errors }) => errors));
 
-function unreachedIn(group: readonly LostContact[], views: readonly View[]): Unreached {
+function unreachedIn(group: readonly LostContact[], views: readonly MemberSummary[]): Unreached {
   const first = group[0] as LostContact;
   const errors = group.flatMap((contact) => contact.errors);
   const reason = reasonFor(...group);
@@ -373,7 +387,10 @@ function unreachedIn(group: readonly LostContact[], views: readonly View[]): Unr
  * The peers that were not reached. But if a member reached nobody while the others had a leader, it was cut
  * off itself.
  */
-function culpritsOf(group: readonly LostContact[], views: readonly View[]): readonly string[] {
+function culpritsOf(
+  group: readonly LostContact[],
+  views: readonly MemberSummary[],
+): readonly string[] {
   const reporters = [...new Set(group.map(({ member }) => member))];
   const isolated = reporters.filter((reporter) => {
     const peers = new Set(
@@ -390,7 +407,7 @@ function culpritsOf(group: readonly LostContact[], views: readonly View[]): read
 function othersHadLeader(
   reporter: string,
   group: readonly LostContact[],
-  views: readonly View[],
+  views: readonly MemberSummary[],
 ): boolean {
   const from = group[0]?.from.position ?? 0;
   const peers = new Set(group.filter(({ member }) => member === reporter).map(({ peer }) => peer));

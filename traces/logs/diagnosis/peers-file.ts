@@ -6,7 +6,7 @@
  */
 
 import { isAddress } from "../hashicorp/identity.ts";
-import type { History, Member, ServerEvent } from "../history/history.ts";
+import type { History, MemberHistory, ServerEvent } from "../history/history.ts";
 import { quorumOf } from "../ingest/members.ts";
 
 export type PeersFile =
@@ -75,7 +75,7 @@ export function buildPeersFile(
 }
 
 /** Returns the configuration logged at the last start, or null if a leader may have changed it since. */
-function findCurrentConfiguration({ server, raft }: Member): Configuration | null {
+function findCurrentConfiguration({ server, raft }: MemberHistory): Configuration | null {
   const start = server.findLast(({ event }) => event.kind === "configured");
   if (start?.event.kind !== "configured") return null;
   const hadLeader = raft.some(

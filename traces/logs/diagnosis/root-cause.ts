@@ -1,7 +1,7 @@
 /** Which cause the answer names: that of the worst trouble, unless other lines say more. */
 
 import type { History } from "../history/history.ts";
-import type { Moment } from "../history/causal-order.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
 import { candidateIn, found, refusedFrom, refusedIn } from "./cause.ts";
 import type { FoundCause, Kind } from "./cause.ts";
 import { lateAmong } from "./clues.ts";
@@ -87,7 +87,7 @@ const isVague = ({ causes: [{ kind, error }], outage, to }: Trouble): boolean =>
 /** The most telling error that has a known meaning, and did not end with the trouble; null: there is none. */
 function knownComplaint(worst: Trouble | null, { history, story }: Diagnosis): FoundCause | null {
   if (worst !== null && !isVague(worst)) return null;
-  const isSince = ({ position, ms }: Moment): boolean =>
+  const isSince = ({ position, ms }: HistoryEvent): boolean =>
     position > (worst?.to?.position ?? -1) && (ms ?? Infinity) >= (worst?.from.ms ?? 0) - requestMs;
   const since = complaintsAmong(story.moments.all.filter(isSince));
   // A new Vault stays sealed until it has joined.
@@ -101,7 +101,7 @@ function knownComplaint(worst: Trouble | null, { history, story }: Diagnosis): F
   return known[0] ?? null;
 }
 
-const complaintsAmong = (all: readonly Moment[]): readonly FoundCause[] =>
+const complaintsAmong = (all: readonly HistoryEvent[]): readonly FoundCause[] =>
   all.flatMap((moment) => {
     const { member, line } = moment;
     if (!("event" in line) || line.event.kind !== "complaint") return [];
@@ -122,8 +122,8 @@ const isUnexplained = ({ causes: [{ kind, error }], to }: Trouble): boolean =>
 /** Requests that began and failed under the new leader, after a trouble that needs no reason. */
 function failedAfter(
   { causes: [{ kind }], outage, to }: Trouble,
-  all: readonly Moment[],
-): readonly Moment[] {
+  all: readonly HistoryEvent[],
+): readonly HistoryEvent[] {
   const endMs = to?.ms ?? null;
   if (endMs === null || !isHarmless(kind, outage)) return [];
   return all.filter((moment) => hasFailed(moment) && (moment.ms ?? 0) - endMs > requestMs);
@@ -131,7 +131,7 @@ function failedAfter(
 /** etcd gives a request five seconds and two election timeouts. */
 export const requestMs = 10_000;
 
-export const hasFailed = ({ line }: Moment): boolean =>
+export const hasFailed = ({ line }: HistoryEvent): boolean =>
   "event" in line && line.event.kind === "requestFailed";
 
 export const haveRequestsFailed = ({ members }: History): boolean =>

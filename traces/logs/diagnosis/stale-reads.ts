@@ -1,7 +1,7 @@
 /** Reads that may have returned old data, by what they leave in logs. */
 
-import type { History, Line, Member, RaftLine } from "../history/history.ts";
-import { timeOfDay } from "../history/timestamps.ts";
+import type { History, HistoryLine, MemberHistory, RaftLine } from "../history/history.ts";
+import { formatTimeOfDay } from "../history/timestamps.ts";
 import type { Evidence, OldReads } from "../../schema/explanation.ts";
 
 /**
@@ -15,7 +15,7 @@ const affected: Readonly<Record<string, readonly [first: number, mended: number]
 };
 
 /** The patch that mends this version; null: it is not affected, or not known to the patch. */
-function mendedIn({ version, versionFrom }: Member): string | null {
+function mendedIn({ version, versionFrom }: MemberHistory): string | null {
   const [, minor = "", patch] = /^v?(3\.\d+)\.(\d+)$/.exec(version ?? "") ?? [];
   const [first, mended] = affected[minor] ?? [0, 0];
   const isAffected = versionFrom !== "wording" && Number(patch) >= first && Number(patch) < mended;
@@ -39,12 +39,12 @@ export function oldReadsOf({ members }: History): OldReads | null {
   const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
   if (first === undefined) return null;
   const { member, mended, repeated, changed } = first;
-  const evidence = (message: string, { place }: Line): Evidence => ({
+  const evidence = (message: string, { place }: HistoryLine): Evidence => ({
     message,
     member: member.name,
     ...place,
   });
-  const time = timeOfDay(changed.stamp);
+  const time = formatTimeOfDay(changed.stamp);
   const at = time === null ? "" : ` at ${time}`;
   const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
   return {
@@ -57,12 +57,12 @@ export function oldReadsOf({ members }: History): OldReads | null {
 }
 
 interface RepeatedRead {
-  readonly repeated: Line;
+  readonly repeated: HistoryLine;
   /** Then another member leads. */
-  readonly changed: Line;
+  readonly changed: HistoryLine;
 }
 
-function repeatedBeforeChange({ id, raft, server }: Member): RepeatedRead | null {
+function repeatedBeforeChange({ id, raft, server }: MemberHistory): RepeatedRead | null {
   const repeats = server.filter(({ text }) =>
     text.startsWith("waiting for ReadIndex response took too long"),
   );
@@ -81,7 +81,7 @@ function repeatedBeforeChange({ id, raft, server }: Member): RepeatedRead | null
 const leaderIn = ({ said }: RaftLine): string | null =>
   said.kind === "electedLeader" || said.kind === "changedLeader" ? said.fields.lead : null;
 
-function isSoonAfter(one: Line, other: Line): boolean {
+function isSoonAfter(one: HistoryLine, other: HistoryLine): boolean {
   const isSame = one.process === other.process && one.order < other.order;
   return (
     isSame &&

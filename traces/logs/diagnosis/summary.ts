@@ -1,6 +1,6 @@
 /** The answer: is there a leader, what went wrong, what to do. At most five short sentences. */
 
-import { breachesOf } from "../history/invariants.ts";
+import { findHistoryViolations } from "../history/invariants.ts";
 import type { History } from "../history/history.ts";
 import {
   actionsFor,
@@ -31,11 +31,11 @@ import type { Answer } from "../../schema/explanation.ts";
 import { causeOf, hasFailed, haveRequestsFailed, requestMs } from "./root-cause.ts";
 import { isHealthy, leaderOf } from "./leader.ts";
 import { electionMsOf, lengthOf, withoutQuorum } from "./outages.ts";
-import { namesLeader } from "../history/causal-order.ts";
-import type { Moment } from "../history/causal-order.ts";
-import { duration, listed } from "../../timeline/narrate.ts";
-import { ofKind } from "../history/member-summary.ts";
-import type { Gap } from "../history/member-summary.ts";
+import { isLeaderMessageType } from "../history/causal-order.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { formatDuration, formatList } from "../../timeline/narrate.ts";
+import { filterByKind } from "../history/member-summary.ts";
+import type { LeaderlessInterval } from "../history/member-summary.ts";
 
 export function answerOf(history: History): Answer {
   return answerFor(diagnose(history));
@@ -45,7 +45,7 @@ export function answerOf(history: History): Answer {
 export function situationOf(diagnosis: Diagnosis): Situation {
   const { history, views } = diagnosis;
   const nameOf = namesIn(history);
-  const namesOf = (ids: readonly string[]): string => listed(ids.map(nameOf));
+  const namesOf = (ids: readonly string[]): string => formatList(ids.map(nameOf));
   return { ...diagnosis, leader: leaderOf(views, history), namesOf };
 }
 
@@ -56,7 +56,7 @@ export function answerFor(diagnosis: Diagnosis): Answer {
   const { leader } = situation;
   const worst = troubles[0] ?? null;
   const cause = causeOf(diagnosis, leader);
-  const violations = breachesOf(history);
+  const violations = findHistoryViolations(history);
   const actions = withCopyFirst(
     actionsFor(cause, situation),
     history.product === undefined ? violations : [],
@@ -90,7 +90,7 @@ export function answerFor(diagnosis: Diagnosis): Answer {
         strangers.length === 0
           ? null
           : sentence(
-              `This is about one cluster; the logs of ${listed(strangers)} belong to another: explain them separately.`,
+              `This is about one cluster; the logs of ${formatList(strangers)} belong to another: explain them separately.`,
             ),
     },
   };
@@ -122,7 +122,7 @@ const oneLine = (text: string): string =>
 /* The answer in words: short, with names and durations, and nothing that the logs do not support. */
 
 /** The time of day as the log has it, `laterMs` later; null: the line has no time. */
-function clock({ line: { stamp } }: Moment, laterMs = 0): string | null {
+function clock({ line: { stamp } }: HistoryEvent, laterMs = 0): string | null {
   if (stamp === null || stamp.basis === "uptime") return null;
   return new Date(stamp.ms + stamp.aheadMs + laterMs).toISOString().slice(11, 19);
 }
@@ -181,7 +181,7 @@ function changeSays(worst: Trouble | null, { leader, namesOf, story }: Situation
     to,
     outage: { lost },
   } = worst;
-  const elections = ofKind("elected", story.facts).filter(
+  const elections = filterByKind("elected", story.facts).filter(
     ({ moment: { position } }) => position >= from.position && position <= to.position,
   );
   const [begin, end] = [
@@ -211,9 +211,9 @@ function unknownLeaderSays({ views, history, namesOf }: Situation): string {
 export interface Leaderless {
   /** The member that had no leader; null: the cluster. */
   readonly member: string | null;
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** null: it lasts until the logs end. */
-  readonly to: Moment | null;
+  readonly to: HistoryEvent | null;
   readonly durationMs: number;
   /** How long, and from when to when. */
   readonly span: string;
@@ -253,7 +253,7 @@ export function leaderlessIn(
       from,
       to,
       durationMs: alone,
-      span: `at least ${duration(alone)}`,
+      span: `at least ${formatDuration(alone)}`,
     };
   }
   // How long it lasted is known only if both ends are.
@@ -276,13 +276,13 @@ export function leaderlessIn(
     to,
     durationMs,
     lacks: leaders > 1 ? "stable leader" : "leader",
-    span: durationMs > ms ? `${duration(durationMs)} or so` : `${duration(ms)}${when}`,
+    span: durationMs > ms ? `${formatDuration(durationMs)} or so` : `${formatDuration(ms)}${when}`,
   };
 }
 
 /** A candidate waits for an election timeout before each term that it raises without a new entry. */
 function aloneMs(
-  { campaigns, member, from, to }: Gap,
+  { campaigns, member, from, to }: LeaderlessInterval,
   views: Situation["views"],
   electionMs: number,
 ): number {
@@ -298,7 +298,9 @@ function aloneMs(
   );
   const raised = (within ?? []).map(({ said: { kind, fields } }) => {
     if (kind === "sentVoteRequest") return fields.term - fields.logTerm;
-    return kind === "lowerTerm" && namesLeader(fields.type) ? fields.term - fields.messageTerm : 0;
+    return kind === "lowerTerm" && isLeaderMessageType(fields.type)
+      ? fields.term - fields.messageTerm
+      : 0;
   });
   return raised.reduce((most, terms) => Math.max(most, terms - 1), 0) * waitMs;
 }
@@ -314,7 +316,7 @@ const ownEnds: ReadonlySet<Kind> = new Set([
   "crashLoop",
 ]);
 
-const lastOf = (views: Situation["views"]): Moment | null =>
+const lastOf = (views: Situation["views"]): HistoryEvent | null =>
   views.map(({ last }) => last).toSorted((one, other) => (other?.ms ?? 0) - (one?.ms ?? 0))[0] ??
   null;
 
@@ -332,7 +334,7 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
     if (haveFailed && leader.state === "leads" && isNewLeader(situation))
       return `Requests failed while a leader was elected. These logs do not show why the one before was lost${others}.`;
     if (cause.tookMs !== null)
-      return `To apply a write took ${duration(cause.tookMs)}, and requests fail: disk, processor or memory is short, or peers are gone.`;
+      return `To apply a write took ${formatDuration(cause.tookMs)}, and requests fail: disk, processor or memory is short, or peers are gone.`;
     const what = haveFailed && leader.state === "leads" ? "why requests fail" : "why";
     return `${clueTo(cause, situation) ?? ""} These logs do not show ${what}${others}.`.trim();
   }
@@ -347,7 +349,7 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
   );
   if (cause.kind === "restart" && isDown) return `${stopSays(who, cause)}.`;
   const isKnown = history.members.some(({ settings }) => settings.electionMs !== null);
-  const timeout = `the ${isKnown ? "" : "usual "}election timeout is ${duration(electionMsOf(history))}`;
+  const timeout = `the ${isKnown ? "" : "usual "}election timeout is ${formatDuration(electionMsOf(history))}`;
   if (cause.kind === "unknown")
     return meaningOf(cause.error, who, history)?.message ?? `${who} says: ${brief(cause.error)}.`;
   const late =
@@ -363,7 +365,7 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
     cause.error === null &&
     cause.tookMs === null
   )
-    return `The leader was up to ${duration(late)} late, which does no harm: ${timeout}.`;
+    return `The leader was up to ${formatDuration(late)} late, which does no harm: ${timeout}.`;
   const message = causes[cause.kind];
   return byReason(cause)
     .map((part) => message(namesOf(part.members), part, timeout))
@@ -372,7 +374,7 @@ export function causeSays(cause: FoundCause, situation: Situation): string {
 
 /** All requests that failed had begun before the election, or just after it. */
 function isNewLeader({ story }: Situation): boolean {
-  const electedMs = ofKind("elected", story.facts).at(-1)?.moment.ms ?? null;
+  const electedMs = filterByKind("elected", story.facts).at(-1)?.moment.ms ?? null;
   const failed = story.moments.all.filter(hasFailed);
   return (
     electedMs !== null &&
@@ -387,7 +389,7 @@ type Says = (who: string, cause: FoundCause, timeout: string) => string;
 const slow =
   (role: string): Says =>
   (who, { reason, tookMs, lines, error }, timeout) => {
-    const long = tookMs === null ? "too long" : duration(tookMs);
+    const long = tookMs === null ? "too long" : formatDuration(tookMs);
     if (error === "silent")
       return `${who} stood still for ${long}: it logged nothing, and did not answer.`;
     const isOfEntries = lines.every(
@@ -397,7 +399,7 @@ const slow =
     const what =
       reason === "disk"
         ? `The disk of ${role}${who} took ${long} to sync`
-        : `${who} sent its heartbeats ${tookMs === null ? "too" : duration(tookMs)} late`;
+        : `${who} sent its heartbeats ${tookMs === null ? "too" : formatDuration(tookMs)} late`;
     return `${what}; ${timeout}.`;
   };
 
@@ -476,7 +478,7 @@ const causes: Readonly<Record<Exclude<Kind, "unknown">, Says>> = {
     if (who === "")
       return cause.tookMs === null
         ? "These logs show no trouble."
-        : `Requests took up to ${duration(cause.tookMs)}; nothing else went wrong in these logs.`;
+        : `Requests took up to ${formatDuration(cause.tookMs)}; nothing else went wrong in these logs.`;
     return `Only the clocks of ${who} and this member differ: elections do not depend on them, certificates do.`;
   },
 };
@@ -504,7 +506,7 @@ function certificateSays(cause: FoundCause, who: string): string {
   const from = refusedFrom(cause);
   if (isOwnCertificateRefused(error)) {
     const callers = callersIn(cause);
-    const others = callers.length > namedMax ? `${callers.length} hosts` : listed(callers);
+    const others = callers.length > namedMax ? `${callers.length} hosts` : formatList(callers);
     const are = who === "" && callers.length > 1 ? "do" : "does";
     return `${who || others || "The other side"} ${are} not accept this member's certificate`;
   }

@@ -1,9 +1,9 @@
 /** What an episode's actions would change: the model's odds of the same start before and after them. */
 
-import { leasesLeft, variantFor } from "../ingest/versions.ts";
-import { ofKind } from "../history/member-summary.ts";
-import type { LogStory } from "../history/member-summary.ts";
-import { duration } from "../../timeline/narrate.ts";
+import { listRemainingLeaseTicks, variantNameForVersion } from "../ingest/versions.ts";
+import { filterByKind } from "../history/member-summary.ts";
+import type { LogAnalysis } from "../history/member-summary.ts";
+import { formatDuration } from "../../timeline/narrate.ts";
 import { actionsFor, versionOf } from "./advice.ts";
 import type { Situation } from "./advice.ts";
 import type { FoundCause, Kind } from "./cause.ts";
@@ -77,7 +77,7 @@ function modelOf(action: ActionKind, asked: EpisodeFacts): Remedy["model"] {
   if (question === null || ask === null) return null;
   const now = ask({
     ...question,
-    variant: variantFor(versionIn(situation), settings) ?? "etcd-3.1.4",
+    variant: variantNameForVersion(versionIn(situation), settings) ?? "etcd-3.1.4",
   });
   const then = ask(question);
   return now === null || then === null ? null : { now, then };
@@ -97,7 +97,7 @@ function questionOf(
     upgrade: isOld ? "etcd-3.4" : null,
     enablePreVote: isOld
       ? "etcd-3.4+prevote"
-      : variantFor(versionIn(situation), { preVote: true, tickAdvance }),
+      : variantNameForVersion(versionIn(situation), { preVote: true, tickAdvance }),
   };
   const variant = variants[action] ?? null;
   return variant === null
@@ -127,8 +127,8 @@ export function gainOf({ cause, actions }: Answer, asked: EpisodeFacts): Gain | 
   const timing = isTimed ? "" : " and etcd's default timeouts";
   const message =
     "With PreVote, a partitioned member does not raise its term, so this rejoin causes no election. " +
-    `If its term was raised before PreVote was enabled, recovery takes ${duration(model.meanMs)} (mean), ` +
-    `${duration(model.maxMs)} (worst case) with a synchronous network${timing}.`;
+    `If its term was raised before PreVote was enabled, recovery takes ${formatDuration(model.meanMs)} (mean), ` +
+    `${formatDuration(model.maxMs)} (worst case) with a synchronous network${timing}.`;
   return { message, model };
 }
 
@@ -145,8 +145,8 @@ const roundMs = 50;
  * are electionTick, if leases are often renewed. A candidate that nobody elects draws from electionTick to
  * 2 x electionTick - 1 ticks each time: on average 1.5 x electionTick - 0.5.
  */
-export function estimateOf(story: LogStory): NonNullable<ExplainedSettings["estimated"]> {
-  const remaining = leasesLeft(story.history.members);
+export function estimateOf(story: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
+  const remaining = listRemainingLeaseTicks(story.history.members);
   const most = remaining.reduce((sofar, ticks) => Math.max(sofar, ticks), 0);
   const electionTick = remaining.length >= intervalsMin ? most : null;
   const intervals = intervalsOf(story);
@@ -160,8 +160,8 @@ export function estimateOf(story: LogStory): NonNullable<ExplainedSettings["esti
 }
 
 /** The times from one campaign of a member to its next, by timeouts alone, in one process. */
-function intervalsOf({ facts }: LogStory): readonly number[] {
-  const campaigns = ofKind("campaign", facts).filter(({ by }) => by === "timeout");
+function intervalsOf({ facts }: LogAnalysis): readonly number[] {
+  const campaigns = filterByKind("campaign", facts).filter(({ by }) => by === "timeout");
   const byTerm = new Map(campaigns.map((fact) => [`${fact.member} ${fact.term}`, fact]));
   return campaigns.flatMap((fact) => {
     const next = byTerm.get(`${fact.member} ${fact.term + 1}`);

@@ -1,12 +1,12 @@
 /** Errors with which a member ends, does not start, or refuses a change, in etcd's own words. */
 
-import type { Failure } from "../history/history.ts";
+import type { FatalErrorKind } from "../history/history.ts";
 
 /**
  * Failures in etcd's own words, in any line. Sources: server.go, corrupt.go, cluster.go, config.go, wal.go,
  * snapshotter.go; bbolt's db.go.
  */
-const failures: readonly (readonly [Failure, readonly string[]])[] = [
+const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
   [
     "logLost",
     [
@@ -141,7 +141,7 @@ const failurePatterns = failures.map(
 const anyFailure = new RegExp(failures.flatMap(([, phrases]) => phrases).join("|"));
 
 /** null: the text is about something else. */
-export const failureIn = (text: string): Failure | null =>
+export const classifyFatalError = (text: string): FatalErrorKind | null =>
   anyFailure.test(text)
     ? (failurePatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null)
     : null;

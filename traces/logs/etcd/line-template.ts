@@ -1,21 +1,21 @@
 /** Templates of log lines: text with typed fields, which print a line and parse it. */
 
-import type { Change, NodeId, Progress, Role } from "../../../model/raft/node.ts";
+import type { ConfChange, NodeId, Progress, Role } from "../../../model/raft/node.ts";
 import type { MessageType } from "../../../model/raft/message.ts";
 
-export type Level = "D" | "I" | "W";
-export type IdOf = (node: NodeId) => string;
+export type LogLevel = "D" | "I" | "W";
+export type NodeIdFormatter = (node: NodeId) => string;
 
 /** How the values of a field are written: their pattern, how to print them, and how to parse them. */
 interface FieldKind<Printed, Read> {
   readonly pattern: string;
-  readonly print: (value: Printed, idOf: IdOf) => string;
+  readonly print: (value: Printed, idOf: NodeIdFormatter) => string;
   readonly read: (text: string) => Read;
 }
 
 const kind = <Printed, Read>(
   pattern: string,
-  print: (value: Printed, idOf: IdOf) => string,
+  print: (value: Printed, idOf: NodeIdFormatter) => string,
   read: (text: string) => Read,
 ): FieldKind<Printed, Read> => ({ pattern, print, read });
 
@@ -35,12 +35,12 @@ const named = <Name extends MessageType>(...names: readonly Name[]): FieldKind<N
   oneOf(names.map((name) => [name, name] as const));
 
 /** "No member" is printed as 0; ids are not padded. */
-const hexOf = (node: NodeId, idOf: IdOf): string => (node === 0 ? "0" : idOf(node));
+const hexOf = (node: NodeId, idOf: NodeIdFormatter): string => (node === 0 ? "0" : idOf(node));
 
 const value = (hex: string): bigint => BigInt(`0x${hex}`);
 
 /** etcd sorts ids by their value. */
-const sortedIds = (nodes: readonly NodeId[], idOf: IdOf): readonly string[] =>
+const sortedIds = (nodes: readonly NodeId[], idOf: NodeIdFormatter): readonly string[] =>
   nodes.map((node) => hexOf(node, idOf)).toSorted((a, b) => (value(a) < value(b) ? -1 : 1));
 
 /** Hexadecimal from 3.7 on: a letter shows it, and every id of etcd has some. */
@@ -49,7 +49,7 @@ const idsIn = (text: string): readonly string[] =>
     ? []
     : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
 
-const changeNames: { readonly [Kind in Change["kind"]]: string } = {
+const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
   addVoter: "ConfChangeAddNode",
   addLearner: "ConfChangeAddLearnerNode",
   remove: "ConfChangeRemoveNode",
@@ -79,7 +79,7 @@ const kinds = {
   /** As Go prints it: kind and member, and what the server keeps with it. */
   change: kind(
     "\\{ConfChange[^}]*\\}",
-    ({ kind: name, member }: Change, idOf) =>
+    ({ kind: name, member }: ConfChange, idOf) =>
       `{${changeNames[name]} ${value(idOf(member))} [] 0 []}`,
     (text) => text,
   ),
@@ -158,23 +158,23 @@ type PrintedAs<Kind> = Kind extends keyof Kinds ? Parameters<Kinds[Kind]["print"
 type ReadAs<Kind> = Kind extends keyof Kinds ? ReturnType<Kinds[Kind]["read"]> : never;
 
 /** The values that print a line of this template. */
-export type Printed<Text extends string> =
+export type TemplateArguments<Text extends string> =
   Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
-    ? { readonly [Field in Name]: PrintedAs<Kind> } & Printed<Rest>
+    ? { readonly [Field in Name]: PrintedAs<Kind> } & TemplateArguments<Rest>
     : unknown;
 
 /** The values parsed from a line of this template; ids are hex. */
-export type Read<Text extends string> =
+export type ParsedTemplateFields<Text extends string> =
   Text extends `${string}{${infer Name}:${infer Kind}}${infer Rest}`
-    ? { readonly [Field in Name]: ReadAs<Kind> } & Read<Rest>
+    ? { readonly [Field in Name]: ReadAs<Kind> } & ParsedTemplateFields<Rest>
     : unknown;
 
-export interface Template<Text extends string> {
-  readonly level: Level;
+export interface LineTemplate<Text extends string> {
+  readonly level: LogLevel;
   readonly text: Text;
-  readonly print: (fields: Printed<Text>, idOf: IdOf) => string;
+  readonly print: (fields: TemplateArguments<Text>, idOf: NodeIdFormatter) => string;
   /** null: the line does not match. */
-  readonly read: (line: string) => Read<Text> | null;
+  readonly read: (line: string) => ParsedTemplateFields<Text> | null;
 }
 
 interface Part {
@@ -183,7 +183,10 @@ interface Part {
 }
 
 /** Makes a template from its text: `{name:kind}` is a field; the same name twice is one field. */
-export function template<Text extends string>(level: Level, text: Text): Template<Text> {
+export function compileLineTemplate<Text extends string>(
+  level: LogLevel,
+  text: Text,
+): LineTemplate<Text> {
   const parts = partsOf(text);
   const pattern = patternOf(parts);
   return {
@@ -203,7 +206,7 @@ export function template<Text extends string>(level: Level, text: Text): Templat
       const values = parts.flatMap(({ field }) =>
         field === null ? [] : [[field.name, field.kind.read(groups[field.name] ?? "")] as const],
       );
-      return Object.fromEntries(values) as Read<Text>;
+      return Object.fromEntries(values) as ParsedTemplateFields<Text>;
     },
   };
 }

@@ -1,26 +1,34 @@
 /** Every log line of etcd's raft, written once: printed from an event, and parsed from its text. */
 
-import type { Event, EventKind } from "../../../model/raft/events.ts";
-import { template } from "./line-template.ts";
-import type { IdOf, Level, Read, Template } from "./line-template.ts";
+import type { RaftEvent, RaftEventKind } from "../../../model/raft/events.ts";
+import { compileLineTemplate } from "./line-template.ts";
+import type {
+  NodeIdFormatter,
+  LogLevel,
+  ParsedTemplateFields,
+  LineTemplate,
+} from "./line-template.ts";
 
 /**
  * Versions with different wordings; where a line does not name one, it has the wording of the version
  * before.
  */
-export type Wording = "3.1" | "3.4" | "3.5";
+export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 
 export interface LogLine {
-  readonly level: Level;
+  readonly level: LogLevel;
   readonly text: string;
   /** "node" lines come from node.go. */
   readonly source: "raft" | "node";
 }
 
 /** Templates by level, from parts of their text. */
-const line = <const Parts extends Texts>(...parts: Parts) => template("I", joined(parts));
-const debug = <const Parts extends Texts>(...parts: Parts) => template("D", joined(parts));
-const warning = <const Parts extends Texts>(...parts: Parts) => template("W", joined(parts));
+const line = <const Parts extends Texts>(...parts: Parts) =>
+  compileLineTemplate("I", joined(parts));
+const debug = <const Parts extends Texts>(...parts: Parts) =>
+  compileLineTemplate("D", joined(parts));
+const warning = <const Parts extends Texts>(...parts: Parts) =>
+  compileLineTemplate("W", joined(parts));
 
 type Texts = readonly string[];
 type Joined<Parts extends Texts> = Parts extends readonly [
@@ -32,16 +40,16 @@ type Joined<Parts extends Texts> = Parts extends readonly [
 const joined = <Parts extends Texts>(parts: Parts) => parts.join("") as Joined<Parts>;
 
 interface Printable<Fields> {
-  readonly level: Level;
-  readonly print: (fields: Fields, idOf: IdOf) => string;
+  readonly level: LogLevel;
+  readonly print: (fields: Fields, idOf: NodeIdFormatter) => string;
 }
 
 /** The wording of both versions, or of each version that has the line. */
-type Worded<Line> = Line | { readonly [Version in Wording]?: Line };
+type Worded<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
 
 /** Every kind must have its line, and every field of a line must be a field of its event. */
 type Lines = {
-  readonly [Kind in EventKind]: Worded<Printable<Extract<Event, { readonly kind: Kind }>>>;
+  readonly [Kind in RaftEventKind]: Worded<Printable<Extract<RaftEvent, { readonly kind: Kind }>>>;
 };
 
 const position = "{node:hex} [logterm: {logTerm:dec}, index: {index:dec}]";
@@ -65,7 +73,7 @@ const progress34 =
   `{state:progress34} match={match:dec} next={next:dec}${flags34}${window34}` as const;
 
 /** raft.go, log.go, log_unstable.go; node.go where they begin with raft.node. */
-export const templates = {
+export const raftLineTemplates = {
   becameFollower: line("{node:hex} became follower at term {term:dec}"),
   becameCandidate: line("{node:hex} became candidate at term {term:dec}"),
   becamePreCandidate: line("{node:hex} became pre-candidate at term {term:dec}"),
@@ -268,24 +276,28 @@ const onlyRead = {
   },
 } as const;
 
-type Templates = typeof templates & typeof onlyRead;
+type Templates = typeof raftLineTemplates & typeof onlyRead;
 type TemplateOf<Kind extends keyof Templates> =
-  Templates[Kind] extends Template<infer Text>
-    ? Template<Text>
-    : Templates[Kind] extends { readonly [Version in Wording]?: infer Each }
+  Templates[Kind] extends LineTemplate<infer Text>
+    ? LineTemplate<Text>
+    : Templates[Kind] extends { readonly [Version in LogWordingVersion]?: infer Each }
       ? Each
       : never;
 type NoFields = Readonly<Record<never, never>>;
 type ReadOf<One> =
-  One extends Template<infer Text> ? (unknown extends Read<Text> ? NoFields : Read<Text>) : never;
+  One extends LineTemplate<infer Text>
+    ? unknown extends ParsedTemplateFields<Text>
+      ? NoFields
+      : ParsedTemplateFields<Text>
+    : never;
 
 /** What a line says. Members are their ids, in hex. */
-export type ParsedLine = {
+export type ParsedRaftLine = {
   readonly [Kind in keyof Templates]: {
     readonly kind: Kind;
     /** The versions that print this line; none: a version before 3.1. */
-    readonly wordings: readonly Wording[];
-    readonly level: Level;
+    readonly wordings: readonly LogWordingVersion[];
+    readonly level: LogLevel;
     readonly source: LogLine["source"];
     readonly fields: ReadOf<TemplateOf<Kind>>;
   };
@@ -294,24 +306,24 @@ export type ParsedLine = {
 /** A template, the kind of line that it prints, and the versions that have it. */
 interface Known {
   readonly kind: keyof Templates;
-  readonly wordings: readonly Wording[];
+  readonly wordings: readonly LogWordingVersion[];
   readonly source: LogLine["source"];
-  readonly template: Template<string>;
+  readonly template: LineTemplate<string>;
 }
 
-const wordings: readonly Wording[] = ["3.1", "3.4", "3.5"];
+const wordings: readonly LogWordingVersion[] = ["3.1", "3.4", "3.5"];
 
 const knownIn = (table: object): readonly Known[] =>
   Object.entries(table).flatMap(([name, worded]) => {
     const kind = name as keyof Templates;
-    const one = (of: Template<string>, by: readonly Wording[]): Known => ({
+    const one = (of: LineTemplate<string>, by: readonly LogWordingVersion[]): Known => ({
       kind,
       wordings: by,
       source: of.text.startsWith("raft.node: ") ? "node" : "raft",
       template: of,
     });
-    if ("text" in worded) return [one(worded as Template<string>, wordings)];
-    const versions = worded as { readonly [Version in Wording]?: Template<string> };
+    if ("text" in worded) return [one(worded as LineTemplate<string>, wordings)];
+    const versions = worded as { readonly [Version in LogWordingVersion]?: LineTemplate<string> };
     return wordings.flatMap((version, at) => {
       const of = versions[version];
       if (of === undefined) return [];
@@ -322,11 +334,15 @@ const knownIn = (table: object): readonly Known[] =>
     });
   });
 
-const printed = knownIn(templates);
+const printed = knownIn(raftLineTemplates);
 const parsedOnly = knownIn(onlyRead);
 
 /** The line that an event prints in a version; null: none. */
-export function logLine(event: Event, wording: Wording, idOf: IdOf): LogLine | null {
+export function formatRaftEvent(
+  event: RaftEvent,
+  wording: LogWordingVersion,
+  idOf: NodeIdFormatter,
+): LogLine | null {
   const found = printed.find(
     ({ kind, wordings: by }) => kind === event.kind && by.includes(wording),
   );
@@ -336,11 +352,14 @@ export function logLine(event: Event, wording: Wording, idOf: IdOf): LogLine | n
 }
 
 /** Every template that matches a line; at most one of them is also printed. */
-export function claimsOf(text: string, among: readonly Known[] = printed): readonly ParsedLine[] {
+export function matchLineTemplates(
+  text: string,
+  among: readonly Known[] = printed,
+): readonly ParsedRaftLine[] {
   return among.flatMap(({ kind, wordings: by, source, template: words }) => {
     const fields = words.read(text);
     if (fields === null) return [];
-    return [{ kind, wordings: by, level: words.level, source, fields } as ParsedLine];
+    return [{ kind, wordings: by, level: words.level, source, fields } as ParsedRaftLine];
   });
 }
 
@@ -348,12 +367,12 @@ export function claimsOf(text: string, among: readonly Known[] = printed): reado
  * Parses a line of etcd's raft without its logger's prefix, in the wording of any version from 2.0 to 3.6;
  * null: it is none.
  */
-export function parseLogLine(text: string): ParsedLine | null {
+export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!mayBeRaft.test(text)) return null;
-  const found = claimsOf(text)[0] ?? claimsOf(text, parsedOnly)[0];
+  const found = matchLineTemplates(text)[0] ?? matchLineTemplates(text, parsedOnly)[0];
   if (found !== undefined) return found;
   const older = olderWords.find(([words]) => words.test(text));
-  const [said] = older === undefined ? [] : claimsOf(text.replace(...older));
+  const [said] = older === undefined ? [] : matchLineTemplates(text.replace(...older));
   return said === undefined ? null : { ...said, wordings: [] };
 }
 
@@ -380,12 +399,12 @@ const olderWords: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Does a candidate's log end before its voter's (Raft §5.4.1: the later term wins, then the longer log)? */
-export const isBehind = (
+export const isCandidateLogStale = (
   line: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
 ): boolean =>
   line.messageLogTerm < line.logTerm ||
   (line.messageLogTerm === line.logTerm && line.messageIndex < line.index);
 
 /** The member that prints a line; null: the line does not name it. */
-export const speakerOf = ({ fields }: ParsedLine): string | null =>
+export const authorIdOf = ({ fields }: ParsedRaftLine): string | null =>
   "node" in fields ? fields.node : null;

@@ -1,8 +1,13 @@
 /** Lines of the server, outside raft, about its life, its peers, its disk and its heartbeats. */
 
-import { failureIn } from "./fatal-errors.ts";
-import type { Failure, MemberName, ServerEvent, Settings } from "../history/history.ts";
-import { durationMs } from "../history/timestamps.ts";
+import { classifyFatalError } from "./fatal-errors.ts";
+import type {
+  FatalErrorKind,
+  MemberAlias,
+  ServerEvent,
+  LoggedSettings,
+} from "../history/history.ts";
+import { parseGoDurationMs } from "../history/timestamps.ts";
 
 /** Errors that clients get while there is no leader, or none that answers. */
 const requestFailures = new RegExp(
@@ -51,18 +56,18 @@ const fieldsOf = {
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
 /** All that systemd says of some ends. */
-export const unitFailed = "the unit failed";
-export const cannotRun = "systemd cannot run the program";
+export const unitFailedMessage = "the unit failed";
+export const execFailedMessage = "systemd cannot run the program";
 
 /** All that kubelet says of them. */
-export const containerFailed = "the container ends again and again";
+export const crashLoopMessage = "the container ends again and again";
 
 /** etcd tells systemd that it is ready once there is a leader. */
-export const startTimeout = "not ready in time";
+export const startTimeoutMessage = "not ready in time";
 
 type EventOf = (values: Values) => ServerEvent;
 
-const tookMs = ({ took = "" }: Values): number | null => durationMs(took);
+const tookMs = ({ took = "" }: Values): number | null => parseGoDurationMs(took);
 const ofPeer =
   (kind: "peerActive" | "streamUp" | "clockDrift" | "messageDropped" | "peerRemoved"): EventOf =>
   ({ peer = unnamed }) => ({ kind, peer });
@@ -110,14 +115,14 @@ const memberUrls: EventOf = ({ peer, urls = "" }) => ({
           .map((name) => ({ id: peer, name })),
 });
 const failure =
-  (of: Failure): EventOf =>
+  (of: FatalErrorKind): EventOf =>
   ({ why = "", peer: member = null }) => ({ kind: "failure", of, why, member });
 const alarm: EventOf = (values) =>
   failure(values.alarm === "CORRUPT" ? "corrupt" : "noSpace")(values);
 const applied: EventOf = (values) => {
   const { error = "" } = values;
   const ms = tookMs(values);
-  if (failureIn(error) === "noSpace") return failure("noSpace")({ why: values.why ?? "" });
+  if (classifyFatalError(error) === "noSpace") return failure("noSpace")({ why: values.why ?? "" });
   // A client that has waited so long gives up; others only change their mind.
   const isGivenUp =
     /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= patienceMs;
@@ -365,21 +370,21 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: cannotRun }),
+    () => ({ kind: "panic", of: "stopped", why: execFailedMessage }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: unitFailed }),
+    () => ({ kind: "panic", of: "stopped", why: unitFailedMessage }),
     /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
     /^Job for \S*etcd\S*\.service failed because the control/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: containerFailed }),
+    () => ({ kind: "panic", of: "stopped", why: crashLoopMessage }),
     /"StartContainer\\*" for \\*"etcd\\*" with CrashLoopBackOff/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: startTimeout }),
+    () => ({ kind: "panic", of: "stopped", why: startTimeoutMessage }),
     /^\S*(?:etcd|k3s|rke2)\S*\.service:? [Ss]tart operation timed out/,
     /^Job for \S*(?:etcd|k3s|rke2)\S*\.service failed because a timeout/,
   ],
@@ -389,7 +394,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
   ],
   [
-    ({ why = "" }) => ({ kind: "panic", of: failureIn(why) ?? "crash", why }),
+    ({ why = "" }) => ({ kind: "panic", of: classifyFatalError(why) ?? "crash", why }),
     /^(?:panic|fatal error): (?<why>.*)/,
   ],
 ];
@@ -416,22 +421,22 @@ const mayMatter = new RegExp(
 );
 
 /** A cheap test whether any part of a line may be an event. */
-export const mayTell = (line: string): boolean =>
-  mayMatter.test(line) || line.includes("failed to ") || failureIn(line) !== null;
+export const mayContainServerEvent = (line: string): boolean =>
+  mayMatter.test(line) || line.includes("failed to ") || classifyFatalError(line) !== null;
 
 /**
  * The events in a message; the start of a process has several. `fields`: zap's; null: none. `isFatal`: the
  * process ends with it.
  */
-export function serverEventsOf(
+export function parseServerEvents(
   text: string,
   fields: Fields | null,
   isFatal = false,
 ): readonly ServerEvent[] {
   if (isFatal && !isPortTaken(text))
-    return [{ kind: "panic", of: failureIn(text) ?? "stopped", why: text }];
+    return [{ kind: "panic", of: classifyFatalError(text) ?? "stopped", why: text }];
   const own = fields === null ? null : eventOfFields(text, fields);
-  const event = own ?? (mayTell(text) ? eventOfText(text) : null);
+  const event = own ?? (mayContainServerEvent(text) ? eventOfText(text) : null);
   const isLeading =
     ofLeaders.test(text) || /^Msg(?:App|Heartbeat)$/.test(textOf(fields?.["message-type"]) ?? "");
   return [
@@ -458,7 +463,7 @@ function eventOfText(text: string): ServerEvent | null {
     if (name !== undefined && hex !== undefined)
       return { kind: "memberMap", names: [{ name, id: hex }] };
   }
-  const of = failureIn(text);
+  const of = classifyFatalError(text);
   return of === null ? null : { kind: "failure", of, why: text, member: null };
 }
 
@@ -471,9 +476,9 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
   if (isPortTaken(why)) return { kind: "failure", of: "stopped", why, member: null };
   const isCrash = level === "panic" || message.startsWith("panic: ");
   if (isCrash || level === "fatal") {
-    return { kind: "panic", of: failureIn(why) ?? (isCrash ? "crash" : "stopped"), why };
+    return { kind: "panic", of: classifyFatalError(why) ?? (isCrash ? "crash" : "stopped"), why };
   }
-  const of = level === "warn" || level === "error" ? failureIn(why) : null;
+  const of = level === "warn" || level === "error" ? classifyFatalError(why) : null;
   if (of !== null) return { kind: "failure", of, why, member: null };
   // A client inside k3s, or etcdctl.
   if (message === "retrying of unary invoker failed" && /dial tcp \d/.test(why))
@@ -485,7 +490,7 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
 const textOf = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
 /** Ids as raft prints them; a name in such a field does not count. */
-export const isId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
+export const isMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
 function valuesIn(fields: Fields): Values {
   const values = Object.entries(fieldsOf).flatMap(([value, names]) => {
@@ -494,14 +499,14 @@ function valuesIn(fields: Fields): Values {
       if (Array.isArray(found)) return found.join(" ");
       return typeof found === "string" || typeof found === "number" ? String(found) : [];
     });
-    const first = value === "peer" ? all.find(isId) : all[0];
+    const first = value === "peer" ? all.find(isMemberId) : all[0];
     return first === undefined ? [] : [[value, first] as const];
   });
   return Object.fromEntries(values);
 }
 
 /** Members in `--initial-cluster`: which name has which peer URL. */
-const listedMembers = (list: string): readonly MemberName[] =>
+const listedMembers = (list: string): readonly MemberAlias[] =>
   list.split(",").flatMap((one) => {
     const [, name, url] = /^([^=\s]+)=(https?:.+)$/.exec(one.trim()) ?? [];
     return name === undefined || url === undefined ? [] : [{ id: url, name }];
@@ -528,7 +533,7 @@ function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
   ];
 }
 
-function settingsIn(get: (option: string) => string | null): Settings {
+function settingsIn(get: (option: string) => string | null): LoggedSettings {
   const flag = (option: string): boolean | null => {
     const given = get(option);
     return given === null ? null : given !== "false";
@@ -536,7 +541,7 @@ function settingsIn(get: (option: string) => string | null): Settings {
   // Arguments are a number of milliseconds, fields a duration.
   const ms = (option: string): number | null => {
     const given = get(option) ?? "";
-    return /^\d{1,15}$/.test(given) ? Number(given) : durationMs(given);
+    return /^\d{1,15}$/.test(given) ? Number(given) : parseGoDurationMs(given);
   };
   return {
     heartbeatMs: ms("heartbeat-interval"),
@@ -557,9 +562,9 @@ const argumentIn =
   };
 
 /** The member that the line names as its writer, if any. */
-export function ownerOf(text: string, fields: Fields | null): string | null {
+export function parseLocalMemberId(text: string, fields: Fields | null): string | null {
   const local = fields?.["local-member-id"];
-  if (typeof local === "string" && isId(local)) return local;
+  if (typeof local === "string" && isMemberId(local)) return local;
   const found = owners.map((words) => words.exec(text)).find((one) => one !== null);
   return found?.groups?.["own"] ?? null;
 }

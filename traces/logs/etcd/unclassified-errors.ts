@@ -1,14 +1,14 @@
 /** Errors in etcd's own lines that no table knows: told in its words where nothing better is known. */
 
-import type { Fields } from "../ingest/extract-message.ts";
+import type { StructuredLogFields } from "../ingest/extract-message.ts";
 
 /** The files of etcd's server that log, as zap names them: `rafthttp/stream.go:421`. */
-export const etcdCaller =
+export const etcdCallerPattern =
   "(?:etcdserver|etcdhttp|rafthttp|raft|wal|mvcc|embed|snap|auth|membership|backend|v3rpc|netutil|osutil|txn|" +
   String.raw`v[23]discovery|v3compactor|flags/flag\.go|fileutil/purge|api/capability|version/monitor|` +
   String.raw`clientv3/retry|v3(?:@v[\w.-]+)?/retry|etcdmain/(?!grpc_proxy))`;
 
-const caller = new RegExp(`^${etcdCaller}`);
+const caller = new RegExp(`^${etcdCallerPattern}`);
 
 const ofPackage = String.raw`(?:etcd|raft|wal|mvcc|embed|snap|auth|pkg|discovery|compactor|lease)[\w/]*: `;
 const stamp = String.raw`\d{4}/\d\d/\d\d? [\d:]{8} `;
@@ -42,7 +42,10 @@ interface Complaint {
 }
 
 /** `fields`: zap's; null: none. null: the line is no error, or not etcd's. */
-export function complaintIn(text: string, fields: Fields | null): Complaint | null {
+export function parseUnclassifiedError(
+  text: string,
+  fields: StructuredLogFields | null,
+): Complaint | null {
   if (fields === null) {
     if (!bad.test(text)) return null;
     const found = own.exec(text)?.groups;

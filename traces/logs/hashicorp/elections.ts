@@ -1,26 +1,26 @@
 /** What the logs of all servers together tell: terms, elections, and when a leader missed whom. */
 
-import type { KeptLine } from "../ingest/log-file.ts";
-import { grouped } from "../ingest/members.ts";
-import { durationMs } from "../history/timestamps.ts";
-import type { HashicorpKind, HashicorpLine } from "./lines.ts";
+import type { LogRecord } from "../ingest/log-file.ts";
+import { groupToMap } from "../ingest/members.ts";
+import { parseGoDurationMs } from "../history/timestamps.ts";
+import type { HashicorpLineKind, HashicorpLine } from "./lines.ts";
 
 /** A draft of a line of hashicorp/raft. */
-export type OwnDraft = KeptLine & { readonly hashicorp: HashicorpLine };
+export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
 /** A line, and whom its ids, addresses and names mean. */
 export interface MemberLine {
-  readonly draft: OwnDraft;
+  readonly draft: HashicorpRecord;
   readonly idOf: (text: string) => string;
 }
 
 /** The term that a line names. Only lines of campaigns do. Before 1.0 none does: there terms are counted. */
-export type Terms = ReadonlyMap<KeptLine, number>;
+export type TermsByRecord = ReadonlyMap<LogRecord, number>;
 
-export function termsOf(drafts: readonly OwnDraft[]): Terms {
-  const terms = new Map<KeptLine, number>();
+export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
+  const terms = new Map<LogRecord, number>();
   let highest = 0;
-  const inOrder = drafts.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
+  const inOrder = records.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
   for (const draft of inOrder) {
     const { kind, values } = draft.hashicorp;
     if (kind !== "candidate" && values.term === undefined) continue;
@@ -34,30 +34,33 @@ export function termsOf(drafts: readonly OwnDraft[]): Terms {
 export interface Election {
   readonly lead: string;
   readonly term: number;
-  readonly draft: OwnDraft;
+  readonly draft: HashicorpRecord;
   readonly ms: number;
   /** When its log shows that it led no more; Infinity: never. */
   readonly endMs: number;
 }
 
-export function electionsIn(
+export function findWonElections(
   id: string,
   lines: readonly MemberLine[],
-  terms: Terms,
+  terms: TermsByRecord,
 ): readonly Election[] {
   let term = 0;
   return lines.flatMap(({ draft }, at): readonly Election[] => {
-    term = Math.max(term, ofOwnTerm.has(draft.hashicorp.kind) ? (terms.get(draft) ?? 0) : 0);
+    term = Math.max(
+      term,
+      lineKindsWithOwnTerm.has(draft.hashicorp.kind) ? (terms.get(draft) ?? 0) : 0,
+    );
     const ms = draft.stamp?.ms;
     if (draft.hashicorp.kind !== "leader" || ms === undefined) return [];
-    const end = nextOf(endsLead, lines, at);
+    const end = findNextLine(endsLead, lines, at);
     return [{ lead: id, term, draft, ms, endMs: end?.draft.stamp?.ms ?? Infinity }];
   });
 }
 
 /** The first line of these kinds after line `at`. */
-export function nextOf(
-  kinds: ReadonlySet<HashicorpKind>,
+export function findNextLine(
+  kinds: ReadonlySet<HashicorpLineKind>,
   lines: readonly MemberLine[],
   at: number,
 ): MemberLine | undefined {
@@ -67,7 +70,7 @@ export function nextOf(
   }
 }
 
-const endsLead: ReadonlySet<HashicorpKind> = new Set([
+const endsLead: ReadonlySet<HashicorpLineKind> = new Set([
   "follower",
   "booted",
   "configuration",
@@ -75,7 +78,7 @@ const endsLead: ReadonlySet<HashicorpKind> = new Set([
 ]);
 
 /** Lines that name the writer's own term. */
-export const ofOwnTerm: ReadonlySet<HashicorpKind> = new Set([
+export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
   "candidate",
   "won",
   "preVoteWon",
@@ -83,19 +86,19 @@ export const ofOwnTerm: ReadonlySet<HashicorpKind> = new Set([
 ]);
 
 /** When leaders had no answer from a peer, and for how long they do without. */
-export interface Misses {
+export interface ContactFailures {
   /** 0: no line shows it. */
   readonly leaseMs: number;
   /** The heartbeat timeout, if a line has it. */
   readonly timeoutMs: number | null;
   /** By the peer, as the lines name it; in order. */
-  readonly of: ReadonlyMap<string, readonly Miss[]>;
+  readonly of: ReadonlyMap<string, readonly ContactFailure[]>;
   /** Of each line, in its peer's list. */
-  readonly places: ReadonlyMap<OwnDraft, number>;
+  readonly places: ReadonlyMap<HashicorpRecord, number>;
 }
 
-export interface Miss {
-  readonly draft: OwnDraft;
+export interface ContactFailure {
+  readonly draft: HashicorpRecord;
   readonly ms: number;
 }
 
@@ -103,24 +106,24 @@ export interface Miss {
 const leaseStepMs = 500;
 const multiplierMax = 10;
 
-export function missesIn(drafts: readonly OwnDraft[]): Misses {
-  const all = drafts.filter(({ hashicorp }) => hashicorp.kind === "uncontacted");
-  const least = all.map(tookMs).reduce((one, other) => Math.min(one, other), Infinity);
+export function findContactFailures(records: readonly HashicorpRecord[]): ContactFailures {
+  const all = records.filter(({ hashicorp }) => hashicorp.kind === "uncontacted");
+  const least = all.map(loggedDurationMs).reduce((one, other) => Math.min(one, other), Infinity);
   const missed = all
-    .flatMap((draft): readonly Miss[] =>
+    .flatMap((draft): readonly ContactFailure[] =>
       draft.stamp === null ? [] : [{ draft, ms: draft.stamp.ms }],
     )
     .toSorted((one, other) => one.ms - other.ms);
-  const timeout = drafts.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
+  const timeout = records.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
     .values.timeout;
   const timeoutMs = timeout === undefined ? null : Number(timeout) / 1e6;
   const steps = Math.max(1, Math.floor(least / leaseStepMs));
-  const of = grouped(missed, ({ draft }) => draft.hashicorp.values.peer ?? "");
+  const of = groupToMap(missed, ({ draft }) => draft.hashicorp.values.peer ?? "");
   const places = new Map(
     [...of.values()].flatMap((own) => own.map(({ draft }, at) => [draft, at] as const)),
   );
   return { of, places, timeoutMs, leaseMs: steps <= multiplierMax ? steps * leaseStepMs : 0 };
 }
 
-export const tookMs = ({ hashicorp: { values } }: OwnDraft): number =>
-  durationMs(values.took ?? "") ?? 0;
+export const loggedDurationMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
+  parseGoDurationMs(values.took ?? "") ?? 0;

@@ -3,17 +3,17 @@
  * joins them, as far as lines show that they belong together.
  */
 
-import { serversIn } from "./lines.ts";
-import type { HashicorpLine, Server } from "./lines.ts";
+import { parseServerList } from "./lines.ts";
+import type { HashicorpLine, ConfiguredServer } from "./lines.ts";
 
 /** The lines of one server in one file, in order. */
-export type Stream = readonly HashicorpLine[];
+export type ServerLogLines = readonly HashicorpLine[];
 
-export interface Servers {
+export interface ServerIdentities {
   /** The id of the server that writes a stream; null: no line shows it. */
-  readonly writerOf: (stream: Stream) => string | null;
+  readonly writerOf: (stream: ServerLogLines) => string | null;
   /** The id for an id, address or name in the line `at` of a stream. */
-  readonly idOf: (stream: Stream, at: number, text: string) => string;
+  readonly idOf: (stream: ServerLogLines, at: number, text: string) => string;
   /** By id: the name in serf, or for a peer with a long id only its address. */
   readonly names: ReadonlyMap<string, string>;
 }
@@ -25,7 +25,7 @@ interface Binding {
   readonly who: string;
 }
 
-export function serversOf(streams: readonly Stream[]): Servers {
+export function resolveServerIdentities(streams: readonly ServerLogLines[]): ServerIdentities {
   const groups = joining();
   const bindings = new Map(streams.map((stream) => [stream, bindingsIn(stream)]));
   const names = new Set(streams.flatMap((stream) => [...namesIn(stream)]));
@@ -44,7 +44,7 @@ export function serversOf(streams: readonly Stream[]): Servers {
     return id ?? all.find((one) => names.has(one)) ?? all[0] ?? who;
   };
   const everywhere = [...bindings.values()].flat();
-  const writerOf = (stream: Stream): string | null => {
+  const writerOf = (stream: ServerLogLines): string | null => {
     const [own] = writers.get(stream) ?? [];
     if (own === undefined) return null;
     const who = idFor(own);
@@ -89,25 +89,26 @@ function joining() {
 }
 
 /** The name and address in `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or in two keys. */
-export function namedServer({
+export function parseServerNameAndAddress({
   values: { name = "", address },
-}: HashicorpLine): Omit<Server, "isVoter"> | null {
+}: HashicorpLine): Omit<ConfiguredServer, "isVoter"> | null {
   const [, first = name, within] = /^(\S+) \(Addr: (?:tcp\/)?([^)]+)\)/.exec(name) ?? [];
   const found = within ?? address;
   return first === "" || found === undefined ? null : { id: first, address: found };
 }
 
-function bindingsIn(stream: Stream): readonly Binding[] {
+function bindingsIn(stream: ServerLogLines): readonly Binding[] {
   const shown = stream.flatMap((line, at): readonly Binding[] => {
     const {
       kind,
       values: { servers = "", peer = "", leader, leaderId },
     } = line;
-    const named = kind === "server" ? [namedServer(line)] : [];
+    const named = kind === "server" ? [parseServerNameAndAddress(line)] : [];
     const told =
       leader === undefined || leaderId === undefined ? [] : [{ address: leader, id: leaderId }];
-    return [...serversIn(servers), ...serversIn(peer), ...told, ...named].flatMap((one) =>
-      one === null || one.address === "" ? [] : [{ at, address: one.address, who: one.id }],
+    return [...parseServerList(servers), ...parseServerList(peer), ...told, ...named].flatMap(
+      (one) =>
+        one === null || one.address === "" ? [] : [{ at, address: one.address, who: one.id }],
     );
   });
   // Most lines repeat the one before them.
@@ -121,7 +122,7 @@ function bindingsIn(stream: Stream): readonly Binding[] {
 }
 
 /** A leader misses a peer by its id, and fails to reach it by its address. One of each are the same. */
-function onlyMissed(stream: Stream): readonly Binding[] {
+function onlyMissed(stream: ServerLogLines): readonly Binding[] {
   const peersOf = (wanted: HashicorpLine["kind"]): readonly string[] => [
     ...new Set(stream.flatMap(({ kind, values }) => (kind === wanted ? (values.peer ?? []) : []))),
   ];
@@ -131,17 +132,17 @@ function onlyMissed(stream: Stream): readonly Binding[] {
 }
 
 /** Consul's leader announces itself as soon as it leads. */
-const announcedName = (stream: Stream): string | undefined =>
+const announcedName = (stream: ServerLogLines): string | undefined =>
   stream.find(({ kind }, at) => kind === "follows" && stream[at - 1]?.kind === "acquired")?.values
     .name;
 
 /** Names of servers, not of other agents. */
-function namesIn(stream: Stream): ReadonlySet<string> {
+function namesIn(stream: ServerLogLines): ReadonlySet<string> {
   const named = stream.map((line) =>
     line.kind === "ownName"
       ? line.values.name
       : line.kind === "server"
-        ? namedServer(line)?.id
+        ? parseServerNameAndAddress(line)?.id
         : undefined,
   );
   return new Set([...named, announcedName(stream)].filter((name) => name !== undefined));
@@ -151,29 +152,29 @@ function namesIn(stream: Stream): ReadonlySet<string> {
  * Servers at the addresses that they have now. A configuration may have older ones, which by now may be
  * others': then the writer's own is not in it either.
  */
-function settledIn(stream: Stream): readonly Omit<Server, "isVoter">[] {
+function settledIn(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isVoter">[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const isSettled = stream
     .filter(({ kind }) => kind === "configuration")
-    .map(({ values }) => serversIn(values.servers ?? ""))
+    .map(({ values }) => parseServerList(values.servers ?? ""))
     .every(
       (all) => all.length === 0 || all.some(({ id, address }) => own.has(address) || own.has(id)),
     );
   return stream.flatMap(({ kind, values: { servers = "", peer = "", leader, leaderId } }) => [
-    ...(kind === "changed" || isSettled ? serversIn(servers) : []),
-    ...(kind === "replicates" || isSettled ? serversIn(peer) : []),
+    ...(kind === "changed" || isSettled ? parseServerList(servers) : []),
+    ...(kind === "replicates" || isSettled ? parseServerList(peer) : []),
     ...(leader === undefined || leaderId === undefined ? [] : [{ id: leaderId, address: leader }]),
   ]);
 }
 
 /** All that a stream calls its writer, the latest id first. */
-function writerIn(stream: Stream): readonly string[] {
+function writerIn(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = peersIn(stream);
   const ids = stream.flatMap(({ kind, values: { id, servers = "" } }) => [
     ...((kind === "ownId" || kind === "votedForItself") && id !== undefined ? [id] : []),
     // Its address may have been another's before.
-    ...serversIn(servers).flatMap((one) =>
+    ...parseServerList(servers).flatMap((one) =>
       (own.has(one.address) || own.has(one.id)) && !peers.has(one.id) ? [one.id] : [],
     ),
   ]);
@@ -185,15 +186,18 @@ function writerIn(stream: Stream): readonly string[] {
   return [...new Set([...known.toReversed(), ...(name === undefined ? [] : [name]), ...own])];
 }
 
-const peersIn = (stream: Stream): ReadonlySet<string> =>
+const peersIn = (stream: ServerLogLines): ReadonlySet<string> =>
   new Set(
-    stream.flatMap(({ values: { peer = "" } }) => [peer, ...serversIn(peer).map(({ id }) => id)]),
+    stream.flatMap(({ values: { peer = "" } }) => [
+      peer,
+      ...parseServerList(peer).map(({ id }) => id),
+    ]),
   );
 
 /** A server writes to all others of its configuration, but not to itself. */
-function neverNamed(stream: Stream, peers: ReadonlySet<string>): readonly string[] {
+function neverNamed(stream: ServerLogLines, peers: ReadonlySet<string>): readonly string[] {
   const lists = stream.flatMap(({ kind, values }) =>
-    kind === "configuration" ? [serversIn(values.servers ?? "")] : [],
+    kind === "configuration" ? [parseServerList(values.servers ?? "")] : [],
   );
   const servers = lists.findLast((all) => all.length > 0) ?? [];
   const left = servers.filter(({ id }) => !peers.has(id));
@@ -201,8 +205,10 @@ function neverNamed(stream: Stream, peers: ReadonlySet<string>): readonly string
 }
 
 /** Serf begins with its own name. */
-function firstJoined(stream: Stream, own: ReadonlySet<string>): string | null {
-  const named = stream.flatMap((line) => (line.kind === "server" ? (namedServer(line) ?? []) : []));
+function firstJoined(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
+  const named = stream.flatMap((line) =>
+    line.kind === "server" ? (parseServerNameAndAddress(line) ?? []) : [],
+  );
   const byAddress = named.findLast(({ address }) => own.has(address))?.id;
   const first = stream.find(({ kind }) => kind === "joined")?.values.name;
   return own.size > 0 ? (byAddress ?? null) : (named.find(({ id }) => id === first)?.id ?? null);

@@ -3,8 +3,8 @@
 export type Product = "Consul" | "Nomad" | "Vault" | "hashicorp/raft";
 
 export interface HashicorpLine {
-  readonly kind: HashicorpKind;
-  readonly values: Values;
+  readonly kind: HashicorpLineKind;
+  readonly values: HashicorpLineFields;
   /** Is it a line of hashicorp/raft itself? */
   readonly isOfRaft: boolean;
   /** null: any of them may have written it. */
@@ -12,7 +12,7 @@ export interface HashicorpLine {
 }
 
 /** What a line tells, as text. */
-export type Values = Readonly<Partial<Record<keyof typeof keysOf, string>>>;
+export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof keysOf, string>>>;
 
 /** The keys under which lines have each value, from 1.1.2 on. Older lines have it in their text. */
 const keysOf = {
@@ -195,9 +195,9 @@ const table = {
   ],
 } as const satisfies Readonly<Record<string, readonly (string | RegExp)[]>>;
 
-export type HashicorpKind = keyof typeof table;
+export type HashicorpLineKind = keyof typeof table;
 
-const repeated: ReadonlySet<HashicorpKind> = new Set([
+const repeated: ReadonlySet<HashicorpLineKind> = new Set([
   "uncontacted",
   "unreached",
   "unanswered",
@@ -212,14 +212,14 @@ const repeated: ReadonlySet<HashicorpKind> = new Set([
   "other",
 ]);
 /** A server that misses a peer says so again and again. */
-export const isRepeated = ({ kind }: HashicorpLine): boolean => repeated.has(kind);
+export const isRepetitiveLine = ({ kind }: HashicorpLine): boolean => repeated.has(kind);
 
 const ofProducts = Object.keys(table).slice(Object.keys(table).indexOf("booted"));
 
-const messages = new Map<string, HashicorpKind>();
-const patterns: (readonly [RegExp, HashicorpKind])[] = [];
+const messages = new Map<string, HashicorpLineKind>();
+const patterns: (readonly [RegExp, HashicorpLineKind])[] = [];
 for (const [kind, all] of Object.entries(table) as [
-  HashicorpKind,
+  HashicorpLineKind,
   readonly (string | RegExp)[],
 ][]) {
   for (const words of all) {
@@ -228,7 +228,7 @@ for (const [kind, all] of Object.entries(table) as [
   }
 }
 
-export interface FoundLine {
+export interface HashicorpLineMatch {
   /** Where the level, the module and the message begin. */
   readonly at: number;
   readonly text: string;
@@ -250,7 +250,7 @@ const wordsMax = 8000;
 type Fields = Readonly<Record<string, unknown>>;
 
 /** null: no such line. `fields`: the object whose message the text is; null: none. */
-export function hashicorpLine(text: string, fields: Fields | null): FoundLine | null {
+export function parseHashicorpLine(text: string, fields: Fields | null): HashicorpLineMatch | null {
   const isObject = typeof fields?.["@module"] === "string";
   if (!isObject && (text.length > wordsMax || !mayTell.test(text))) return null;
   const begin = isObject ? null : (level.exec(text) ?? module.exec(text));
@@ -314,7 +314,7 @@ function pairsIn(words: string): (key: string) => string | null {
   return (key) => found.get(key) ?? null;
 }
 
-function valuesIn(get: (key: string) => string | null): Values {
+function valuesIn(get: (key: string) => string | null): HashicorpLineFields {
   const values = Object.entries(keysOf).flatMap(([value, keys]) => {
     const first = keys.map(get).find((one) => one !== null && one !== "");
     return first == null ? [] : [[value, first] as const];
@@ -332,14 +332,14 @@ function asText(value: unknown): string | null {
   return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${String(ID)} Address:${String(Address)}}`;
 }
 
-export interface Server {
+export interface ConfiguredServer {
   readonly id: string;
   readonly address: string;
   readonly isVoter: boolean;
 }
 
 /** `{Voter ID ADDRESS}` and `{Suffrage:Voter ID:ID Address:ADDRESS}`, any number of them. */
-export const serversIn = (text: string): readonly Server[] =>
+export const parseServerList = (text: string): readonly ConfiguredServer[] =>
   [...text.matchAll(/\{(?:Suffrage:)?(\w+) (?:ID:)?(\S*) (?:Address:)?([^\s}]*)\}/g)].map(
     ([, suffrage = "", id = "", address = ""]) => ({ id, address, isVoter: suffrage === "Voter" }),
   );

@@ -1,25 +1,25 @@
 /** One server's lines of hashicorp/raft in the words of etcd's lines. */
 
-import type { ParsedLine } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { ServerEvent } from "../history/history.ts";
-import type { KeptLine } from "../ingest/log-file.ts";
-import { nextOf, ofOwnTerm } from "./elections.ts";
-import type { Election, MemberLine, Misses, Terms } from "./elections.ts";
-import { eventsOf, isLoopback } from "./server-events.ts";
-import { serversIn } from "./lines.ts";
-import type { HashicorpKind, HashicorpLine } from "./lines.ts";
-import { isAddress, namedServer } from "./identity.ts";
+import type { LogRecord } from "../ingest/log-file.ts";
+import { findNextLine, lineKindsWithOwnTerm } from "./elections.ts";
+import type { Election, MemberLine, ContactFailures, TermsByRecord } from "./elections.ts";
+import { toServerEvents, isLoopback } from "./server-events.ts";
+import { parseServerList } from "./lines.ts";
+import type { HashicorpLineKind, HashicorpLine } from "./lines.ts";
+import { isAddress, parseServerNameAndAddress } from "./identity.ts";
 
 /** What all logs tell. */
-export interface ServerSoFar {
-  readonly terms: Terms;
+export interface TranslationContext {
+  readonly terms: TermsByRecord;
   /** Of all servers. */
   readonly elections: readonly Election[];
-  readonly misses: Misses;
+  readonly misses: ContactFailures;
 }
 
 /** What is known about the server when a line is reached. */
-export interface Walk extends ServerSoFar {
+export interface TranslationState extends TranslationContext {
   readonly id: string;
   readonly lines: readonly MemberLine[];
   /** Serf's other members are no servers. */
@@ -36,7 +36,7 @@ export interface Walk extends ServerSoFar {
   lead: string | null;
   /** The leader that it no longer heard. */
   missed: string | null;
-  before: HashicorpKind | null;
+  before: HashicorpLineKind | null;
   /** Has it ever had data? */
   hasRun: boolean;
   /** Peers that serf calls failed. */
@@ -45,14 +45,14 @@ export interface Walk extends ServerSoFar {
   readonly unanswered: Set<string>;
 }
 
-type Meaning = ParsedLine | ServerEvent;
+type Meaning = ParsedRaftLine | ServerEvent;
 
-export function translated(
+export function translateMemberLog(
   id: string,
   lines: readonly MemberLine[],
-  context: ServerSoFar,
-): readonly KeptLine[] {
-  const walk: Walk = {
+  context: TranslationContext,
+): readonly LogRecord[] {
+  const walk: TranslationState = {
     ...context,
     id,
     lines,
@@ -73,12 +73,13 @@ export function translated(
   return lines.flatMap((line, at) => {
     const { draft } = line;
     const { kind } = draft.hashicorp;
-    if (ofOwnTerm.has(kind)) walk.term = Math.max(walk.term, context.terms.get(draft) ?? 0);
+    if (lineKindsWithOwnTerm.has(kind))
+      walk.term = Math.max(walk.term, context.terms.get(draft) ?? 0);
     const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
     const begins = kind === "configuration" && beginsProcess(lines) && !isAfterJoin(lines[at - 1]);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
-    const own = meanings.map((meaning, place): KeptLine => ({
+    const own = meanings.map((meaning, place): LogRecord => ({
       ...draft,
       owner: id,
       stage: place === 0 ? stage : null,
@@ -91,7 +92,8 @@ export function translated(
 const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
   new Set(
     lines.flatMap(({ draft: { hashicorp }, idOf }) => {
-      const name = hashicorp.kind === "server" ? namedServer(hashicorp)?.id : undefined;
+      const name =
+        hashicorp.kind === "server" ? parseServerNameAndAddress(hashicorp)?.id : undefined;
       return name === undefined ? [] : [idOf(name)];
     }),
   );
@@ -110,7 +112,7 @@ const isAfterJoin = (before: MemberLine | undefined): boolean =>
   /join raft cluster/.test(before?.draft.text ?? "");
 
 /** Lines of the same kind as the one before would not change what it means. */
-const ofRoles: ReadonlySet<HashicorpKind> = new Set([
+const ofRoles: ReadonlySet<HashicorpLineKind> = new Set([
   "booted",
   "configuration",
   "follower",
@@ -125,15 +127,21 @@ const ofRoles: ReadonlySet<HashicorpKind> = new Set([
   "leftRaft",
 ]);
 
-const says = (kind: ParsedLine["kind"], fields: Readonly<Record<string, unknown>>): ParsedLine =>
-  ({ kind, wordings: ["3.4"], level: "I", source: "raft", fields }) as unknown as ParsedLine;
+const says = (
+  kind: ParsedRaftLine["kind"],
+  fields: Readonly<Record<string, unknown>>,
+): ParsedRaftLine =>
+  ({ kind, wordings: ["3.4"], level: "I", source: "raft", fields }) as unknown as ParsedRaftLine;
 
 /** A log that begins while its writer leads has no line of its election, but some that only leaders write. */
-function leadAlready({ draft: { hashicorp }, idOf }: MemberLine, walk: Walk): readonly Meaning[] {
+function leadAlready(
+  { draft: { hashicorp }, idOf }: MemberLine,
+  walk: TranslationState,
+): readonly Meaning[] {
   const { id: node, before, role, tries } = walk;
   if (before !== null || role === "leader") return [];
   const peerIn = ({ values: { peer = "" } }: HashicorpLine): string =>
-    idOf(serversIn(peer)[0]?.id ?? peer);
+    idOf(parseServerList(peer)[0]?.id ?? peer);
   const peer = peerIn(hashicorp);
   // One that has just stepped down may still fail once with entries, and once with a heartbeat.
   if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
@@ -142,7 +150,7 @@ function leadAlready({ draft: { hashicorp }, idOf }: MemberLine, walk: Walk): re
   return [says("decreasedProgress", { node, peer })];
 }
 
-const ofLeaders: ReadonlySet<HashicorpKind> = new Set([
+const ofLeaders: ReadonlySet<HashicorpLineKind> = new Set([
   "newerTerm",
   "lostQuorum",
   "uncontacted",
@@ -151,7 +159,7 @@ const ofLeaders: ReadonlySet<HashicorpKind> = new Set([
   "replicates",
 ]);
 
-function meaningsOf(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
+function meaningsOf(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
   const { id: node, term } = walk;
   const { kind, values } = line.draft.hashicorp;
   switch (kind) {
@@ -200,28 +208,38 @@ function meaningsOf(line: MemberLine, at: number, walk: Walk): readonly Meaning[
     case "changed":
       return changed(line, node);
     default:
-      return eventsOf(line, at, walk);
+      return toServerEvents(line, at, walk);
   }
 }
 
 function changed(line: MemberLine, node: string): readonly Meaning[] {
   const { values } = line.draft.hashicorp;
-  const servers = serversIn(values.servers ?? "").map((one) => ({ ...one, id: line.idOf(one.id) }));
+  const servers = parseServerList(values.servers ?? "").map((one) => ({
+    ...one,
+    id: line.idOf(one.id),
+  }));
   const of = (isVoter: boolean): readonly string[] =>
     servers.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
   return [says("switchedConfiguration", { node, voters: of(true), learners: of(false) })];
 }
 
 /** How many voters there are: often no other line of a log tells. */
-function tally({ draft: { hashicorp } }: MemberLine, { id: node }: Walk): readonly Meaning[] {
+function tally(
+  { draft: { hashicorp } }: MemberLine,
+  { id: node }: TranslationState,
+): readonly Meaning[] {
   const quorum = Number(hashicorp.values.needed ?? 0);
   const none = { granted: 0, rejected: 0, type: "MsgVoteResp" };
   return quorum === 0 ? [] : [says("tally", { node, quorum, ...none })];
 }
 
-function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
+function started(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
   const { index = "0", servers: list = "" } = line.draft.hashicorp.values;
-  const servers = serversIn(list).map((one) => ({ ...one, raftId: one.id, id: line.idOf(one.id) }));
+  const servers = parseServerList(list).map((one) => ({
+    ...one,
+    raftId: one.id,
+    id: line.idOf(one.id),
+  }));
   const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const { id: node, term, hasRun, lines } = walk;
   const isEmptied = hasRun && peers.length === 0 && index === "0";
@@ -256,7 +274,7 @@ function started(line: MemberLine, at: number, walk: Walk): readonly Meaning[] {
   ];
 }
 
-function becameFollower(line: MemberLine, walk: Walk): readonly Meaning[] {
+function becameFollower(line: MemberLine, walk: TranslationState): readonly Meaning[] {
   const { leader = "", leaderId = leader } = line.draft.hashicorp.values;
   const { id: node, term, lead, role, unanswered, failed } = walk;
   const next = leaderId === "" ? null : line.idOf(leaderId);
@@ -274,22 +292,22 @@ function becameFollower(line: MemberLine, walk: Walk): readonly Meaning[] {
 }
 
 /** News only where the log lacks raft's own lines about roles. */
-function lostLead(line: MemberLine, walk: Walk): readonly Meaning[] {
+function lostLead(line: MemberLine, walk: TranslationState): readonly Meaning[] {
   if (walk.lines.some(({ draft }) => ofRoles.has(draft.hashicorp.kind))) return [];
   Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
   return becameFollower(line, walk);
 }
 
 /** Does it campaign again before a leader can have reached it? */
-function timesOutSoon(line: MemberLine, { lines }: Walk): boolean {
-  const next = nextOf(ofRoles, lines, lines.indexOf(line))?.draft;
+function timesOutSoon(line: MemberLine, { lines }: TranslationState): boolean {
+  const next = findNextLine(ofRoles, lines, lines.indexOf(line))?.draft;
   const afterMs = (next?.stamp?.ms ?? Infinity) - (line.draft.stamp?.ms ?? 0);
   return next?.hashicorp.kind === "timedOut" && afterMs <= longestTimeoutMs;
 }
 const longestTimeoutMs = 15_000;
 
 /** A candidate waits for a timeout, unless its leader told it to campaign. */
-function becameCandidate({ idOf, draft }: MemberLine, walk: Walk): readonly Meaning[] {
+function becameCandidate({ idOf, draft }: MemberLine, walk: TranslationState): readonly Meaning[] {
   const { id: node, term, before, unheard } = walk;
   const lost = before !== "timedOut" ? null : unheard === "" ? walk.lead : idOf(unheard);
   const isTold = before !== null && before !== "timedOut" && before !== "retried";
@@ -305,7 +323,7 @@ function becameCandidate({ idOf, draft }: MemberLine, walk: Walk): readonly Mean
 }
 
 /** With pre-vote a candidate asks for the same term again and again. */
-function hasPreVote(lines: readonly MemberLine[], terms: Terms): boolean {
+function hasPreVote(lines: readonly MemberLine[], terms: TermsByRecord): boolean {
   const asked = lines.flatMap(({ draft }) =>
     draft.hashicorp.kind === "candidate" ? [terms.get(draft)] : [],
   );
@@ -315,13 +333,16 @@ function hasPreVote(lines: readonly MemberLine[], terms: Terms): boolean {
   );
 }
 
-const latestOf = ({ elections, id }: Walk, { stamp }: KeptLine): Election | undefined =>
+const latestOf = (
+  { elections, id }: TranslationState,
+  { stamp }: LogRecord,
+): Election | undefined =>
   elections
     .filter(({ ms, lead }) => lead !== id && ms <= (stamp?.ms ?? 0))
     .toSorted((one, other) => one.ms - other.ms)
     .at(-1);
 
-function follow(walk: Walk, lead: string, elected?: Election): readonly Meaning[] {
+function follow(walk: TranslationState, lead: string, elected?: Election): readonly Meaning[] {
   const { id: node, lead: from, elections } = walk;
   if (lead === node || (lead === from && walk.role === "follower")) return [];
   const known = elected ?? elections.find((one) => one.lead === lead && one.term >= walk.term);
@@ -335,15 +356,15 @@ function follow(walk: Walk, lead: string, elected?: Election): readonly Meaning[
 }
 
 /** The peer's term is not in the line; its own log may have it. */
-function higherTerm(line: MemberLine, { id: node, term, terms }: Walk): Meaning {
+function higherTerm(line: MemberLine, { id: node, term, terms }: TranslationState): Meaning {
   const { peer = "" } = line.draft.hashicorp.values;
-  const from = line.idOf(serversIn(peer)[0]?.id ?? peer);
+  const from = line.idOf(parseServerList(peer)[0]?.id ?? peer);
   const known = [...terms.values()].filter((one) => one > term);
   const messageTerm = known[0] ?? term + 1;
   return says("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
 }
 
-function refusedVote({ draft, idOf }: MemberLine, walk: Walk): readonly Meaning[] {
+function refusedVote({ draft, idOf }: MemberLine, walk: TranslationState): readonly Meaning[] {
   const { kind, values } = draft.hashicorp;
   const { from = "", leader = "", leaderId = leader, ours = "0", theirs = "0" } = values;
   const { id: node, term } = walk;
@@ -368,10 +389,14 @@ function refusedVote({ draft, idOf }: MemberLine, walk: Walk): readonly Meaning[
  * A follower that hears its leader logs nothing. So it follows whoever is elected, as long as it does not
  * campaign; and then it names the leader that it has lost.
  */
-function followedAfter({ draft }: MemberLine, at: number, walk: Walk): readonly KeptLine[] {
+function followedAfter(
+  { draft }: MemberLine,
+  at: number,
+  walk: TranslationState,
+): readonly LogRecord[] {
   if (walk.role !== "follower" || !ofRoles.has(draft.hashicorp.kind)) return [];
   const isSettled = draft.hashicorp.kind === "follower";
-  const next = nextOf(ofRoles, walk.lines, at);
+  const next = findNextLine(ofRoles, walk.lines, at);
   const [from, to] = [draft.stamp?.ms, next?.draft.stamp?.ms ?? Infinity];
   if (from === undefined) return [];
   const { values = {}, kind } = next?.draft.hashicorp ?? {};
@@ -383,7 +408,7 @@ function followedAfter({ draft }: MemberLine, at: number, walk: Walk): readonly 
   return walk.elections
     .filter((one) => one.lead !== walk.id && isThen(one) && (lost === null || lost === one.lead))
     .toSorted((one, other) => one.ms - other.ms)
-    .flatMap((election): readonly KeptLine[] => {
+    .flatMap((election): readonly LogRecord[] => {
       const isLater = election.ms > from;
       const before = isLater ? (lineBefore(election.ms, walk) ?? draft) : draft;
       const stamp = isLater ? election.draft.stamp : draft.stamp;
@@ -397,5 +422,5 @@ function followedAfter({ draft }: MemberLine, at: number, walk: Walk): readonly 
 /** So far two hosts' clocks, and the log lines of one event, may be apart. */
 const apartMs = 1000;
 
-const lineBefore = (until: number, { lines }: Walk): KeptLine | undefined =>
+const lineBefore = (until: number, { lines }: TranslationState): LogRecord | undefined =>
   lines.findLast(({ draft: { stamp } }) => stamp !== null && stamp.ms <= until)?.draft;

@@ -1,17 +1,17 @@
 /** Lines about connections, serf and the process, as events of a server. */
 
-import { failureIn } from "../etcd/fatal-errors.ts";
+import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
-import type { KeptLine } from "../ingest/log-file.ts";
-import { tookMs } from "./elections.ts";
-import type { MemberLine, Miss, OwnDraft } from "./elections.ts";
-import { serversIn } from "./lines.ts";
-import type { Walk } from "./raft-events.ts";
+import type { LogRecord } from "../ingest/log-file.ts";
+import { loggedDurationMs } from "./elections.ts";
+import type { MemberLine, ContactFailure, HashicorpRecord } from "./elections.ts";
+import { parseServerList } from "./lines.ts";
+import type { TranslationState } from "./raft-events.ts";
 
-export function eventsOf(
+export function toServerEvents(
   { draft, idOf }: MemberLine,
   at: number,
-  walk: Walk,
+  walk: TranslationState,
 ): readonly ServerEvent[] {
   const { kind, values } = draft.hashicorp;
   const { error = null } = values;
@@ -64,7 +64,11 @@ export function eventsOf(
   }
 }
 
-function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): readonly ServerEvent[] {
+function ofOtherLines(
+  { draft, idOf }: MemberLine,
+  at: number,
+  walk: TranslationState,
+): readonly ServerEvent[] {
   const {
     kind,
     values: { says = "", from = "" },
@@ -84,7 +88,7 @@ function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): read
       return [{ kind: "healthy" }];
     case "commitFailed":
     case "error": {
-      const of = failureIn(says);
+      const of = classifyFatalError(says);
       const isOfData = of === "noSpace" || of === "corrupt";
       return [
         isOfData ? { kind: "failure", of, why: says, member: null } : { kind: "complaint", says },
@@ -107,11 +111,11 @@ function ofOtherLines({ draft, idOf }: MemberLine, at: number, walk: Walk): read
 
 /** A peer that is known at an address of this very host: it advertises the wrong one. */
 function misnamedPeer(
-  { hashicorp: { kind, values } }: OwnDraft,
-  { address: own }: Walk,
+  { hashicorp: { kind, values } }: HashicorpRecord,
+  { address: own }: TranslationState,
 ): string | null {
   if (kind !== "unanswered" && kind !== "unreached" && kind !== "asked") return null;
-  const { address = serversIn(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
+  const { address = parseServerList(values.peer ?? "")[0]?.address ?? values.peer ?? "" } = values;
   const isWrong = own !== undefined && isLoopback(address) && !isLoopback(own);
   return isWrong ? `known at ${address}` : null;
 }
@@ -119,11 +123,11 @@ function misnamedPeer(
 export const isLoopback = (address: string): boolean =>
   /^(?:127\.|\[::1\]|localhost:)/.test(address);
 
-function peerIn({ hashicorp: { kind, values } }: OwnDraft): string {
+function peerIn({ hashicorp: { kind, values } }: HashicorpRecord): string {
   const named = kind === "asked" ? values.from : values.peer;
   if (named?.startsWith("{") !== true) return named ?? values.name ?? "";
   // The line may end within the braces.
-  return serversIn(named)[0]?.id ?? /^\S+ (\S+) /.exec(named)?.[1] ?? "a peer";
+  return parseServerList(named)[0]?.id ?? /^\S+ (\S+) /.exec(named)?.[1] ?? "a peer";
 }
 
 /** It has no data yet: it is about to be initialized, or to join. */
@@ -138,7 +142,7 @@ function isNewVault(later: readonly MemberLine[]): boolean {
   return next?.draft.hashicorp.kind === "isNew";
 }
 
-const hasLeft = ({ text }: KeptLine, member: string | null): ServerEvent => ({
+const hasLeft = ({ text }: LogRecord, member: string | null): ServerEvent => ({
   kind: "failure",
   of: "removed",
   why: text,
@@ -146,7 +150,10 @@ const hasLeft = ({ text }: KeptLine, member: string | null): ServerEvent => ({
 });
 
 /** A server says so once; it may be only too early. */
-const isNeverElected = ({ stamp }: KeptLine, { elections, lines, hasRun }: Walk): boolean =>
+const isNeverElected = (
+  { stamp }: LogRecord,
+  { elections, lines, hasRun }: TranslationState,
+): boolean =>
   !hasRun &&
   !elections.some(({ ms }) => ms >= (stamp?.ms ?? 0)) &&
   !lines.some(
@@ -158,7 +165,11 @@ const isNeverElected = ({ stamp }: KeptLine, { elections, lines, hasRun }: Walk)
  * A leader misses a peer as soon as the lease has run out. If it notices later, and misses others too, it
  * stood still itself. A peer that stays away is missed again within a lease; one that is back is not.
  */
-function uncontacted(draft: OwnDraft, peer: string, { misses }: Walk): readonly ServerEvent[] {
+function uncontacted(
+  draft: HashicorpRecord,
+  peer: string,
+  { misses }: TranslationState,
+): readonly ServerEvent[] {
   const { leaseMs, of, timeoutMs } = misses;
   if (leaseMs === 0) return [{ kind: "peerInactive", peer, error: null }];
   const { peer: named = "" } = draft.hashicorp.values;
@@ -168,9 +179,9 @@ function uncontacted(draft: OwnDraft, peer: string, { misses }: Walk): readonly 
   // Usually a heartbeat timeout is two leases.
   const electionMs = timeoutMs ?? 2 * leaseMs;
   const timeout = { kind: "setting", settings: { electionMs } } as const;
-  const byMs = tookMs(draft) - leaseMs;
+  const byMs = loggedDurationMs(draft) - leaseMs;
   const isFirst = isNew(all, at, leaseMs);
-  const isThen = (one: Miss): boolean => Math.abs(one.ms - ms) <= leaseMs;
+  const isThen = (one: ContactFailure): boolean => Math.abs(one.ms - ms) <= leaseMs;
   const missesOthers = (): boolean =>
     [...of].some(
       ([other, more]) =>
@@ -183,5 +194,5 @@ function uncontacted(draft: OwnDraft, peer: string, { misses }: Walk): readonly 
 }
 
 /** Was the peer there before? */
-const isNew = (all: readonly Miss[], at: number, leaseMs: number): boolean =>
+const isNew = (all: readonly ContactFailure[], at: number, leaseMs: number): boolean =>
   (all[at]?.ms ?? 0) - (all[at - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

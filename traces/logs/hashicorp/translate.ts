@@ -3,22 +3,22 @@
  * both. Both are Raft; but hashicorp/raft names few terms, and a follower seldom names its leader.
  */
 
-import type { MemberName } from "../history/history.ts";
-import type { KeptLine, LogFile } from "../ingest/log-file.ts";
-import { grouped } from "../ingest/members.ts";
+import type { MemberAlias } from "../history/history.ts";
+import type { LogRecord, ParsedLogFile } from "../ingest/log-file.ts";
+import { groupToMap } from "../ingest/members.ts";
 import { isNewestFirst } from "../ingest/processes.ts";
-import { electionsIn, missesIn, termsOf } from "./elections.ts";
-import type { MemberLine, OwnDraft } from "./elections.ts";
+import { findWonElections, findContactFailures, inferTerms } from "./elections.ts";
+import type { MemberLine, HashicorpRecord } from "./elections.ts";
 import type { Product } from "./lines.ts";
-import { translated } from "./raft-events.ts";
-import { serversOf } from "./identity.ts";
+import { translateMemberLog } from "./raft-events.ts";
+import { resolveServerIdentities } from "./identity.ts";
 
-const isOwn = (draft: KeptLine): draft is OwnDraft => draft.hashicorp !== null;
+const isOwn = (draft: LogRecord): draft is HashicorpRecord => draft.hashicorp !== null;
 
 /** The program that wrote most lines; null: etcd did. */
-export function productOf(logs: readonly LogFile[]): Product | null {
-  const own = logs.flatMap((log) => log.drafts).filter(isOwn);
-  const named = grouped(
+export function detectProduct(logs: readonly ParsedLogFile[]): Product | null {
+  const own = logs.flatMap((log) => log.records).filter(isOwn);
+  const named = groupToMap(
     own.flatMap(({ hashicorp }) => hashicorp.product ?? []),
     (product) => product,
   );
@@ -37,24 +37,24 @@ const ports: ReadonlyMap<string, Product> = new Map([
   ["8201", "Vault"],
 ]);
 
-export function inEtcdsWords(logs: readonly LogFile[]): readonly LogFile[] {
-  const drafts = logs.flatMap((log) => withStamps(oldestFirst(log).filter(isOwn)));
-  if (drafts.length === 0) return logs;
-  const { members, names } = membersIn(drafts);
-  const terms = termsOf(drafts);
-  const elections = members.flatMap(({ id, lines }) => electionsIn(id, lines, terms));
-  const context = { terms, elections, misses: missesIn(drafts) };
-  const said = members.flatMap(({ id, lines }) => translated(id, lines, context));
+export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
+  const records = logs.flatMap((log) => withStamps(oldestFirst(log).filter(isOwn)));
+  if (records.length === 0) return logs;
+  const { members, names } = membersIn(records);
+  const terms = inferTerms(records);
+  const elections = members.flatMap(({ id, lines }) => findWonElections(id, lines, terms));
+  const context = { terms, elections, misses: findContactFailures(records) };
+  const said = members.flatMap(({ id, lines }) => translateMemberLog(id, lines, context));
   return logs.map((log) => withDrafts(log, said, names));
 }
 
-const oldestFirst = ({ drafts }: LogFile): readonly KeptLine[] =>
-  isNewestFirst(drafts) ? drafts.toReversed() : drafts;
+const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
+  isNewestFirst(records) ? records.toReversed() : records;
 
 /** The first lines of a process have no time: they are as old as the next one that has. */
-function withStamps(drafts: readonly OwnDraft[]): readonly OwnDraft[] {
-  let next: KeptLine["stamp"] = null;
-  const stamped = drafts.toReversed().map((draft) => {
+function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpRecord[] {
+  let next: LogRecord["stamp"] = null;
+  const stamped = records.toReversed().map((draft) => {
     next = draft.stamp ?? next;
     return draft.stamp === next ? draft : { ...draft, stamp: next };
   });
@@ -67,17 +67,20 @@ interface MemberLines {
   readonly lines: readonly MemberLine[];
 }
 
-function membersIn(drafts: readonly OwnDraft[]): {
+function membersIn(records: readonly HashicorpRecord[]): {
   readonly members: readonly MemberLines[];
-  readonly names: readonly MemberName[];
+  readonly names: readonly MemberAlias[];
 } {
-  const byOrigin = grouped(drafts, ({ place, origin, pid }) => `${place.file} ${origin} ${pid}`);
+  const byOrigin = groupToMap(
+    records,
+    ({ place, origin, pid }) => `${place.file} ${origin} ${pid}`,
+  );
   const runs = [...byOrigin.values()].flatMap(splitAtOthers).map((own) => ({
     own,
     stream: own.map(({ hashicorp }) => hashicorp),
   }));
-  const servers = serversOf(runs.map(({ stream }) => stream));
-  const byWriter = grouped(
+  const servers = resolveServerIdentities(runs.map(({ stream }) => stream));
+  const byWriter = groupToMap(
     runs,
     ({ own: [first], stream }) =>
       servers.writerOf(stream) ?? first?.origin ?? first?.place.file ?? "",
@@ -95,13 +98,15 @@ function membersIn(drafts: readonly OwnDraft[]): {
   return { members, names: [...servers.names].map(([id, name]) => ({ id, name })) };
 }
 
-const startOf = ([first]: readonly KeptLine[]): number => first?.stamp?.ms ?? 0;
+const startOf = ([first]: readonly LogRecord[]): number => first?.stamp?.ms ?? 0;
 
 /** Logs of several servers in one file: time goes back where the next one begins. */
-function splitAtOthers(drafts: readonly OwnDraft[]): readonly (readonly OwnDraft[])[] {
-  const runs: OwnDraft[][] = [[]];
+function splitAtOthers(
+  records: readonly HashicorpRecord[],
+): readonly (readonly HashicorpRecord[])[] {
+  const runs: HashicorpRecord[][] = [[]];
   let lastMs = -Infinity;
-  for (const draft of drafts) {
+  for (const draft of records) {
     const ms = draft.stamp?.ms ?? lastMs;
     const begins = draft.hashicorp.kind === "booted" || draft.hashicorp.values.own !== undefined;
     if (begins && ms < lastMs - backMs) runs.push([]);
@@ -118,21 +123,25 @@ const backMs = 5000;
  */
 const anyPrograms: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
 
-function withDrafts(log: LogFile, all: readonly KeptLine[], names: readonly MemberName[]): LogFile {
+function withDrafts(
+  log: ParsedLogFile,
+  all: readonly LogRecord[],
+  names: readonly MemberAlias[],
+): ParsedLogFile {
   const own = all.filter(({ place }) => place.file === log.report.file);
   const [first] = own;
   if (first === undefined) return log;
-  const others = log.drafts.filter(({ event }) => anyPrograms.has(event?.kind ?? ""));
-  const known: KeptLine = {
+  const others = log.records.filter(({ event }) => anyPrograms.has(event?.kind ?? ""));
+  const known: LogRecord = {
     ...first,
     said: null,
     event: { kind: "memberMap", names },
     stage: null,
   };
   const inOrder = [...own, ...others.map((draft) => ({ ...draft, owner: first.owner })), known];
-  const way = isNewestFirst(log.drafts) ? -1 : 1;
+  const way = isNewestFirst(log.records) ? -1 : 1;
   return {
     ...log,
-    drafts: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)),
+    records: inOrder.toSorted((one, other) => way * (one.place.line - other.place.line)),
   };
 }

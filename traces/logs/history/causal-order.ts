@@ -3,10 +3,17 @@
  * finds the line that sent each message, and how far the members' clocks are apart.
  */
 
-import type { History, Member, RaftLine, ServerLine, Stamp, StampBasis } from "./history.ts";
+import type {
+  History,
+  MemberHistory,
+  RaftLine,
+  ServerLine,
+  Timestamp,
+  TimestampBasis,
+} from "./history.ts";
 
-export interface Moment {
-  readonly member: Member;
+export interface HistoryEvent {
+  readonly member: MemberHistory;
   readonly line: RaftLine | ServerLine;
   /** On the reference's clock; null: no stamp shows it. */
   readonly ms: number | null;
@@ -14,42 +21,43 @@ export interface Moment {
   readonly position: number;
 }
 
-export interface RaftMoment extends Moment {
+export interface RaftHistoryEvent extends HistoryEvent {
   readonly line: RaftLine;
 }
 
-export const isOfRaft = (moment: Moment): moment is RaftMoment => "said" in moment.line;
+export const isRaftEvent = (moment: HistoryEvent): moment is RaftHistoryEvent =>
+  "said" in moment.line;
 
-export interface Moments {
-  readonly all: readonly Moment[];
+export interface CausalOrder {
+  readonly all: readonly HistoryEvent[];
   /** Each member's own lines, in the same order. */
-  readonly own: ReadonlyMap<string, readonly Moment[]>;
-  readonly clocks: Clocks;
+  readonly own: ReadonlyMap<string, readonly HistoryEvent[]>;
+  readonly clocks: ClockSkewEstimate;
   /** For a line that received a message: the line that sent it. */
-  readonly sentBy: ReadonlyMap<Moment["line"], RaftLine>;
+  readonly sentBy: ReadonlyMap<HistoryEvent["line"], RaftLine>;
 }
 
 /**
  * Where messages leave the order open, the earlier stamp comes first; without stamps, lines of one file
  * keep their order. Stamps never overrule a message.
  */
-export function momentsOf(history: History): Moments {
-  const causes = causesOf(history);
-  const clocks = clocksOf(history, causes);
+export function computeCausalOrder(history: History): CausalOrder {
+  const causes = findMessageEdges(history);
+  const clocks = estimateClockSkew(history, causes);
   const sentBy = new Map(causes.flatMap((cause) => senderOf(cause, clocks)));
   const all = merged(
     history.members.map((member) => queueOf(member, clocks)),
     sentBy,
   );
-  const own = new Map<string, Moment[]>(history.members.map(({ id }) => [id, []]));
+  const own = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
   for (const moment of all) own.get(moment.member.id)?.push(moment);
   return { all, own, clocks, sentBy };
 }
 
 /** The latest line that may have sent a message and is not clearly later than its receipt. */
 function senderOf(
-  { from, to, sent, received }: Cause,
-  clocks: Clocks,
+  { from, to, sent, received }: MessageEdge,
+  clocks: ClockSkewEstimate,
 ): readonly (readonly [RaftLine, RaftLine])[] {
   const arrivedMs = clocks.msOf(to, received.stamp) ?? Number.NaN;
   const halfOf = ({ stamp }: RaftLine): number => (stamp?.resolutionMs ?? 0) / 2;
@@ -59,13 +67,13 @@ function senderOf(
   return line === undefined ? [] : [[received, line]];
 }
 
-interface Queued extends Omit<Moment, "position"> {
+interface Queued extends Omit<HistoryEvent, "position"> {
   /** Its own time, or the last one known before it. */
   readonly rank: number;
 }
 
-function queueOf(member: Member, clocks: Clocks): readonly Queued[] {
-  const lines: readonly Moment["line"][] = [...member.raft, ...member.server].toSorted(
+function queueOf(member: MemberHistory, clocks: ClockSkewEstimate): readonly Queued[] {
+  const lines: readonly HistoryEvent["line"][] = [...member.raft, ...member.server].toSorted(
     (one, other) => one.order - other.order,
   );
   let rank = -Infinity;
@@ -79,11 +87,11 @@ function queueOf(member: Member, clocks: Clocks): readonly Queued[] {
 /** Merges queues. If the head of one waits for a line in another queue, that queue goes first. */
 function merged(
   queues: readonly (readonly Queued[])[],
-  sentBy: Moments["sentBy"],
-): readonly Moment[] {
+  sentBy: CausalOrder["sentBy"],
+): readonly HistoryEvent[] {
   const heads = queues.map(() => 0);
-  const done = new Set<Moment["line"]>();
-  const all: Moment[] = [];
+  const done = new Set<HistoryEvent["line"]>();
+  const all: HistoryEvent[] = [];
   for (;;) {
     let best: (Candidate & { readonly queue: number }) | null = null;
     for (const [queue, items] of queues.entries()) {
@@ -120,7 +128,7 @@ function isBefore(one: Candidate, other: Candidate): boolean {
 /* Messages: the line of one member that sent what a line of another received. */
 
 /** A message from one member's line to another's. */
-export interface Cause {
+export interface MessageEdge {
   readonly from: string;
   /** Lines that may have sent it, in order: a member may send the same again. */
   readonly sent: readonly RaftLine[];
@@ -130,10 +138,10 @@ export interface Cause {
   readonly isCertain: boolean;
 }
 
-export function causesOf({ members }: History): readonly Cause[] {
+export function findMessageEdges({ members }: History): readonly MessageEdge[] {
   const sendings = new Map(members.map((member) => [member.id, sendingsOf(member)]));
   return members.flatMap((member) =>
-    member.raft.flatMap((received): readonly Cause[] => {
+    member.raft.flatMap((received): readonly MessageEdge[] => {
       const receipt = receiptOf(member.id, received);
       const sent = receipt === null ? undefined : sendings.get(receipt.from)?.get(receipt.key);
       if (receipt === null || sent === undefined || receipt.from === member.id) return [];
@@ -144,7 +152,7 @@ export function causesOf({ members }: History): readonly Cause[] {
 }
 
 /** What a member has sent, or is, as its lines show, by keys that receipts also have. */
-function sendingsOf({ raft }: Member): ReadonlyMap<string, readonly RaftLine[]> {
+function sendingsOf({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLine[]> {
   const found = new Map<string, RaftLine[]>();
   const add = (line: RaftLine, ...keys: readonly string[]): void => {
     for (const key of keys) {
@@ -194,7 +202,7 @@ function receiptOf(own: string, { said }: RaftLine): Receipt | null {
       const { type, from, messageTerm: term } = said.fields;
       if (type === "MsgVote") return { from, key: `ask MsgVote ${own} ${term}` };
       if (type === "MsgPreVote") return { from, key: `ask MsgPreVote ${own} ${term - 1}` };
-      return { from, key: `${namesLeader(type) ? "lead" : "term"} ${term}` };
+      return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
     }
     case "leaseNotExpired": {
       // A member that ignores a request prints its own term, not the request's.
@@ -221,11 +229,11 @@ function receiptOf(own: string, { said }: RaftLine): Receipt | null {
 }
 
 /** Only a leader sends these messages; any other only shows that its sender had the term. */
-export const namesLeader = (type: string): boolean =>
+export const isLeaderMessageType = (type: string): boolean =>
   type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
 
 /** Lines about what a peer has of the leader's log, and about a transfer. */
-export const onlyLeadersSay: ReadonlySet<RaftLine["said"]["kind"]> = new Set([
+export const leaderOnlyLineKinds: ReadonlySet<RaftLine["said"]["kind"]> = new Set([
   "transferStarted",
   "sentSnapshot",
   "snapshotFailed",
@@ -239,7 +247,7 @@ export const onlyLeadersSay: ReadonlySet<RaftLine["said"]["kind"]> = new Set([
 /* Clocks: the bounds that messages prove for their differences, and the best guess within them. */
 
 /** A member's clock, compared with the reference's. */
-export interface ClockDifference {
+export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
   /** To be added to the member's stamps; null: unknown, and the stamps are of two kinds. */
@@ -252,13 +260,16 @@ export interface ClockDifference {
   readonly shown: "apart" | "none shown" | "unknown";
 }
 
-export interface Clocks {
-  readonly differences: readonly ClockDifference[];
+export interface ClockSkewEstimate {
+  readonly differences: readonly ClockOffset[];
   /** When a stamp was written, on the reference's clock: the middle of its uncertainty. */
-  readonly msOf: (member: string, stamp: Stamp | null) => number | null;
+  readonly msOf: (member: string, stamp: Timestamp | null) => number | null;
 }
 
-export function clocksOf(history: History, causes: readonly Cause[] = causesOf(history)): Clocks {
+export function estimateClockSkew(
+  history: History,
+  causes: readonly MessageEdge[] = findMessageEdges(history),
+): ClockSkewEstimate {
   const { members } = history;
   const longest = members.toSorted((one, other) => other.raft.length - one.raft.length)[0];
   const reference = longest?.id ?? "";
@@ -271,7 +282,7 @@ export function clocksOf(history: History, causes: readonly Cause[] = causesOf(h
   );
   const differences = members
     .filter(({ id }) => id !== reference)
-    .map(({ id: member }): ClockDifference => {
+    .map(({ id: member }): ClockOffset => {
       const basis = bases.get(member) ?? null;
       const isSameKind = basis !== null && basis === bases.get(reference);
       const bounds = [-(atLeast.get(member) ?? Infinity), atMost.get(member) ?? Infinity] as const;
@@ -290,8 +301,8 @@ export function clocksOf(history: History, causes: readonly Cause[] = causesOf(h
 }
 
 /** The kind of stamp that most of a member's raft lines have; others cannot be compared with it. */
-function basisOf({ raft, server }: Member): StampBasis | null {
-  const counts = new Map<StampBasis, number>();
+function basisOf({ raft, server }: MemberHistory): TimestampBasis | null {
+  const counts = new Map<TimestampBasis, number>();
   for (const { stamp } of raft.length > 0 ? raft : server) {
     if (stamp !== null) counts.set(stamp.basis, (counts.get(stamp.basis) ?? 0) + 1);
   }
@@ -306,8 +317,8 @@ interface Delay {
 }
 
 function delayOf(
-  { from, to, sent: [first], received, isCertain }: Cause,
-  bases: ReadonlyMap<string, StampBasis | null>,
+  { from, to, sent: [first], received, isCertain }: MessageEdge,
+  bases: ReadonlyMap<string, TimestampBasis | null>,
 ): readonly Delay[] {
   const [sent, arrived] = [first?.stamp ?? null, received.stamp];
   if (!isCertain || sent === null || arrived === null) return [];
@@ -336,7 +347,7 @@ function boundsOf(reference: string, delays: readonly Delay[]): ReadonlyMap<stri
 function differenceWithin(
   [atLeast, atMost]: readonly [atLeast: number, atMost: number],
   isSameKind: boolean,
-): Omit<ClockDifference, "member" | "reference"> {
+): Omit<ClockOffset, "member" | "reference"> {
   // A stamp is before its end, and a message takes time, so the bounds themselves are impossible.
   const mayBeZero = atLeast < 0 && atMost > 0;
   const isBounded = Number.isFinite(atLeast) && Number.isFinite(atMost);

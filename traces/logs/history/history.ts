@@ -1,24 +1,24 @@
 /** The contents of etcd's logs, member by member: the input of checks, explanations and `validate`. */
 
-import type { ParsedLine } from "../etcd/raft-lines.ts";
-import type { Product, Server } from "../hashicorp/lines.ts";
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import type { Product, ConfiguredServer } from "../hashicorp/lines.ts";
 
 /** Everything that was read. The lines of two members are not ordered; `causal-order.ts` estimates their order. */
 export interface History {
   /** The program that wrote the logs; absent: etcd. */
   readonly product?: Product;
   /** By name. Only members that have lines; others are in `absent`. */
-  readonly members: readonly Member[];
+  readonly members: readonly MemberHistory[];
   /** Ids that lines name (peers, candidates, leaders) but that have no lines. */
-  readonly absent: readonly AbsentMember[];
+  readonly absent: readonly MemberWithoutLog[];
   /** Members or programs whose logs were given too, but which belong to other clusters. */
   readonly ofOtherClusters?: readonly string[];
   /** The number of voters, from newRaft, a configuration or vote requests; null: unknown. */
   readonly clusterSize: number | null;
-  readonly sources: readonly SourceReport[];
+  readonly sources: readonly FileParseReport[];
 }
 
-export interface Member {
+export interface MemberHistory {
   /** From the log, `--member` or the file's name; otherwise the id. */
   readonly name: string;
   /** Hexadecimal, lower case, not padded, as raft prints it; the name, if no line has the id. */
@@ -27,22 +27,22 @@ export interface Member {
   readonly version: string | null;
   /** Whether the version comes from a line or from the wording. */
   readonly versionFrom: "line" | "wording" | "option" | null;
-  readonly settings: Settings;
+  readonly settings: LoggedSettings;
   /** Ascending. The first process may have started before the log. */
-  readonly processes: readonly Process[];
+  readonly processes: readonly ProcessLifetime[];
   /** Lines of raft and raft.node, in the member's own order. */
   readonly raft: readonly RaftLine[];
   /** Other relevant lines, in the member's own order. */
   readonly server: readonly ServerLine[];
 }
 
-export interface AbsentMember {
+export interface MemberWithoutLog {
   readonly name: string | null;
   readonly id: string;
 }
 
 /** null: no line has it. */
-export interface Settings {
+export interface LoggedSettings {
   readonly heartbeatMs: number | null;
   readonly electionMs: number | null;
   readonly preVote: boolean | null;
@@ -50,20 +50,20 @@ export interface Settings {
 }
 
 /** One run of the program. */
-export interface Process {
+export interface ProcessLifetime {
   /** From 0 on; the `process` of a line refers to it. */
   readonly number: number;
   /** Where the log gives it: journald's `etcd[846]`. */
   readonly pid: number | null;
   /** The first kept line of this process. */
-  readonly first: Place;
+  readonly first: SourceLocation;
   /** Does the log show its start? If not, its state before the first line is unknown. */
   readonly begins: boolean;
   /** How it ended, if the log shows it. */
   readonly end: "signal" | "panic" | "reboot" | "memory" | null;
 }
 
-export interface Place {
+export interface SourceLocation {
   /** As the user gave it; "-" is standard input. */
   readonly file: string;
   /** From 1. */
@@ -71,9 +71,9 @@ export interface Place {
 }
 
 /** The fields of every kept line. */
-export interface Line {
-  readonly place: Place;
-  readonly stamp: Stamp | null;
+export interface HistoryLine {
+  readonly place: SourceLocation;
+  readonly stamp: Timestamp | null;
   /** The number of the member's process that wrote it. */
   readonly process: number;
   /** Its position among all kept lines of the member, of raft and server together. */
@@ -82,11 +82,11 @@ export interface Line {
   readonly text: string;
 }
 
-export interface RaftLine extends Line {
-  readonly said: ParsedLine;
+export interface RaftLine extends HistoryLine {
+  readonly said: ParsedRaftLine;
 }
 
-export interface ServerLine extends Line {
+export interface ServerLine extends HistoryLine {
   readonly event: ServerEvent;
 }
 
@@ -94,23 +94,23 @@ export interface ServerLine extends Line {
  * When a line was written: within [ms, ms + resolutionMs). Two stamps can be compared if they belong to one
  * member and have the same `basis`.
  */
-export interface Stamp {
+export interface Timestamp {
   /** Since 1970, if the basis has a date. An unknown year counts as 1972, which is a leap year. */
   readonly ms: number;
   readonly resolutionMs: number;
   /** The zone in which the line has it: so far ahead of UTC. */
   readonly aheadMs: number;
-  readonly basis: StampBasis;
+  readonly basis: TimestampBasis;
 }
 
 /** What the stamp leaves open: nothing, the zone, also the year, or also the date. */
-export type StampBasis = "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
+export type TimestampBasis = "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
 /** Lines outside raft about peers, disk, heartbeats, or the process itself. */
 export type ServerEvent =
   | { readonly kind: "version"; readonly version: string }
   | { readonly kind: "name"; readonly name: string }
-  | { readonly kind: "setting"; readonly settings: Partial<Settings> }
+  | { readonly kind: "setting"; readonly settings: Partial<LoggedSettings> }
   /** "began": a line that is printed only at the start of the program. */
   | { readonly kind: "started"; readonly how: "new" | "restart" | "forced" | "began" }
   | { readonly kind: "tickAdvance"; readonly ticks: number | null; readonly skipped: boolean }
@@ -147,7 +147,7 @@ export type ServerEvent =
       readonly ours: string | null;
     }
   /** Names of ids, peer URLs of ids, and names of peer URLs. Together they give an id its name. */
-  | { readonly kind: "memberMap"; readonly names: readonly MemberName[] }
+  | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
   | { readonly kind: "transferStarted"; readonly from: string; readonly to: string | null }
   | { readonly kind: "transferFinished"; readonly from: string; readonly to: string | null }
   | { readonly kind: "transferFailed" }
@@ -162,7 +162,7 @@ export type ServerEvent =
       /** The log index of the configuration entry. */
       readonly index: number;
       /** `raftId` is the ID as logged; `id` is the member that it was resolved to. */
-      readonly servers: readonly (Server & { readonly raftId: string })[];
+      readonly servers: readonly (ConfiguredServer & { readonly raftId: string })[];
       readonly own: string | null;
     }
   /** The journal's mark between two boots of the host. */
@@ -172,19 +172,19 @@ export type ServerEvent =
   /** `member`: whom it is about, if not the member that wrote it. */
   | {
       readonly kind: "failure";
-      readonly of: Failure;
+      readonly of: FatalErrorKind;
       readonly why: string;
       readonly member: string | null;
     }
   /** The process ends with it. */
-  | { readonly kind: "panic"; readonly of: Failure; readonly why: string };
+  | { readonly kind: "panic"; readonly of: FatalErrorKind; readonly why: string };
 
 /**
  * `logLost`: entries or a data directory are gone that others know of. `replaced`: peers know its address
  * under another id. `stranger`: it calls, and is no member. `changeRefused`: no member is added or removed,
  * as others are down. `stopped`: the process ends for a reason outside its code. `crash`: in its own code.
  */
-export type Failure =
+export type FatalErrorKind =
   | "corrupt"
   | "logLost"
   | "removed"
@@ -196,13 +196,13 @@ export type Failure =
   | "stopped"
   | "crash";
 
-export interface MemberName {
+export interface MemberAlias {
   readonly id: string;
   readonly name: string;
 }
 
 /** What became of a source's lines; every line is counted once. */
-export interface SourceReport {
+export interface FileParseReport {
   readonly file: string;
   readonly lines: number;
   readonly raft: number;
@@ -210,7 +210,7 @@ export interface SourceReport {
   /** Lines about other things, with empty ones and those of other programs. */
   readonly noise: number;
   /** Lines about raft that no template matches: the first few, and how many there are. */
-  readonly unknown: readonly UnreadLine[];
+  readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
   /** The formats found, with how often: "journald", "capnslog", "zap", "raft logger"… */
   readonly formats: Readonly<Record<string, number>>;
@@ -218,7 +218,7 @@ export interface SourceReport {
   readonly warnings: readonly string[];
 }
 
-export interface UnreadLine extends Place {
+export interface UnparsedLine extends SourceLocation {
   readonly text: string;
   readonly why: string;
 }

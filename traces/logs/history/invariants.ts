@@ -1,10 +1,10 @@
 /** What a history must never show in any version, checked on the lines alone. */
 
-import { isBehind } from "../etcd/raft-lines.ts";
-import type { History, Member, RaftLine } from "./history.ts";
+import { isCandidateLogStale } from "../etcd/raft-lines.ts";
+import type { History, MemberHistory, RaftLine } from "./history.ts";
 
 /** A line, and what it shows. */
-export interface Evidence {
+export interface ViolationEvidence {
   readonly message: string;
   /** The member's name. */
   readonly member: string;
@@ -12,13 +12,13 @@ export interface Evidence {
   readonly line: number;
 }
 
-export interface Breach {
-  readonly check: CheckName;
+export interface HistoryViolation {
+  readonly check: HistoryInvariantName;
   readonly message: string;
-  readonly evidence: readonly Evidence[];
+  readonly evidence: readonly ViolationEvidence[];
 }
 
-export type CheckName =
+export type HistoryInvariantName =
   | "ElectionSafety"
   | "VoteOncePerTerm"
   | "TermMonotonic"
@@ -27,7 +27,7 @@ export type CheckName =
   | "LogLost";
 
 /** The rule of each check. */
-export const checks: Readonly<Record<CheckName, string>> = {
+export const historyInvariantDescriptions: Readonly<Record<HistoryInvariantName, string>> = {
   ElectionSafety: "At most one member becomes leader in any one term (Raft §5.2).",
   VoteOncePerTerm: "A member votes for at most one candidate in a term (Raft §5.2).",
   TermMonotonic: "A member's term never goes back, not even over a restart (Raft §5.1).",
@@ -38,16 +38,16 @@ export const checks: Readonly<Record<CheckName, string>> = {
 
 /** A member's line, and what it shows for a check. */
 interface Told<Value> {
-  readonly member: Member;
+  readonly member: MemberHistory;
   readonly line: RaftLine;
   readonly value: Value;
 }
 
 const breach = (
-  check: CheckName,
+  check: HistoryInvariantName,
   message: string,
   ...lines: readonly Pick<Told<unknown>, "member" | "line">[]
-): Breach => ({
+): HistoryViolation => ({
   check,
   message,
   evidence: lines.map(({ member, line: { place, text } }) => ({
@@ -59,7 +59,7 @@ const breach = (
 });
 
 /** All violations; a correct Raft has none. */
-export function breachesOf(history: History): readonly Breach[] {
+export function findHistoryViolations(history: History): readonly HistoryViolation[] {
   const { members } = history;
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
   const leaders = members.flatMap((member) => toldIn(member, member.raft, leadIn));
@@ -93,7 +93,7 @@ export function breachesOf(history: History): readonly Breach[] {
 }
 
 const toldIn = <Value>(
-  member: Member,
+  member: MemberHistory,
   lines: readonly RaftLine[],
   valueOf: (line: RaftLine) => Value | null,
 ): readonly Told<Value>[] =>
@@ -152,7 +152,11 @@ function ownTermOf({ said }: RaftLine): number | null {
 
 type NameOf = (id: string) => string;
 
-const twoVotes = (member: Member, lines: readonly RaftLine[], nameOf: NameOf): readonly Breach[] =>
+const twoVotes = (
+  member: MemberHistory,
+  lines: readonly RaftLine[],
+  nameOf: NameOf,
+): readonly HistoryViolation[] =>
   conflicts(toldIn(member, lines, voteIn)).map(([one, other]) => {
     const whom = `${nameOf(one.value.who)} and for ${nameOf(other.value.who)}`;
     return breach(
@@ -171,7 +175,11 @@ function voteIn({ said }: RaftLine): Choice | null {
 }
 
 /** What a single line shows. */
-function ofOneLine(member: Member, line: RaftLine, nameOf: NameOf): readonly Breach[] {
+function ofOneLine(
+  member: MemberHistory,
+  line: RaftLine,
+  nameOf: NameOf,
+): readonly HistoryViolation[] {
   const { said } = line;
   const { name } = member;
   if (said.kind === "commitOutOfRange") {
@@ -181,7 +189,9 @@ function ofOneLine(member: Member, line: RaftLine, nameOf: NameOf): readonly Bre
   if (said.kind !== "castVote") return [];
   const { from, term } = said.fields;
   const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
-  return isBehind(said.fields) ? [breach("VoteForStaleLog", message, { member, line })] : [];
+  return isCandidateLogStale(said.fields)
+    ? [breach("VoteForStaleLog", message, { member, line })]
+    : [];
 }
 
 /**
@@ -191,7 +201,7 @@ function ofOneLine(member: Member, line: RaftLine, nameOf: NameOf): readonly Bre
  * of term 3. So this must have been the last thing that the process did: one change of the term, then no
  * line with an answer, no orderly end, and no message at another member that is not from a later time.
  */
-function unsavedIn(member: Member, { members }: History): ReadonlySet<RaftLine> {
+function unsavedIn(member: MemberHistory, { members }: History): ReadonlySet<RaftLine> {
   const unsaved = new Set<RaftLine>();
   const heard = heardFrom(member, members);
   const byProcess = new Map<number, RaftLine[]>(member.processes.map(({ number }) => [number, []]));
@@ -214,7 +224,7 @@ function unsavedIn(member: Member, { members }: History): ReadonlySet<RaftLine> 
 }
 
 /** The highest term of the member's messages to others; 0: none was seen. */
-function heardFrom(member: Member, members: readonly Member[]): number {
+function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): number {
   let highest = 0;
   for (const { said } of members.flatMap((other) => (other === member ? [] : other.raft))) {
     const fields = said.fields as Readonly<Record<string, unknown>>;

@@ -1,43 +1,49 @@
 /** What each member's log shows: whom it followed, whom it reached, what it did in elections. */
 
 import { quorumOf } from "../ingest/members.ts";
-import { readingOf, stateBefore } from "./raft-events.ts";
-import { isOfRaft, momentsOf, onlyLeadersSay } from "./causal-order.ts";
-import type { History, Member, RaftLine, ServerEvent } from "./history.ts";
-import type { Fields, RaftFact, Reading } from "./raft-events.ts";
-import type { Moment, Moments } from "./causal-order.ts";
+import { interpretRaftLine, inferStateBeforeLine } from "./raft-events.ts";
+import { isRaftEvent, computeCausalOrder, leaderOnlyLineKinds } from "./causal-order.ts";
+import type { History, MemberHistory, RaftLine, ServerEvent } from "./history.ts";
+import type { PartialMemberState, ElectionEvent, LineInterpretation } from "./raft-events.ts";
+import type { HistoryEvent, CausalOrder } from "./causal-order.ts";
 
 /** The lines of a history in one order, and what they show. */
-export interface LogStory {
+export interface LogAnalysis {
   readonly history: History;
-  readonly moments: Moments;
-  readonly views: readonly View[];
+  readonly moments: CausalOrder;
+  readonly views: readonly MemberSummary[];
   /** Of all members, in order. */
-  readonly facts: readonly LogFact[];
+  readonly facts: readonly LoggedElectionEvent[];
   /** What each line of raft means. */
-  readonly readings: Readings;
+  readonly readings: LineInterpretations;
 }
 
 /** `was`: the member's state before the line. */
-export type Readings = ReadonlyMap<Moment["line"], Reading & { readonly was: Fields }>;
+export type LineInterpretations = ReadonlyMap<
+  HistoryEvent["line"],
+  LineInterpretation & { readonly was: PartialMemberState }
+>;
 
 /** Members stand by id. */
-export type LogFact = RaftFact & {
-  readonly moment: Moment;
+export type LoggedElectionEvent = ElectionEvent & {
+  readonly moment: HistoryEvent;
   /** The member's line of raft before it. For a deposition, it shows the message behind it. */
-  readonly before: Moment | null;
+  readonly before: HistoryEvent | null;
 };
 
 /** The facts of one kind, in order. */
-export const ofKind = <Kind extends LogFact["kind"]>(kind: Kind, facts: readonly LogFact[]) =>
-  facts.filter((fact): fact is LogFact & { readonly kind: Kind } => fact.kind === kind);
+export const filterByKind = <Kind extends LoggedElectionEvent["kind"]>(
+  kind: Kind,
+  facts: readonly LoggedElectionEvent[],
+) =>
+  facts.filter((fact): fact is LoggedElectionEvent & { readonly kind: Kind } => fact.kind === kind);
 
 /** A time without a leader, or the moment in which one leader replaced another. */
-export interface Gap {
+export interface LeaderlessInterval {
   readonly member: string;
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** null: it lasts until the log ends. */
-  to: Moment | null;
+  to: HistoryEvent | null;
   /** The leader before; null: unknown, or none. */
   lost: string | null;
   /** The leader after. */
@@ -47,9 +53,9 @@ export interface Gap {
   termAfter: number;
   /** Did it begin with a start of the member? */
   readonly isStart: boolean;
-  readonly campaigns: Moment[];
+  readonly campaigns: HistoryEvent[];
   /** When the member, after a campaign, started again or reached a lost peer. */
-  returns: Moment | null;
+  returns: HistoryEvent | null;
   /** Has it reached a peer since it returned? */
   isLinked: boolean;
 }
@@ -58,34 +64,34 @@ export interface Gap {
 export interface LostContact {
   readonly member: string;
   readonly peer: string;
-  readonly from: Moment;
+  readonly from: HistoryEvent;
   /** When it heard from the peer again; null: not before the log ends. */
-  to: Moment | null;
+  to: HistoryEvent | null;
   /** Errors that lines name. */
   readonly errors: string[];
-  readonly lines: Moment[];
+  readonly lines: HistoryEvent[];
 }
 
 /** A slow disk sync, a late heartbeat, or an entry that took long to apply. etcd logs it when it is over. */
-export interface Delay {
+export interface SlowOperation {
   readonly of: "disk" | "heartbeat" | "apply";
   readonly tookMs: number | null;
-  readonly moment: Moment;
+  readonly moment: HistoryEvent;
   readonly wasLeader: boolean;
 }
 
-export interface Failing {
+export interface FailureEvent {
   readonly event: Extract<ServerEvent, { readonly kind: "failure" | "panic" }>;
-  readonly moment: Moment;
+  readonly moment: HistoryEvent;
 }
 
-export interface View {
-  readonly member: Member;
-  readonly facts: readonly LogFact[];
-  readonly gaps: readonly Gap[];
+export interface MemberSummary {
+  readonly member: MemberHistory;
+  readonly facts: readonly LoggedElectionEvent[];
+  readonly gaps: readonly LeaderlessInterval[];
   readonly contacts: readonly LostContact[];
-  readonly delays: readonly Delay[];
-  readonly failures: readonly Failing[];
+  readonly delays: readonly SlowOperation[];
+  readonly failures: readonly FailureEvent[];
   /** Whom it follows when its log ends, itself included; null: nobody; undefined: no line shows it. */
   readonly lead: string | null | undefined;
   readonly term: number | null;
@@ -93,11 +99,11 @@ export interface View {
   readonly isVoter: boolean;
   /** Has the process ended when the log ends? */
   readonly hasEnded: boolean;
-  readonly last: Moment | null;
+  readonly last: HistoryEvent | null;
 }
 
-export function storyOf(history: History): LogStory {
-  const moments = momentsOf(history);
+export function analyzeHistory(history: History): LogAnalysis {
+  const moments = computeCausalOrder(history);
   const led = new Set(
     history.members.flatMap(({ id, raft }) =>
       raft.flatMap(({ said }) =>
@@ -105,7 +111,10 @@ export function storyOf(history: History): LogStory {
       ),
     ),
   );
-  const readings = new Map<Moment["line"], Reading & { readonly was: Fields }>();
+  const readings = new Map<
+    HistoryEvent["line"],
+    LineInterpretation & { readonly was: PartialMemberState }
+  >();
   const views = history.members.map((member) =>
     viewOf(member, { history, moments }, led, readings),
   );
@@ -116,7 +125,7 @@ export function storyOf(history: History): LogStory {
 }
 
 /** A leader without a log is known from its followers' lines, each of which shows its election. */
-function eachElectionOnce(facts: readonly LogFact[]): readonly LogFact[] {
+function eachElectionOnce(facts: readonly LoggedElectionEvent[]): readonly LoggedElectionEvent[] {
   const known = new Set<string>();
   return facts.filter((fact) => {
     if (fact.kind !== "elected") return true;
@@ -133,37 +142,40 @@ interface MemberSoFar {
   at: number;
   /** Leaders by their own logs, like "152 1a2b3c" for a term. */
   readonly led: ReadonlySet<string>;
-  readonly readings: Map<Moment["line"], Reading & { readonly was: Fields }>;
-  readonly facts: LogFact[];
-  readonly gaps: Gap[];
+  readonly readings: Map<
+    HistoryEvent["line"],
+    LineInterpretation & { readonly was: PartialMemberState }
+  >;
+  readonly facts: LoggedElectionEvent[];
+  readonly gaps: LeaderlessInterval[];
   readonly contacts: LostContact[];
-  readonly delays: Delay[];
-  readonly failures: Failing[];
+  readonly delays: SlowOperation[];
+  readonly failures: FailureEvent[];
   /** When a peer's streams were last established. */
   readonly upMs: Map<string, number>;
   /** Its state, as far as lines have shown it. */
-  is: Fields;
+  is: PartialMemberState;
   process: number;
   isVoter: boolean;
   /** It started as no voter of hashicorp/raft, and no leader can have promoted it since. */
   isJoining: boolean;
   hasEnded: boolean;
   /** The process's last line of raft. */
-  heard: Moment | null;
+  heard: HistoryEvent | null;
   /** The term with which it started. A leader of that term was elected before. */
   startTerm: number;
 }
 
 function viewOf(
-  member: Member,
-  { history, moments }: Pick<LogStory, "history" | "moments">,
+  member: MemberHistory,
+  { history, moments }: Pick<LogAnalysis, "history" | "moments">,
   led: MemberSoFar["led"],
   readings: MemberSoFar["readings"],
-): View {
+): MemberSummary {
   const own = moments.own.get(member.id) ?? [];
   const walk: MemberSoFar = {
     id: member.id,
-    lines: own.filter(isOfRaft).map(({ line }) => line.said),
+    lines: own.filter(isRaftEvent).map(({ line }) => line.said),
     at: 0,
     led,
     readings,
@@ -232,7 +244,7 @@ function countVotes(walk: MemberSoFar, voters: number): void {
  * A member without a leader campaigns again after each timeout, and each start has lines of raft. Where the
  * log has none, it does not show whom the member follows.
  */
-function forgetSilent(walk: MemberSoFar, now: Moment): boolean {
+function forgetSilent(walk: MemberSoFar, now: HistoryEvent): boolean {
   const gap = openGap(walk);
   if (gap === null || !walk.isVoter || walk.hasEnded) return false;
   const { heard } = walk;
@@ -244,7 +256,7 @@ function forgetSilent(walk: MemberSoFar, now: Moment): boolean {
 }
 const silentMinMs = 30_000;
 
-function begin(walk: MemberSoFar, member: Member, moment: Moment): void {
+function begin(walk: MemberSoFar, member: MemberHistory, moment: HistoryEvent): void {
   const isFirst = walk.process === -1;
   const begins = member.processes[moment.line.process]?.begins === true;
   const { process } = moment.line;
@@ -260,7 +272,7 @@ function begin(walk: MemberSoFar, member: Member, moment: Moment): void {
 }
 
 /** The state of a member that has run before its log begins, as far as its first lines show it. */
-function stateAtStart({ lines, id }: MemberSoFar): Fields {
+function stateAtStart({ lines, id }: MemberSoFar): PartialMemberState {
   const change = lines.findIndex(
     ({ source, kind }) => source === "node" || /^became|^newRaft$/.test(kind),
   );
@@ -269,8 +281,8 @@ function stateAtStart({ lines, id }: MemberSoFar): Fields {
   const told = lines.find(
     ({ source, kind }) => source === "node" || kind === "newRaft" || kind === "becameLeader",
   );
-  return [...first, ...(told === undefined ? [] : [told])].reduceRight<Fields>(
-    (known, line) => ({ ...known, ...stateBefore(line, id) }),
+  return [...first, ...(told === undefined ? [] : [told])].reduceRight<PartialMemberState>(
+    (known, line) => ({ ...known, ...inferStateBeforeLine(line, id) }),
     {},
   );
 }
@@ -280,7 +292,7 @@ const linksMs = 5500;
 /** So are a start and its first link, unless the member starts while it is cut off. */
 const startMs = 1000;
 
-function comeBack(walk: MemberSoFar, moment: Moment, isLink: boolean): void {
+function comeBack(walk: MemberSoFar, moment: HistoryEvent, isLink: boolean): void {
   const gap = openGap(walk);
   if (gap === null) return;
   const { returns, campaigns, isLinked } = gap;
@@ -291,13 +303,13 @@ function comeBack(walk: MemberSoFar, moment: Moment, isLink: boolean): void {
   else gap.isLinked ||= isLink;
 }
 
-const openGap = ({ gaps }: MemberSoFar): Gap | null => {
+const openGap = ({ gaps }: MemberSoFar): LeaderlessInterval | null => {
   const last = gaps.at(-1);
   return last?.to === null ? last : null;
 };
 
 /** From here on it follows nobody. `whom`: the lost leader, if the line names one. */
-function lose(walk: MemberSoFar, moment: Moment, whom: string | null, isStart = false): void {
+function lose(walk: MemberSoFar, moment: HistoryEvent, whom: string | null, isStart = false): void {
   const open = openGap(walk);
   if (open !== null) {
     open.lost ??= whom;
@@ -322,7 +334,7 @@ function lose(walk: MemberSoFar, moment: Moment, whom: string | null, isStart = 
 /** `before`: the leader that it replaces, if the line names one. */
 function follow(
   walk: MemberSoFar,
-  moment: Moment,
+  moment: HistoryEvent,
   lead: string,
   term: number,
   before: string | null,
@@ -345,19 +357,19 @@ function follow(
   hearOf(walk, moment, lead);
 }
 
-function hear(walk: MemberSoFar, moment: Moment, said: RaftLine["said"]): void {
+function hear(walk: MemberSoFar, moment: HistoryEvent, said: RaftLine["said"]): void {
   const { id, lines, led } = walk;
   const fields = said.fields as Readonly<Record<string, unknown>>;
   const from = fields["from"];
   if (typeof from === "string" && said.kind !== "changedLeader") hearOf(walk, moment, from);
-  if (onlyLeadersSay.has(said.kind)) leads(walk);
+  if (leaderOnlyLineKinds.has(said.kind)) leads(walk);
   if (said.kind === "startingElection" && walk.heard !== null) forgetSilent(walk, moment);
   const was = walk.is;
-  const reading = readingOf({ member: id, lines, at: walk.at++, was, led });
+  const reading = interpretRaftLine({ member: id, lines, at: walk.at++, was, led });
   walk.readings.set(moment.line, { ...reading, was });
   const { fact, news } = reading;
   if (fact !== null) record(walk, moment, fact);
-  const lost = stateBefore(said, id).lead ?? null;
+  const lost = inferStateBeforeLine(said, id).lead ?? null;
   if (news.lead === null || fact?.kind === "falseLead")
     lose(walk, moment, lost, said.kind === "newRaft");
   else if (news.lead !== undefined)
@@ -398,7 +410,7 @@ function leads(walk: MemberSoFar): void {
 }
 
 /** A leader without a log is known from those that follow it. */
-function record(walk: MemberSoFar, moment: Moment, fact: RaftFact): void {
+function record(walk: MemberSoFar, moment: HistoryEvent, fact: ElectionEvent): void {
   const about = { moment, before: walk.heard };
   walk.facts.push({ ...fact, ...about });
   if (fact.kind !== "follows" || fact.lead === null) return;
@@ -413,13 +425,17 @@ type Configuration = Extract<
 >["fields"];
 
 /** A removed member no longer counts as unreachable. */
-function configure(walk: MemberSoFar, moment: Moment, { voters, learners }: Configuration): void {
+function configure(
+  walk: MemberSoFar,
+  moment: HistoryEvent,
+  { voters, learners }: Configuration,
+): void {
   walk.isVoter = voters.includes(walk.id);
   const members = [...voters, ...learners];
   for (const contact of walk.contacts) if (!members.includes(contact.peer)) contact.to ??= moment;
 }
 
-function note(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
+function note(walk: MemberSoFar, moment: HistoryEvent, event: ServerEvent): void {
   switch (event.kind) {
     case "peerActive":
     case "streamUp":
@@ -456,7 +472,7 @@ function note(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
 }
 
 /** Events of the member itself. */
-function noteOwn(walk: MemberSoFar, moment: Moment, event: ServerEvent): void {
+function noteOwn(walk: MemberSoFar, moment: HistoryEvent, event: ServerEvent): void {
   switch (event.kind) {
     case "diskSlow":
       walk.delays.push({
@@ -516,7 +532,7 @@ const isEndOfStream = (error: string | null): boolean =>
 export const silentTimeouts = 10;
 
 /** A probe that failed before the streams were established is reported a few seconds later. */
-const isOldNews = (walk: MemberSoFar, { ms }: Moment, peer: string): boolean =>
+const isOldNews = (walk: MemberSoFar, { ms }: HistoryEvent, peer: string): boolean =>
   openContact(walk, peer) === undefined &&
   (ms ?? Infinity) - (walk.upMs.get(peer) ?? -Infinity) <= probeMs;
 const probeMs = 5000;
@@ -524,7 +540,7 @@ const probeMs = 5000;
 const openContact = ({ contacts }: MemberSoFar, peer: string): LostContact | undefined =>
   contacts.findLast((one) => one.peer === peer && one.to === null);
 
-function miss(walk: MemberSoFar, moment: Moment, peer: string, error: string | null): void {
+function miss(walk: MemberSoFar, moment: HistoryEvent, peer: string, error: string | null): void {
   // A process that stops closes its own connections.
   if (walk.hasEnded) return;
   let contact = openContact(walk, peer);
@@ -537,7 +553,12 @@ function miss(walk: MemberSoFar, moment: Moment, peer: string, error: string | n
 }
 
 /** An unreachable peer that connects itself is up: what it is refused for keeps the two apart. */
-function refuse({ contacts }: MemberSoFar, moment: Moment, from: string, error: string): void {
+function refuse(
+  { contacts }: MemberSoFar,
+  moment: HistoryEvent,
+  from: string,
+  error: string,
+): void {
   const contact = contacts.find(
     (one) => one.to === null && one.errors.at(-1)?.includes(` ${from}:`),
   );
@@ -545,7 +566,7 @@ function refuse({ contacts }: MemberSoFar, moment: Moment, from: string, error: 
   contact?.lines.push(moment);
 }
 
-function hearOf(walk: MemberSoFar, moment: Moment, peer: string): void {
+function hearOf(walk: MemberSoFar, moment: HistoryEvent, peer: string): void {
   const open = openContact(walk, peer);
   if (open === undefined) return;
   open.to = moment;

@@ -1,15 +1,15 @@
 /** What a member's lines of raft mean, in a log or in a trace: its state, and the events of elections. */
 
-import { isBehind } from "../etcd/raft-lines.ts";
-import type { ParsedLine } from "../etcd/raft-lines.ts";
+import { isCandidateLogStale } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { MemberFields } from "../../schema/model-schema.ts";
-import { namesLeader } from "./causal-order.ts";
+import { isLeaderMessageType } from "./causal-order.ts";
 
 /** A member's state. Of a member in a log, only what its lines show. */
-export type Fields = Partial<MemberFields>;
+export type PartialMemberState = Partial<MemberFields>;
 
 /** What a line of raft means for an election. Members stand by id, unless `named`. */
-export type RaftFact = { readonly member: string } &
+export type ElectionEvent = { readonly member: string } &
   /** `term`: the one it campaigns for. A pre-campaign does not change its own term. */
   (
     | {
@@ -50,19 +50,19 @@ export type RaftFact = { readonly member: string } &
     | { readonly kind: "note"; readonly says: string }
   );
 
-export interface Reading {
+export interface LineInterpretation {
   /** null: nothing that matters for an election. */
-  readonly fact: RaftFact | null;
+  readonly fact: ElectionEvent | null;
   /** What it changes in the member's state. */
-  readonly news: Fields;
+  readonly news: PartialMemberState;
 }
 
 /** A member's lines of raft, in order, and what is known before one of them. */
-export interface StepContext {
+export interface LineContext {
   readonly member: string;
-  readonly lines: readonly ParsedLine[];
+  readonly lines: readonly ParsedRaftLine[];
   readonly at: number;
-  readonly was: Fields;
+  readonly was: PartialMemberState;
   /** Who has led, like "152 mn-0" for a term. */
   readonly led: ReadonlySet<string>;
 }
@@ -74,13 +74,13 @@ export const named = <Value>(value: Value, nameOf: (id: string) => string): Valu
   ) as Value;
 
 /** Of line `at`. */
-export function readingOf(context: StepContext): Reading {
+export function interpretRaftLine(context: LineContext): LineInterpretation {
   const line = context.lines[context.at];
   if (line === undefined) return { fact: null, news: {} };
   return { fact: factOf(line, context), news: newsOf(line, context) };
 }
 
-function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fields {
+function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): PartialMemberState {
   switch (line.kind) {
     case "newRaft": {
       const { term, commit, lastTerm, lastIndex } = line.fields;
@@ -89,7 +89,7 @@ function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fiel
     case "becameFollower": {
       const { term } = line.fields;
       const cause = causeOf(lines, at);
-      if (cause !== null && namesLeader(cause.type))
+      if (cause !== null && isLeaderMessageType(cause.type))
         return { term, role: "follower", lead: cause.from };
       // A term has one leader.
       return { term, role: "follower", ...(term > (was.term ?? 0) ? { lead: null } : {}) };
@@ -97,7 +97,7 @@ function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fiel
     case "higherTerm": {
       // The next line says what follows from it, unless the log ends here.
       const { type, from, messageTerm: term } = line.fields;
-      return at === lines.length - 1 && namesLeader(type)
+      return at === lines.length - 1 && isLeaderMessageType(type)
         ? { term, role: "follower", lead: from }
         : {};
     }
@@ -129,7 +129,7 @@ function newsOf(line: ParsedLine, { member, lines, at, was }: StepContext): Fiel
 }
 
 /** Where a log begins in the middle of a campaign, only these show that there is no leader. */
-const withoutLeader: ReadonlySet<ParsedLine["kind"]> = new Set([
+const withoutLeader: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "startingElection",
   "sentVoteRequest",
   "droppedProposal",
@@ -140,7 +140,10 @@ const withoutLeader: ReadonlySet<ParsedLine["kind"]> = new Set([
 ]);
 
 /** What a line shows of its member's state before it. */
-export function stateBefore({ kind, fields }: ParsedLine, member: string): Fields {
+export function inferStateBeforeLine(
+  { kind, fields }: ParsedRaftLine,
+  member: string,
+): PartialMemberState {
   switch (kind) {
     case "higherTerm": {
       // Only a leader sends what these answer.
@@ -165,7 +168,7 @@ export function stateBefore({ kind, fields }: ParsedLine, member: string): Field
   }
 }
 
-function factOf(line: ParsedLine, context: StepContext): RaftFact | null {
+function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | null {
   const { member, lines, at, was } = context;
   const next = lines[at + 1];
   switch (line.kind) {
@@ -216,18 +219,18 @@ function factOf(line: ParsedLine, context: StepContext): RaftFact | null {
 }
 
 /** The other members that voted for it; null: no line shows a vote. */
-function votersOf(member: string, { votes = [] }: Fields): readonly string[] | null {
+function votersOf(member: string, { votes = [] }: PartialMemberState): readonly string[] | null {
   const voters = votes.flatMap(({ from, granted }) => (granted ? [from] : []));
   return voters.length === 0 ? null : [...new Set(voters)].filter((voter) => voter !== member);
 }
 
-type FieldsOf<Kind extends ParsedLine["kind"]> = Extract<
-  ParsedLine,
+type FieldsOf<Kind extends ParsedRaftLine["kind"]> = Extract<
+  ParsedRaftLine,
   { readonly kind: Kind }
 >["fields"];
 
 /** The message with a higher term that made the member a follower. */
-function causeOf(lines: readonly ParsedLine[], at: number): FieldsOf<"higherTerm"> | null {
+function causeOf(lines: readonly ParsedRaftLine[], at: number): FieldsOf<"higherTerm"> | null {
   const before = lines[at - 1];
   return before?.kind === "higherTerm" ? before.fields : null;
 }
@@ -235,8 +238,8 @@ function causeOf(lines: readonly ParsedLine[], at: number): FieldsOf<"higherTerm
 /** A leader that becomes a follower was deposed. If it stepped down by itself, it is none any more. */
 function followerFact(
   newTerm: number,
-  { member, lines, at, was: { role, term: known = newTerm } }: StepContext,
-): RaftFact | null {
+  { member, lines, at, was: { role, term: known = newTerm } }: LineContext,
+): ElectionEvent | null {
   if (role === "candidate" && known === newTerm) return { kind: "gaveUp", member, term: newTerm };
   if (role !== "leader") return null;
   const cause = causeOf(lines, at);
@@ -247,8 +250,8 @@ function followerFact(
 /** raft.node tells of a leader. That it leads itself is news only if the line of raft is missing. */
 function leadFact(
   { lead, term }: FieldsOf<"electedLeader">,
-  context: StepContext,
-): RaftFact | null {
+  context: LineContext,
+): ElectionEvent | null {
   const { member, was } = context;
   const kind = isFalseLead(lead, term, context) ? "falseLead" : "follows";
   if (lead !== member) return { kind, member, lead, term };
@@ -259,15 +262,15 @@ function leadFact(
  * Before 3.3.0 a member takes the sender of any message of a higher term for the leader, unless the message
  * asks for a vote (raft.go `Step`; fixed by 58b98c6a1). raft.node then logs it like a real leader.
  */
-function isFalseLead(lead: string, term: number, { lines, at, led }: StepContext): boolean {
+function isFalseLead(lead: string, term: number, { lines, at, led }: LineContext): boolean {
   const cause = lines
     .slice(Math.max(0, at - nearMax), at)
     .findLast(({ kind }) => changesLead.has(kind));
   if (cause?.kind !== "higherTerm" || led.has(`${term} ${lead}`)) return false;
   const { from, type, messageTerm } = cause.fields;
-  return from === lead && messageTerm === term && !namesLeader(type) && !/Vote$/.test(type);
+  return from === lead && messageTerm === term && !isLeaderMessageType(type) && !/Vote$/.test(type);
 }
-const changesLead: ReadonlySet<ParsedLine["kind"]> = new Set([
+const changesLead: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "higherTerm",
   "castVote",
   "lostLeader",
@@ -276,14 +279,14 @@ const changesLead: ReadonlySet<ParsedLine["kind"]> = new Set([
 const nearMax = 20;
 
 /** The answer to a vote request, and what befalls a log; null: the line is about something else. */
-function answerOf(line: ParsedLine, member: string): RaftFact | null {
+function answerOf(line: ParsedRaftLine, member: string): ElectionEvent | null {
   const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
   switch (line.kind) {
     case "castVote":
     case "rejectedVote": {
       const { from: candidate, term } = line.fields;
       const kind = line.kind === "castVote" ? "granted" : "rejected";
-      const hasOldLog = kind === "rejected" && isBehind(line.fields);
+      const hasOldLog = kind === "rejected" && isCandidateLogStale(line.fields);
       // The line of a pre-vote has the voter's term.
       return {
         kind,

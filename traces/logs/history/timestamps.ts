@@ -1,6 +1,6 @@
 /** Timestamps, in every layout of etcd, its loggers and the programs that run it. */
 
-import type { Stamp } from "./history.ts";
+import type { Timestamp } from "./history.ts";
 
 /** For a stamp without a year: 1972 has every possible day. */
 const anyYear = 1972;
@@ -23,11 +23,11 @@ const layouts: readonly RegExp[] = [
 ].map((source) => new RegExp(source, "iu"));
 
 /** The stamps in the text before a message, in order, and the text without them. */
-export function stampsIn(text: string): {
-  readonly stamps: readonly Stamp[];
+export function extractTimestamps(text: string): {
+  readonly stamps: readonly Timestamp[];
   readonly rest: string;
 } {
-  const found: { readonly at: number; readonly stamp: Stamp }[] = [];
+  const found: { readonly at: number; readonly stamp: Timestamp }[] = [];
   let rest = text;
   for (const layout of layouts) {
     for (let tries = 0; tries < stampsMax; tries += 1) {
@@ -47,16 +47,16 @@ export function stampsIn(text: string): {
 const stampsMax = 3;
 
 /** The time in an object's field: text in any layout, or a number since 1970; null: neither. */
-export function fieldStamp(value: unknown): Stamp | null {
+export function parseTimestampField(value: unknown): Timestamp | null {
   const isCount =
     typeof value === "number" || (typeof value === "string" && /^\d{10,19}$/.test(value));
   if (isCount) return [epochStamp(String(value))].find(isTime) ?? null;
   return typeof value === "string" && value.length < 60
-    ? (stampsIn(value).stamps[0] ?? null)
+    ? (extractTimestamps(value).stamps[0] ?? null)
     : null;
 }
 
-function stampOf(groups: Readonly<Record<string, string | undefined>>): Stamp | null {
+function stampOf(groups: Readonly<Record<string, string | undefined>>): Timestamp | null {
   const { year, day, hour = "0", minute = "0", second = "0", fraction = "", half } = groups;
   if (groups["uptime"] !== undefined) {
     const part = groups["uptime"].split(".")[1] ?? "";
@@ -84,7 +84,7 @@ function stampOf(groups: Readonly<Record<string, string | undefined>>): Stamp | 
 }
 
 /** Seconds, milliseconds, microseconds or nanoseconds, by the number of digits. */
-function epochStamp(digits: string): Stamp {
+function epochStamp(digits: string): Timestamp {
   const [whole = "", part = ""] = digits.split(".");
   const power = Math.max(0, whole.length - 10);
   const ms = (Number(digits) / 10 ** power) * 1000;
@@ -149,10 +149,10 @@ function namesOfMonths(): Map<string, number> {
 }
 
 /** The years that four digits can have; no log has others, and dates may not support them. */
-const isTime = ({ ms }: Stamp): boolean => ms > -62e12 && ms < 253e12;
+const isTime = ({ ms }: Timestamp): boolean => ms > -62e12 && ms < 253e12;
 
 /** A Go duration, such as "1.263337456s", "61.15ms" or "1m2s", in milliseconds; null: none. */
-export function durationMs(text: string): number | null {
+export function parseGoDurationMs(text: string): number | null {
   const parts = [...text.matchAll(/(\d{1,15}(?:\.\d{1,15})?)(h|ms|µs|us|μs|ns|m|s)/g)];
   if (parts.length === 0) return null;
   return parts.reduce((sum, [, count, unit = "s"]) => sum + Number(count) * (unitMs[unit] ?? 0), 0);
@@ -170,13 +170,13 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 
 /** The time of day where the line was written, in whole seconds; null: it has none. */
-export const timeOfDay = (stamp: Stamp | null): string | null =>
+export const formatTimeOfDay = (stamp: Timestamp | null): string | null =>
   stamp === null || stamp.basis === "uptime"
     ? null
     : new Date(stamp.ms + stamp.aheadMs).toISOString().slice(11, 19);
 
 /** As precisely as the log has it. */
-export function stampText(stamp: Stamp | null): string | null {
+export function formatTimestamp(stamp: Timestamp | null): string | null {
   if (stamp === null) return null;
   const { ms, basis, resolutionMs } = stamp;
   if (basis === "uptime") return `${(ms / 1000).toFixed(resolutionMs < 1000 ? 6 : 0)} s`;

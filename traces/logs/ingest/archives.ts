@@ -3,8 +3,8 @@
 import { Gunzip, Unzip, UnzipInflate } from "fflate";
 
 /** Gets the files that are found, and the problems with them. */
-export interface Unpacked {
-  readonly open: (name: string) => Bytes;
+export interface ArchiveVisitor {
+  readonly open: (name: string) => ByteSink;
   readonly broken: (name: string, why: string) => void;
 }
 
@@ -19,7 +19,7 @@ const ratioMax = 250;
 const nestingMax = 6;
 
 /** The bytes of one file of any kind. Byte 257 shows whether it is a tar. */
-export function unpacking(name: string, found: Unpacked): Bytes {
+export function createArchiveExtractor(name: string, found: ArchiveVisitor): ByteSink {
   const budget: Budget = { packed: 0, unpacked: 0 };
   const inner = sniffing(name, found, budget, 0);
   return {
@@ -33,9 +33,9 @@ export function unpacking(name: string, found: Unpacked): Bytes {
 
 const headLength = 512;
 
-function sniffing(name: string, found: Unpacked, budget: Budget, depth: number): Bytes {
+function sniffing(name: string, found: ArchiveVisitor, budget: Budget, depth: number): ByteSink {
   let head = new Uint8Array(0);
-  let inner: Bytes | null = null;
+  let inner: ByteSink | null = null;
   const begin = (): boolean => {
     inner = guarded(name, found, readerOf(head, name, found, budget, depth));
     return inner.write(head);
@@ -43,7 +43,7 @@ function sniffing(name: string, found: Unpacked, budget: Budget, depth: number):
   return {
     write: (piece) => {
       if (inner !== null) return inner.write(piece);
-      head = joined(head, piece);
+      head = concatBytes(head, piece);
       // A log may grow slowly, and its first line is news; the head of an archive has no line's end.
       return (head.length < headLength && !head.includes(newline)) || begin();
     },
@@ -55,7 +55,7 @@ function sniffing(name: string, found: Unpacked, budget: Budget, depth: number):
 }
 
 /** Reports what is broken once, and keeps what came before it. */
-function guarded(name: string, { broken }: Unpacked, inner: Bytes): Bytes {
+function guarded(name: string, { broken }: ArchiveVisitor, inner: ByteSink): ByteSink {
   let isBroken = false;
   const attempt = (act: () => boolean | void): boolean => {
     if (isBroken) return false;
@@ -76,16 +76,16 @@ function guarded(name: string, { broken }: Unpacked, inner: Bytes): Bytes {
 function readerOf(
   head: Uint8Array,
   name: string,
-  found: Unpacked,
+  found: ArchiveVisitor,
   budget: Budget,
   depth: number,
-): Bytes {
+): ByteSink {
   const starts = (...magic: readonly number[]): boolean =>
     magic.every((byte, at) => head[at] === byte);
   const isTar = String.fromCharCode(...head.subarray(257, 262)) === "ustar";
   if (depth >= nestingMax && (starts(0x1f, 0x8b) || starts(0x50, 0x4b, 3, 4) || isTar))
     throw new Error(`more than ${nestingMax} archives one inside another`);
-  const open = (file: string): Bytes => sniffing(file, found, budget, depth + 1);
+  const open = (file: string): ByteSink => sniffing(file, found, budget, depth + 1);
   if (starts(0x1f, 0x8b)) return gunzipping(open(name), budget);
   if (starts(0x50, 0x4b, 3, 4)) return unzipping((file) => open(`${name}/${file}`), budget);
   if (isTar) return untarring((file) => open(`${name}/${file}`));
@@ -106,7 +106,7 @@ function spend(budget: Budget, length: number): void {
 }
 
 /** The last four bytes have the length of the text; the unpacker itself may not notice a missing end. */
-function gunzipping(inner: Bytes, budget: Budget): Bytes {
+function gunzipping(inner: ByteSink, budget: Budget): ByteSink {
   let isWanted = true;
   let length = 0;
   let tail = new Uint8Array(0);
@@ -118,7 +118,7 @@ function gunzipping(inner: Bytes, budget: Budget): Bytes {
   gunzip.onmember = () => (length = 0);
   return {
     write: (piece) => {
-      tail = joined(tail, piece.subarray(-4)).slice(-4);
+      tail = concatBytes(tail, piece.subarray(-4)).slice(-4);
       inPieces(piece, (part) => gunzip.push(part));
       return isWanted;
     },
@@ -134,7 +134,7 @@ function gunzipping(inner: Bytes, budget: Budget): Bytes {
   };
 }
 
-function unzipping(open: (name: string) => Bytes, budget: Budget): Bytes {
+function unzipping(open: (name: string) => ByteSink, budget: Budget): ByteSink {
   const unzip = new Unzip((file) => {
     if (file.name.endsWith("/")) return;
     const inner = open(file.name);
@@ -160,9 +160,9 @@ const block = 512;
 const ascii = new TextDecoder();
 
 /** Headers of 512 bytes, each followed by its file, padded to whole blocks (POSIX ustar, GNU). */
-function untarring(open: (name: string) => Bytes): Bytes {
+function untarring(open: (name: string) => ByteSink): ByteSink {
   let rest = new Uint8Array(0);
-  let file: Bytes | null = null;
+  let file: ByteSink | null = null;
   let left = 0;
   let padding = 0;
   let longName: string | null = null;
@@ -180,7 +180,7 @@ function untarring(open: (name: string) => Bytes): Bytes {
   };
   return {
     write: (piece) => {
-      rest = joined(rest, piece);
+      rest = concatBytes(rest, piece);
       let at = 0;
       while (at < rest.length) {
         if (left > 0) {
@@ -210,7 +210,7 @@ function untarring(open: (name: string) => Bytes): Bytes {
 }
 
 /** GNU tar and pax put a name that is too long for a header into a file of its own before it. */
-function named(type: string, tell: (name: string) => void): Bytes {
+function named(type: string, tell: (name: string) => void): ByteSink {
   let text = "";
   return {
     write: (piece) => {
@@ -227,13 +227,13 @@ function named(type: string, tell: (name: string) => void): Bytes {
 /* Bytes as lines of text, in UTF-8 or UTF-16, however long the file is. */
 
 /** Takes a file's bytes, piece by piece. */
-export interface Bytes {
+export interface ByteSink {
   /** False: the rest of the file is useless and need not be read. */
   readonly write: (piece: Uint8Array) => boolean;
   readonly end: () => void;
 }
 
-export interface LineTaker {
+export interface LineSink {
   readonly take: (line: string, number: number) => void;
   /** `odd`: a remark on the bytes for the reader. */
   readonly end: (odd: readonly string[]) => void;
@@ -247,7 +247,7 @@ const newline = 10;
  * Each line is decoded alone, so that a kept line holds no more memory than its text. A database or a
  * program is skipped after its first piece.
  */
-export function linesFrom({ take, end }: LineTaker): Bytes {
+export function createLineSplitter({ take, end }: LineSink): ByteSink {
   const decoder = new TextDecoder();
   let rest = new Uint8Array(0);
   let number = 0;
@@ -275,12 +275,12 @@ export function linesFrom({ take, end }: LineTaker): Bytes {
     let from = 0;
     for (let at = bytes.indexOf(newline); at !== -1; at = bytes.indexOf(newline, from)) {
       const line = bytes.subarray(from, at);
-      give(rest.length === 0 ? line : joined(rest, line));
+      give(rest.length === 0 ? line : concatBytes(rest, line));
       rest = new Uint8Array(0);
       from = at + 1;
     }
     // One byte more is kept of a line that is too long, to recognize it.
-    if (rest.length <= longestLine) rest = joined(rest, bytes.subarray(from));
+    if (rest.length <= longestLine) rest = concatBytes(rest, bytes.subarray(from));
     return true;
   };
   return {
@@ -326,7 +326,7 @@ function plain(text: string): string {
   return ended.includes("\u001B") ? ended.replaceAll(/\u001B\[[0-9;]*[A-Za-z]/g, "") : ended;
 }
 
-export function joined(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer> {
+export function concatBytes(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer> {
   const both = new Uint8Array(one.length + other.length);
   both.set(one);
   both.set(other, one.length);

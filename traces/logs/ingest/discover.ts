@@ -20,7 +20,7 @@ const journalHours = 24;
  * etcd's clients, so it is worth reading only if the earlier ones have no line of etcd.
  * `root`: the folder that stands for `/`.
  */
-export function* localLogs(root = "/"): Generator<LocalLogs> {
+export function* discoverLocalLogs(root = "/"): Generator<LocalLogs> {
   for (const folder of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))
     yield* together(
       entriesIn(folder)

@@ -3,25 +3,25 @@
  * prefix of a logger, a shipper, a terminal or a mail program.
  */
 
-import { parseLogLine } from "../etcd/raft-lines.ts";
-import type { ParsedLine } from "../etcd/raft-lines.ts";
-import { hashicorpLine } from "../hashicorp/lines.ts";
+import { parseRaftLine } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import { parseHashicorpLine } from "../hashicorp/lines.ts";
 import type { HashicorpLine } from "../hashicorp/lines.ts";
-import { complaintIn } from "../etcd/unclassified-errors.ts";
+import { parseUnclassifiedError } from "../etcd/unclassified-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
-import { mayTell, serverEventsOf } from "../etcd/server-lines.ts";
+import { mayContainServerEvent, parseServerEvents } from "../etcd/server-lines.ts";
 
 /** The surroundings of a message, from outside in: objects, and text before it. */
-export type Around = readonly (string | Fields)[];
+export type MessageWrappers = readonly (string | StructuredLogFields)[];
 
 /** What etcd, or a program with hashicorp/raft, says in a line. */
-export interface Message {
+export interface ExtractedMessage {
   /** Only for names and times. */
-  readonly around: Around;
+  readonly around: MessageWrappers;
   /** The message alone. */
   readonly text: string;
   /** null: not a line of raft, or in an unknown form. */
-  readonly said: ParsedLine | null;
+  readonly said: ParsedRaftLine | null;
   /** The server's events. Without these and `said`, it is a line of raft in an unknown form. */
   readonly events: readonly ServerEvent[];
   /** Fields that some databases add after it: `channel=system node=1`. */
@@ -31,33 +31,38 @@ export interface Message {
 }
 
 /** Was it understood? If not, it is a line of raft in an unknown form. */
-export const isKnown = ({ said, events, hashicorp }: Message): boolean =>
+export const isRecognizedMessage = ({ said, events, hashicorp }: ExtractedMessage): boolean =>
   said !== null || events.length > 0 || hashicorp !== null;
 /** An error in unknown words may be the first half of a known line. */
-export const isSure = (message: Message): boolean =>
-  isKnown(message) && message.events[0]?.kind !== "complaint";
+export const isClassifiedMessage = (message: ExtractedMessage): boolean =>
+  isRecognizedMessage(message) && message.events[0]?.kind !== "complaint";
 
 /** Objects in strings in objects: no shipper nests more deeply. */
 const depthMax = 12;
 
 /** The messages of a line, in order: several if objects stand side by side. */
-export function messagesIn(line: string): readonly Message[] {
-  const found: Message[] = [];
+export function extractMessages(line: string): readonly ExtractedMessage[] {
+  const found: ExtractedMessage[] = [];
   searchText(line, [], found, 0);
   return found;
 }
 
 /** Like the other searches, returns whether it found anything. */
-function searchText(text: string, around: Around, found: Message[], depth: number): boolean {
+function searchText(
+  text: string,
+  around: MessageWrappers,
+  found: ExtractedMessage[],
+  depth: number,
+): boolean {
   const count = found.length;
   let from = 0;
-  let at = depth > depthMax ? -1 : objectStart(text, 0);
+  let at = depth > depthMax ? -1 : findJsonObjectStart(text, 0);
   for (
     let failed = 0;
     at !== -1 && failed < failedMax;
-    at = objectStart(text, Math.max(from, at + 1))
+    at = findJsonObjectStart(text, Math.max(from, at + 1))
   ) {
-    const object = objectAt(text, at);
+    const object = parseJsonObjectAt(text, at);
     if (object === null) {
       // Objects of Ruby and Python are not JSON, but may contain some.
       failed += 1;
@@ -71,8 +76,8 @@ function searchText(text: string, around: Around, found: Message[], depth: numbe
   }
   if (found.length > count) return true;
   // The whole line was an object, about other things.
-  if (from === text.length && objectStart(text, 0) === 0) return false;
-  const pairs = pairsIn(text);
+  if (from === text.length && findJsonObjectStart(text, 0) === 0) return false;
+  const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
     const within = [...around, text.slice(0, pairs.at), pairs.fields];
     if (searchWords(pairs.message, within, found)) return true;
@@ -90,16 +95,21 @@ const failedMax = 4;
 /** The keys under which objects have a message; elsewhere it is found by its words. */
 const messageKeys = ["msg", "message", "MESSAGE", "log", "@message", "textPayload"];
 
-function searchValue(value: unknown, around: Around, found: Message[], depth: number): boolean {
+function searchValue(
+  value: unknown,
+  around: MessageWrappers,
+  found: ExtractedMessage[],
+  depth: number,
+): boolean {
   if (typeof value === "string") {
     const lines = value.trimEnd().split("\n");
     return lines.map((line) => searchText(line, around, found, depth + 1)).includes(true);
   }
   if (typeof value !== "object" || value === null || depth > depthMax) return false;
-  const search = (each: unknown, within: Around): boolean =>
+  const search = (each: unknown, within: MessageWrappers): boolean =>
     searchValue(each, within, found, depth + 1);
   if (Array.isArray(value)) return value.map((each) => search(each, around)).includes(true);
-  const fields = value as Fields;
+  const fields = value as StructuredLogFields;
   const within = [...around, fields];
   const key = messageKeys.find((name) => typeof fields[name] === "string");
   if (key !== undefined) return search(fields[key], within);
@@ -108,9 +118,10 @@ function searchValue(value: unknown, around: Around, found: Message[], depth: nu
     .includes(true);
 }
 
-function searchWords(text: string, around: Around, found: Message[]): boolean {
-  const fields = around.findLast((one): one is Fields => typeof one !== "string") ?? null;
-  const own = hashicorpLine(text, fields);
+function searchWords(text: string, around: MessageWrappers, found: ExtractedMessage[]): boolean {
+  const fields =
+    around.findLast((one): one is StructuredLogFields => typeof one !== "string") ?? null;
+  const own = parseHashicorpLine(text, fields);
   const raft = raftIn(text);
   if (own !== null && raft === null) {
     const words = { text: own.text, said: null, events: [], after: "", hashicorp: own.line };
@@ -132,15 +143,20 @@ function searchWords(text: string, around: Around, found: Message[]): boolean {
 }
 
 /** Lines of the server. */
-function eventsIn(text: string, around: Around, fields: Fields | null, found: Message[]): boolean {
+function eventsIn(
+  text: string,
+  around: MessageWrappers,
+  fields: StructuredLogFields | null,
+  found: ExtractedMessage[],
+): boolean {
   const isFatal = fields === null && text.includes("C |") && fatal.test(text);
-  if (fields === null && !isFatal && !mayTell(text)) return false;
+  if (fields === null && !isFatal && !mayContainServerEvent(text)) return false;
   // An object's message begins with its first word; in zap's console format there is more before it.
   const isWhole = fields !== null && !text.includes("\t");
-  let vague: Message | null = null;
-  for (const at of isWhole ? [capnslogEnd(text) ?? 0] : beginnings(text)) {
+  let vague: ExtractedMessage | null = null;
+  for (const at of isWhole ? [findCapnslogPrefixEnd(text) ?? 0] : beginnings(text)) {
     const words = text.slice(at, at + wordsMax).trimEnd();
-    const events = serverEventsOf(words, fields, isFatal);
+    const events = parseServerEvents(words, fields, isFatal);
     if (events.length === 0 || (fields === null && isForeign(text, events))) continue;
     const before = [...around, text.slice(0, at)];
     const message = { around: before, text: words, said: null, events, after: "", hashicorp: null };
@@ -157,11 +173,11 @@ function eventsIn(text: string, around: Around, fields: Fields | null, found: Me
 
 function complaining(
   text: string,
-  around: Around,
-  fields: Fields | null,
-  found: Message[],
+  around: MessageWrappers,
+  fields: StructuredLogFields | null,
+  found: ExtractedMessage[],
 ): boolean {
-  const complaint = complaintIn(text, fields);
+  const complaint = parseUnclassifiedError(text, fields);
   if (complaint === null) return false;
   const { at, says } = complaint;
   const events = [{ kind: "complaint", says }] as const;
@@ -171,7 +187,7 @@ function complaining(
 }
 
 /** A failure that is known by some words alone: where the message really begins, there may be more to it. */
-const isVague = ({ text, events: [event] }: Message): boolean =>
+const isVague = ({ text, events: [event] }: ExtractedMessage): boolean =>
   event?.kind === "failure" && event.member === null && event.why === text;
 
 /** Lines of the server are shorter; a longer one is from another program, and slow to search. */
@@ -188,7 +204,7 @@ const raftWords = new RegExp(
     String.raw`cannot campaign |ignoring |forgetting |decreased progress|\(leader|A tick missed))`,
 );
 
-type RaftFound = Pick<Message, "text" | "said" | "after"> & { readonly prefix: string };
+type RaftFound = Pick<ExtractedMessage, "text" | "said" | "after"> & { readonly prefix: string };
 
 /** null: not a line of raft. */
 function raftIn(text: string): RaftFound | null {
@@ -196,11 +212,11 @@ function raftIn(text: string): RaftFound | null {
   if (at === -1) return null;
   const prefix = text.slice(0, at);
   const whole = text.slice(at).trimEnd();
-  const said = parseLogLine(whole);
+  const said = parseRaftLine(whole);
   if (said !== null) return { prefix, text: whole, said, after: "" };
   const end = whole.search(trailer);
   const words = end === -1 ? whole : whole.slice(0, end);
-  return { prefix, text: words, said: parseLogLine(words), after: whole.slice(words.length) };
+  return { prefix, text: words, said: parseRaftLine(words), after: whole.slice(words.length) };
 }
 
 /** What tables, quotes and some databases add after a message; raft's messages contain none of it. */
@@ -223,7 +239,7 @@ const foreignProgram = new RegExp(
 );
 
 /** capnslog's level and package: the message begins right after them. */
-export function capnslogEnd(text: string): number | null {
+export function findCapnslogPrefixEnd(text: string): number | null {
   const found = text.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(text) : null;
   return found === null ? null : found.index + found[0].length;
 }
@@ -239,7 +255,7 @@ const gapsMax = 12;
 /** The server's message may begin after a mark and a space. */
 function beginnings(text: string): readonly number[] {
   const head = text.slice(0, wordsMax);
-  const end = capnslogEnd(head);
+  const end = findCapnslogPrefixEnd(head);
   if (end !== null) return [end];
   const from = journal.exec(head)?.[0].length ?? 0;
   const gaps = head.slice(from).matchAll(gap);
@@ -248,34 +264,34 @@ function beginnings(text: string): readonly number[] {
 
 /* Objects within text: JSON in any quoting, and the key-value pairs of other loggers. */
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type StructuredLogFields = Readonly<Record<string, unknown>>;
 
 /** A brace and a quote, in any of the spellings that `unquoted` knows. */
 const opening = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
 
 /** -1: there is none. */
-export function objectStart(text: string, from: number): number {
+export function findJsonObjectStart(text: string, from: number): number {
   if (!text.includes("{", from)) return -1;
   opening.lastIndex = from;
   return opening.exec(text)?.index ?? -1;
 }
 
 interface Found {
-  readonly value: Fields;
+  readonly value: StructuredLogFields;
   /** Where the text goes on. */
   readonly end: number;
 }
 
 /** null: the object is incomplete. */
-export function objectAt(text: string, at: number): Found | null {
+export function parseJsonObjectAt(text: string, at: number): Found | null {
   const spelled = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(at, at + 40))?.[1];
   if (spelled !== undefined) {
-    const value = objectAt(unquoted(text.slice(at), spelled), 0)?.value;
+    const value = parseJsonObjectAt(unquoted(text.slice(at), spelled), 0)?.value;
     return value === undefined ? null : { value, end: text.length };
   }
   const whole = text.endsWith("}") ? parsed(text.slice(at)) : null;
   if (whole !== null) return { value: whole, end: text.length };
-  const end = scan({ depth: 0, isQuoted: false, isEscaped: false }, text, at);
+  const end = scanToClosingBrace({ depth: 0, isQuoted: false, isEscaped: false }, text, at);
   const value = end === -1 ? null : parsed(text.slice(at, end));
   return value === null ? null : { value, end };
 }
@@ -295,23 +311,23 @@ function unquoted(text: string, spelled: string): string {
   }
 }
 
-function parsed(text: string): Fields | null {
+function parsed(text: string): StructuredLogFields | null {
   try {
-    return JSON.parse(text) as Fields;
+    return JSON.parse(text) as StructuredLogFields;
   } catch {
     return null;
   }
 }
 
 /** How far the braces of an object have been read; it may continue in the next line. */
-export interface Scan {
+export interface BraceScanState {
   depth: number;
   isQuoted: boolean;
   isEscaped: boolean;
 }
 
 /** The position after the object's last brace; -1: it continues. */
-export function scan(state: Scan, text: string, from: number): number {
+export function scanToClosingBrace(state: BraceScanState, text: string, from: number): number {
   for (let at = from; at < text.length; at += 1) {
     const letter = text.charCodeAt(at);
     if (state.isEscaped) state.isEscaped = false;
@@ -331,18 +347,18 @@ const pairs =
   /(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?[=:] ?(?:"((?:[^"\\]|\\.)*)"?|([^\s,\]}"{[][^\s,\]}"]*))/g;
 const bracketed = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
 
-export interface Pairs {
+export interface KeyValueLine {
   /** Where they begin. */
   readonly at: number;
   readonly message: string;
-  readonly fields: Fields;
+  readonly fields: StructuredLogFields;
 }
 
 /**
  * Keys and values as logrus, logfmt and TiDB's programs write them, or as a truncated object still shows
  * them; null: there is no message among them.
  */
-export function pairsIn(text: string): Pairs | null {
+export function parseKeyValueLine(text: string): KeyValueLine | null {
   if (!["msg", "message", '] ["'].some((mark) => text.includes(mark))) return null;
   const short = text.slice(0, pairsTextMax);
   const fields = Object.create(null) as Record<string, unknown>;

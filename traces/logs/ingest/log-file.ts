@@ -1,26 +1,38 @@
 /** Reads a file line by line, and sorts the lines: raft, the server, unknown, or other things. */
 
-import { speakerOf } from "../etcd/raft-lines.ts";
-import type { ParsedLine } from "../etcd/raft-lines.ts";
-import { isRepeated } from "../hashicorp/lines.ts";
+import { authorIdOf } from "../etcd/raft-lines.ts";
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import { isRepetitiveLine } from "../hashicorp/lines.ts";
 import type { HashicorpLine } from "../hashicorp/lines.ts";
-import { joiningLines } from "./multiline.ts";
-import { etcdCaller } from "../etcd/unclassified-errors.ts";
-import type { Place, ServerEvent, SourceReport, Stamp, UnreadLine } from "../history/history.ts";
-import { isKnown } from "./extract-message.ts";
-import type { Message } from "./extract-message.ts";
-import { nameOfPlace, originOf } from "./origin.ts";
-import { cannotRun, containerFailed, ownerOf, startTimeout, unitFailed } from "../etcd/server-lines.ts";
-import type { LineTaker } from "./archives.ts";
+import { createMultilineJoiner } from "./multiline.ts";
+import { etcdCallerPattern } from "../etcd/unclassified-errors.ts";
+import type {
+  SourceLocation,
+  ServerEvent,
+  FileParseReport,
+  Timestamp,
+  UnparsedLine,
+} from "../history/history.ts";
+import { isRecognizedMessage } from "./extract-message.ts";
+import type { ExtractedMessage } from "./extract-message.ts";
+import { inferNameFromPath, parseLineOrigin } from "./origin.ts";
+import {
+  execFailedMessage,
+  crashLoopMessage,
+  parseLocalMemberId,
+  startTimeoutMessage,
+  unitFailedMessage,
+} from "../etcd/server-lines.ts";
+import type { LineSink } from "./archives.ts";
 
 /** A kept line, before its member and process are known. */
-export interface KeptLine {
-  readonly place: Place;
-  readonly stamp: Stamp | null;
+export interface LogRecord {
+  readonly place: SourceLocation;
+  readonly stamp: Timestamp | null;
   /** The outer stamp, if the line has two. */
-  readonly outer: Stamp | null;
+  readonly outer: Timestamp | null;
   readonly text: string;
-  readonly said: ParsedLine | null;
+  readonly said: ParsedRaftLine | null;
   readonly event: ServerEvent | null;
   /** null: the line is etcd's. */
   readonly hashicorp: HashicorpLine | null;
@@ -37,9 +49,9 @@ export interface KeptLine {
   readonly family: string | null;
 }
 
-export interface LogFile {
-  readonly drafts: readonly KeptLine[];
-  readonly report: SourceReport;
+export interface ParsedLogFile {
+  readonly records: readonly LogRecord[];
+  readonly report: FileParseReport;
   /** Lines in etcd's own format, whatever they say. */
   readonly etcds: number;
   /** Other programs that may have written these lines, with how many lines there are. */
@@ -47,10 +59,10 @@ export interface LogFile {
 }
 
 /** How many more lines may be kept, from all files together. */
-export interface Room {
+export interface RecordBudget {
   left: number;
   /** Told of each kept line at once, and of those that are kept before it. */
-  readonly onLine?: ((line: KeptLine, before: readonly KeptLine[]) => void) | undefined;
+  readonly onLine?: ((line: LogRecord, before: readonly LogRecord[]) => void) | undefined;
 }
 
 const unknownShown = 20;
@@ -58,8 +70,8 @@ const unknownShown = 20;
 /** Grows while a file is read. */
 interface Growing {
   readonly file: string;
-  readonly drafts: KeptLine[];
-  readonly unknown: UnreadLine[];
+  readonly records: LogRecord[];
+  readonly unknown: UnparsedLine[];
   readonly foreign: Map<string, number>;
   readonly formats: { JSON: number; text: number };
   readonly count: Record<
@@ -70,10 +82,14 @@ interface Growing {
 }
 
 /** `done` gets the contents of the file once it has been read. */
-export function readingLog(file: string, room: Room, done: (log: LogFile) => void): LineTaker {
+export function createLogFileParser(
+  file: string,
+  room: RecordBudget,
+  done: (log: ParsedLogFile) => void,
+): LineSink {
   const log: Growing = {
     file,
-    drafts: [],
+    records: [],
     unknown: [],
     foreign: new Map(),
     heading: null,
@@ -86,11 +102,11 @@ export function readingLog(file: string, room: Room, done: (log: LogFile) => voi
       log.count.tooMany += 1;
       return;
     }
-    room.onLine?.(draft, log.drafts);
+    room.onLine?.(draft, log.records);
     room.left -= 1;
-    log.drafts.push(draft);
+    log.records.push(draft);
   });
-  const joiner = joiningLines((text, line, messages) =>
+  const joiner = createMultilineJoiner((text, line, messages) =>
     takeLine(log, sample, text, { file, line }, messages),
   );
   return {
@@ -101,11 +117,11 @@ export function readingLog(file: string, room: Room, done: (log: LogFile) => voi
     end: (odd) => {
       joiner.end();
       sample.end();
-      const { count, drafts, unknown, formats, foreign } = log;
+      const { count, records, unknown, formats, foreign } = log;
       const { lines, raft, server, noise, unknown: unknownCount, etcds } = count;
       const warnings = warningsOf({ ...count, joined: joiner.joined() }, odd);
       const report = { file, lines, raft, server, noise, unknown, unknownCount, formats, warnings };
-      done({ drafts, report, etcds, foreign });
+      done({ records, report, etcds, foreign });
     },
   };
 }
@@ -115,13 +131,13 @@ const lasting: ReadonlySet<string> = new Set(["version", "name", "setting", "mem
 const lastingMax = 1000;
 
 /** The latest lines matter most: a log may be read while it is written, for weeks. */
-function forgetOldest({ drafts, count }: Growing, room: Room): void {
-  const oldest = drafts.splice(0, Math.ceil(drafts.length / 2));
+function forgetOldest({ records, count }: Growing, room: RecordBudget): void {
+  const oldest = records.splice(0, Math.ceil(records.length / 2));
   const kept = oldest
     .filter(({ event }) => event !== null && lasting.has(event.kind))
     .slice(0, lastingMax);
   // Without its other lines a start would look like one that has just happened.
-  drafts.unshift(...kept.map((draft) => ({ ...draft, stage: null })));
+  records.unshift(...kept.map((draft) => ({ ...draft, stage: null })));
   room.left += oldest.length - kept.length;
   count.tooMany += oldest.length - kept.length;
 }
@@ -130,16 +146,16 @@ function takeLine(
   log: Growing,
   sample: Sampling,
   text: string,
-  place: Place,
-  messages: readonly Message[],
+  place: SourceLocation,
+  messages: readonly ExtractedMessage[],
 ): void {
   const { count, unknown } = log;
   if (count.etcds < etcdsMax && (isEtcds(text) || messages.some(isOfEtcd))) count.etcds += 1;
-  if (!messages.some(isKnown) && isCut(text)) count.cut += 1;
+  if (!messages.some(isRecognizedMessage) && isCut(text)) count.cut += 1;
   if (messages.length === 0) takeOther(log, text);
   for (const message of messages) {
     log.formats[message.around.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
-    if (isKnown(message)) {
+    if (isRecognizedMessage(message)) {
       const isOfRaft = message.said !== null || (message.hashicorp?.isOfRaft ?? false);
       count[isOfRaft ? "raft" : "server"] += 1;
       sample.take(message, () => draftsOf(message, place, log.heading));
@@ -153,7 +169,7 @@ function takeLine(
 }
 
 /** Clients repeat some of etcd's errors, and other programs fail in the same words, but not in these. */
-const isOfEtcd = ({ said, events }: Message): boolean =>
+const isOfEtcd = ({ said, events }: ExtractedMessage): boolean =>
   said !== null ||
   events.some((event) =>
     "of" in event
@@ -167,7 +183,12 @@ const ownEvents: ReadonlySet<string> = new Set([
   "heartbeatLate",
   "clusterIdMismatch",
 ]);
-const ofUnit: ReadonlySet<string> = new Set([startTimeout, unitFailed, cannotRun, containerFailed]);
+const ofUnit: ReadonlySet<string> = new Set([
+  startTimeoutMessage,
+  unitFailedMessage,
+  execFailedMessage,
+  crashLoopMessage,
+]);
 /** Errors that only etcd, its database, or a client of it has. */
 const inOwnWords = new RegExp(
   String.raw`^(?:freepages|page \d+|invalid (?:freelist )?page|etcd stopped)|bbolt\.|\.snap\.db|etcdserver: |etcd --help|` +
@@ -198,7 +219,7 @@ function headingIn(text: string): string | null {
   const found = headings
     .map((pattern) => pattern.exec(text)?.[1])
     .find((name) => name !== undefined);
-  return found === undefined ? null : nameOfPlace(found);
+  return found === undefined ? null : inferNameFromPath(found);
 }
 
 const headings: readonly RegExp[] = [
@@ -215,7 +236,7 @@ const etcds = new RegExp(
     String.raw`\] \[kvstore\w*\.go:\d+\] |^\s*Process: \d+ ExecStart=\S*/etcd2?\b|` +
     String.raw`\d{4}/\d\d/\d\d? [\d:]{8} (?:etcd(?:server|main|http)?|rafthttp|raft|wal|snap): |` +
     "etcd cluster is unavailable or misconfigured|addrConn.*:(?:2379|4001)\\b|dropped internal Raft message since|failed to purge (?:snap|wal) file |" +
-    String.raw`"caller\\*"\s*:\s*\\*"${etcdCaller}`,
+    String.raw`"caller\\*"\s*:\s*\\*"${etcdCallerPattern}`,
 );
 const isEtcds = (text: string): boolean => etcds.test(text) && !ofFirst.test(text);
 
@@ -234,9 +255,13 @@ const stages: readonly RegExp[] = [
 ];
 
 /** A line of the server may show several events; each becomes a line of its own. */
-function draftsOf(message: Message, place: Place, heading: string | null): readonly KeptLine[] {
+function draftsOf(
+  message: ExtractedMessage,
+  place: SourceLocation,
+  heading: string | null,
+): readonly LogRecord[] {
   const { text, said, events, after, around, hashicorp } = message;
-  const { name, ...origin } = originOf(around);
+  const { name, ...origin } = parseLineOrigin(around);
   const fields = around.findLast((part) => typeof part !== "string") ?? null;
   const start =
     said?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
@@ -249,7 +274,9 @@ function draftsOf(message: Message, place: Place, heading: string | null): reado
     hashicorp,
     origin: name ?? heading,
     owner:
-      said === null ? ownerOf(text, typeof fields === "string" ? null : fields) : speakerOf(said),
+      said === null
+        ? parseLocalMemberId(text, typeof fields === "string" ? null : fields)
+        : authorIdOf(said),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(after)?.[1] ?? null,
     stage: start === -1 ? null : start,
   };
@@ -311,19 +338,19 @@ const rare: ReadonlySet<string> = new Set([
 const nearMax = 40;
 
 interface Held {
-  readonly message: Message;
+  readonly message: ExtractedMessage;
   readonly order: number;
-  readonly make: () => readonly KeptLine[];
+  readonly make: () => readonly LogRecord[];
 }
 
 interface Sampling {
   /** `make` is called if the line is kept, now or later. */
-  readonly take: (message: Message, make: () => readonly KeptLine[]) => void;
+  readonly take: (message: ExtractedMessage, make: () => readonly LogRecord[]) => void;
   readonly end: () => void;
 }
 
 /** Memory stays bounded, however long such lines go on. */
-function sampling(keep: (draft: KeptLine) => void): Sampling {
+function sampling(keep: (draft: LogRecord) => void): Sampling {
   const runs = new Map<string, Held[]>();
   let order = 0;
   const end = (): void => {
@@ -349,8 +376,8 @@ function sampling(keep: (draft: KeptLine) => void): Sampling {
 }
 
 /** The kind of a line that may be repeated without end; null: it is rare. */
-function repeatedIn({ said, events: [event], hashicorp }: Message): string | null {
-  if (hashicorp !== null) return isRepeated(hashicorp) ? hashicorp.kind : null;
+function repeatedIn({ said, events: [event], hashicorp }: ExtractedMessage): string | null {
+  if (hashicorp !== null) return isRepetitiveLine(hashicorp) ? hashicorp.kind : null;
   return said !== null || event === undefined || rare.has(event.kind) ? null : event.kind;
 }
 

@@ -1,43 +1,45 @@
 /** Which member wrote a line, and what is it called? */
 
-import { refused } from "../../schema/parse-json.ts";
-import type { Read } from "../../schema/parse-json.ts";
-import type { MemberName } from "../history/history.ts";
-import type { KeptLine, LogFile } from "./log-file.ts";
-import { nameOfPlace } from "./origin.ts";
+import { err } from "../../schema/parse-json.ts";
+import type { Result } from "../../schema/parse-json.ts";
+import type { MemberAlias } from "../history/history.ts";
+import type { LogRecord, ParsedLogFile } from "./log-file.ts";
+import { inferNameFromPath } from "./origin.ts";
 
 /** All lines of one member in one file, in the file's order. */
-export interface Share {
+export interface MemberLog {
   readonly file: string;
   readonly id: string;
-  readonly drafts: KeptLine[];
+  readonly records: LogRecord[];
 }
 
-export interface Shares {
-  readonly shares: readonly Share[];
+export interface MemberLogs {
+  readonly shares: readonly MemberLog[];
   /** Lines without a member, about the whole file. */
-  readonly orphans: readonly KeptLine[];
+  readonly orphans: readonly LogRecord[];
 }
 
 /**
  * Lines of one origin (a process, a container, otherwise the whole file) belong to one member until a line
  * names another. A member without an id in its lines has its name as id.
  */
-export function sharesOf(logs: readonly Pick<LogFile, "drafts" | "etcds">[]): Shares {
-  const shares = new Map<string, Share>();
-  const orphans: KeptLine[] = [];
+export function splitByMember(
+  logs: readonly Pick<ParsedLogFile, "records" | "etcds">[],
+): MemberLogs {
+  const shares = new Map<string, MemberLog>();
+  const orphans: LogRecord[] = [];
   const membersAt = new Map<string, Set<string>>();
-  const give = (id: string, draft: KeptLine): void => {
+  const give = (id: string, draft: LogRecord): void => {
     const { file } = draft.place;
-    const share = shares.get(`${id} ${file}`) ?? { file, id, drafts: [] };
-    share.drafts.push(draft);
-    if (share.drafts.length > 1) return;
+    const share = shares.get(`${id} ${file}`) ?? { file, id, records: [] };
+    share.records.push(draft);
+    if (share.records.length > 1) return;
     shares.set(`${id} ${file}`, share);
     for (const place of [file, ...placesOf(draft)])
       membersAt.set(place, (membersAt.get(place) ?? new Set()).add(id));
   };
-  const streams = logs.flatMap(({ drafts, etcds }) => {
-    const byOrigin = grouped(withoutTornId(drafts), ({ origin, pid }) => `${origin} ${pid}`);
+  const streams = logs.flatMap(({ records, etcds }) => {
+    const byOrigin = groupToMap(withoutTornId(records), ({ origin, pid }) => `${origin} ${pid}`);
     return [...byOrigin.values()].map((own) => ({ own, isEtcds: etcds > 0 }));
   });
   for (const { own } of streams) {
@@ -62,21 +64,21 @@ export function sharesOf(logs: readonly Pick<LogFile, "drafts" | "etcds">[]): Sh
     if (id === null || (known?.size ?? 1) > 1) orphans.push(...own);
     else for (const draft of own) give(id, draft);
   }
-  for (const { drafts } of shares.values())
-    drafts.sort((one, other) => one.place.line - other.place.line);
+  for (const { records } of shares.values())
+    records.sort((one, other) => one.place.line - other.place.line);
   return { shares: [...shares.values()], orphans };
 }
 
 /** A truncated log may begin in the middle of an id; that is not another member. */
-function withoutTornId(drafts: readonly KeptLine[]): readonly KeptLine[] {
-  const [first, ...others] = drafts;
+function withoutTornId(records: readonly LogRecord[]): readonly LogRecord[] {
+  const [first, ...others] = records;
   const torn = first?.place.line === 1 ? first.owner : null;
   const isTorn =
     torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
-  return isTorn ? others : drafts;
+  return isTorn ? others : records;
 }
 
-export function grouped<Item, Key>(
+export function groupToMap<Item, Key>(
   items: readonly Item[],
   keyOf: (item: Item) => Key,
 ): ReadonlyMap<Key, readonly Item[]> {
@@ -91,8 +93,8 @@ export function grouped<Item, Key>(
 }
 
 /** Where else the same member may write: the rotated file beside it, or the same pod's next log. */
-function placesOf({ origin, place }: KeptLine): readonly string[] {
-  const name = origin ?? nameOfPlace(place.file);
+function placesOf({ origin, place }: LogRecord): readonly string[] {
+  const name = origin ?? inferNameFromPath(place.file);
   return name === null ? [] : [`at ${name}`];
 }
 
@@ -100,16 +102,16 @@ function placesOf({ origin, place }: KeptLine): readonly string[] {
 const changesMax = 3;
 
 /** The writer of each line, if known; none at all if no line names its writer. */
-function ownersIn(drafts: readonly KeptLine[]): readonly (string | null)[] {
-  const named = drafts.flatMap(({ owner }) => owner ?? []);
+function ownersIn(records: readonly LogRecord[]): readonly (string | null)[] {
+  const named = records.flatMap(({ owner }) => owner ?? []);
   const ids = new Set(named);
   if (ids.size === 0) return [];
-  if (ids.size === 1) return drafts.map(() => named[0] ?? null);
+  if (ids.size === 1) return records.map(() => named[0] ?? null);
   const changes = named.filter((owner, at) => at > 0 && owner !== named[at - 1]).length;
-  if (changes > changesMax * ids.size) return drafts.map(({ owner }) => owner);
+  if (changes > changesMax * ids.size) return records.map(({ owner }) => owner);
   const owners: (string | null)[] = [];
   let current: string | null = null;
-  for (const { owner, stage } of drafts) {
+  for (const { owner, stage } of records) {
     // A process that starts has not yet said for which member: the next name is its own.
     if (owner !== null || stage !== null) current = owner;
     owners.push(current);
@@ -119,33 +121,34 @@ function ownersIn(drafts: readonly KeptLine[]): readonly (string | null)[] {
   return owners;
 }
 
-const rankOf = ([first]: readonly KeptLine[]): number => (first?.origin == null ? 1 : 0);
+const rankOf = ([first]: readonly LogRecord[]): number => (first?.origin == null ? 1 : 0);
 
-const nameIn = (drafts: readonly KeptLine[]): string | null => {
-  const [first] = drafts;
+const nameIn = (records: readonly LogRecord[]): string | null => {
+  const [first] = records;
   const file = first?.place.file ?? "";
-  return ownName(drafts) ?? first?.origin ?? nameOfPlace(file) ?? file;
+  return ownName(records) ?? first?.origin ?? inferNameFromPath(file) ?? file;
 };
 
 /** `name = mn-0`, `published {Name:mn-0 …`. */
-function ownName(drafts: readonly KeptLine[]): string | null {
-  for (const { event } of drafts) if (event?.kind === "name") return event.name;
+function ownName(records: readonly LogRecord[]): string | null {
+  for (const { event } of records) if (event?.kind === "name") return event.name;
   return null;
 }
 
 /** The name of each id. Two members never share one; if they would, each gets the next best. */
-export function namesOf(
-  shares: readonly Share[],
-  given: readonly MemberName[],
+export function assignMemberNames(
+  shares: readonly MemberLog[],
+  given: readonly MemberAlias[],
 ): ReadonlyMap<string, string> {
   const ids = [...new Set(shares.map(({ id }) => id))];
-  const listed = shares.flatMap(({ drafts }) =>
-    drafts.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
+  const listed = shares.flatMap(({ records }) =>
+    records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
   );
   const names = withoutUrls([...listed, ...given]);
-  const draftsOf = (id: string): readonly KeptLine[] =>
-    shares.flatMap((share) => (share.id === id ? share.drafts : []));
-  const othersThan = (id: string): readonly Share[] => shares.filter((share) => share.id !== id);
+  const draftsOf = (id: string): readonly LogRecord[] =>
+    shares.flatMap((share) => (share.id === id ? share.records : []));
+  const othersThan = (id: string): readonly MemberLog[] =>
+    shares.filter((share) => share.id !== id);
   for (const guess of [ownName, originName, fileName]) {
     const guessed = ids
       .filter((id) => !names.has(id))
@@ -161,7 +164,7 @@ export function namesOf(
 }
 
 /** An id whose peer URL is on the cluster's list has the name on that list. */
-function withoutUrls(all: readonly MemberName[]): Map<string, string> {
+function withoutUrls(all: readonly MemberAlias[]): Map<string, string> {
   const isUrl = (text: string): boolean => /^https?:/.test(text);
   const byUrl = new Map(all.filter(({ id }) => isUrl(id)).map(({ id, name }) => [id, name]));
   const known = all.filter(({ id }) => !isUrl(id));
@@ -170,29 +173,29 @@ function withoutUrls(all: readonly MemberName[]): Map<string, string> {
 }
 
 /** The host or container that most lines of the member name, if no line names another. */
-function originName(drafts: readonly KeptLine[]): string | null {
-  const named = drafts.flatMap(({ origin }) => origin ?? []);
+function originName(records: readonly LogRecord[]): string | null {
+  const named = records.flatMap(({ origin }) => origin ?? []);
   const [first = null] = named;
   const isOnly = named.every((name) => name === first);
-  return isOnly && 2 * named.length > drafts.length ? first : null;
+  return isOnly && 2 * named.length > records.length ? first : null;
 }
 
 /** `mn-0.log` and `mn-0/etcd.log` belong to mn-0, if the file and folder have no other member's lines. */
-function fileName(drafts: readonly KeptLine[], others: readonly Share[]): string | null {
-  const file = drafts[0]?.place.file;
+function fileName(records: readonly LogRecord[], others: readonly MemberLog[]): string | null {
+  const file = records[0]?.place.file;
   if (file === undefined) return null;
   // The folder of a single log may have any name; those of several logs differ by member.
   const isOfMember = others.length > 0 || /\/(?:pods|containers)\//.test(file);
-  const name = nameOfPlace(isOfMember ? file : (file.split("/").at(-1) ?? ""));
-  return others.some((other) => nameOfPlace(other.file) === name) ? null : name;
+  const name = inferNameFromPath(isOfMember ? file : (file.split("/").at(-1) ?? ""));
+  return others.some((other) => inferNameFromPath(other.file) === name) ? null : name;
 }
 
 /** `--member mn-0=4bc7141c11bf71da`. */
-export function readMemberName(text: string): Read<MemberName> {
+export function parseMemberAlias(text: string): Result<MemberAlias> {
   const found = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
   const [, name, id] = found ?? [];
   if (name === undefined || id === undefined) {
-    return refused(
+    return err(
       `--member ${text}: give a name, "=" and the id in hex, as in mn-0=4bc7141c11bf71da.`,
     );
   }

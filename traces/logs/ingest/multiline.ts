@@ -1,33 +1,38 @@
 /** Lines that a terminal, a mail program or a JSON formatter broke: joins them, or reads their pieces. */
 
-import { capnslogEnd, isSure, messagesIn, scan } from "./extract-message.ts";
-import type { Message, Scan } from "./extract-message.ts";
+import {
+  findCapnslogPrefixEnd,
+  isClassifiedMessage,
+  extractMessages,
+  scanToClosingBrace,
+} from "./extract-message.ts";
+import type { ExtractedMessage, BraceScanState } from "./extract-message.ts";
 
-type Give = (text: string, number: number, messages: readonly Message[]) => void;
+type Give = (text: string, number: number, messages: readonly ExtractedMessage[]) => void;
 
 interface Piece {
   readonly text: string;
   readonly number: number;
   /** Where they have been looked for. */
-  readonly messages?: readonly Message[];
+  readonly messages?: readonly ExtractedMessage[];
 }
 
 /** One of etcd's objects printed field by field, or a line in a narrow window. */
 const piecesMax = 64;
 const lengthMax = 1 << 16;
 
-export interface Joiner {
+export interface MultilineJoiner {
   readonly take: (line: string, number: number) => void;
   readonly end: () => void;
   /** How many lines were put together. */
   readonly joined: () => number;
 }
 
-export function joiningLines(give: Give): Joiner {
+export function createMultilineJoiner(give: Give): MultilineJoiner {
   let pieces: Piece[] = [];
   let length = 0;
   /** null: the pieces are text, which the next line may complete. */
-  let braces: Scan | null = null;
+  let braces: BraceScanState | null = null;
   let joined = 0;
   const hold = (piece: Piece): void => {
     pieces.push(piece);
@@ -41,7 +46,7 @@ export function joiningLines(give: Give): Joiner {
     length = 0;
     if (whole === null || first === undefined) {
       for (const { text, number, messages } of held)
-        give(text, number, messages ?? messagesIn(text));
+        give(text, number, messages ?? extractMessages(text));
     } else {
       joined += 1;
       give(whole.text, first.number, whole.messages);
@@ -50,7 +55,7 @@ export function joiningLines(give: Give): Joiner {
   const begin = (line: string, number: number): void => {
     braces = openObject(line);
     if (braces !== null) return hold({ text: line, number });
-    const messages = messagesIn(line);
+    const messages = extractMessages(line);
     if (isHalf(line, messages) || endsInValue(line)) hold({ text: line, number, messages });
     else give(line, number, messages);
   };
@@ -61,7 +66,8 @@ export function joiningLines(give: Give): Joiner {
       return begin(line, number);
     }
     if (braces === null) {
-      const isOwn = capnslogEnd(line) !== null || messagesIn(line).some(isSure);
+      const isOwn =
+        findCapnslogPrefixEnd(line) !== null || extractMessages(line).some(isClassifiedMessage);
       const isClosed = !endsInValue(pieces.map(({ text }) => text).join("") + line, 2 * halfMax);
       const isMore = !isOwn && isClosed && together([...pieces, { text: line, number }]) !== null;
       if (isMore) hold({ text: line, number });
@@ -69,7 +75,7 @@ export function joiningLines(give: Give): Joiner {
       return isMore ? undefined : begin(line, number);
     }
     hold({ text: line, number });
-    if (scan(braces, unquoted(line), 0) !== -1) settle(true);
+    if (scanToClosingBrace(braces, unquoted(line), 0) !== -1) settle(true);
     else if (pieces.length === piecesMax || length > lengthMax) settle(false);
   };
   return { take, end: () => settle(false), joined: () => joined };
@@ -78,13 +84,13 @@ export function joiningLines(give: Give): Joiner {
 /** A mail program breaks lines at a space and drops it; a terminal breaks them anywhere. */
 function together(pieces: readonly Piece[]): {
   readonly text: string;
-  readonly messages: readonly Message[];
+  readonly messages: readonly ExtractedMessage[];
 } | null {
   const [first, ...more] = pieces.map(({ text }) => text);
   for (const between of ["", " "]) {
     const text = [first, ...more.map(unquoted)].join(between);
-    const messages = messagesIn(text);
-    if (messages.some(isSure)) return { text, messages };
+    const messages = extractMessages(text);
+    if (messages.some(isClassifiedMessage)) return { text, messages };
   }
   return null;
 }
@@ -95,12 +101,12 @@ const unquoted = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
 const beginsAnew = /^[^"{}]{0,300}\{\s*"/;
 
 /** Where the open braces stand at the end of the line; null: no object is open. */
-function openObject(line: string): Scan | null {
+function openObject(line: string): BraceScanState | null {
   if (line.endsWith("}") || !line.includes("{")) return null;
   const opening = /\{\s*(?:"(?!")|$)/g;
   for (let found = opening.exec(line); found !== null; found = opening.exec(line)) {
-    const state: Scan = { depth: 0, isQuoted: false, isEscaped: false };
-    const end = scan(state, line, found.index);
+    const state: BraceScanState = { depth: 0, isQuoted: false, isEscaped: false };
+    const end = scanToClosingBrace(state, line, found.index);
     if (end === -1) return line.length < lengthMax ? state : null;
     opening.lastIndex = end;
   }
@@ -108,12 +114,12 @@ function openObject(line: string): Scan | null {
 }
 
 /** A line in etcd's own format, but without a known message: the next line may have the rest. */
-const isHalf = (line: string, messages: readonly Message[]): boolean =>
+const isHalf = (line: string, messages: readonly ExtractedMessage[]): boolean =>
   line.length < halfMax &&
-  !messages.some(isSure) &&
+  !messages.some(isClassifiedMessage) &&
   (messages.length > 0 ||
     /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
-    capnslogEnd(line) !== null);
+    findCapnslogPrefixEnd(line) !== null);
 
 /** Within the quotes of `key="value"`. */
 const endsInValue = (line: string, most = halfMax): boolean =>

@@ -1,14 +1,14 @@
 /** Who wrote a line, and when: from the text around its message, and from the file's path. */
 
-import type { Stamp } from "../history/history.ts";
-import type { Around, Fields } from "./extract-message.ts";
-import { fieldStamp, stampsIn } from "../history/timestamps.ts";
+import type { Timestamp } from "../history/history.ts";
+import type { MessageWrappers, StructuredLogFields } from "./extract-message.ts";
+import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
-export interface Origin {
+export interface LineOrigin {
   /** The innermost stamp: an outer one says when the line arrived somewhere. */
-  readonly stamp: Stamp | null;
+  readonly stamp: Timestamp | null;
   /** The outer stamp, if there are two. */
-  readonly outer: Stamp | null;
+  readonly outer: Timestamp | null;
   /** Of etcd itself, not of podman or docker. */
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
@@ -19,21 +19,21 @@ export interface Origin {
 
 const stampKey = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
 
-export function originOf(around: Around): Origin {
-  const stamps: Stamp[] = [];
+export function parseLineOrigin(around: MessageWrappers): LineOrigin {
+  const stamps: Timestamp[] = [];
   const names: (string | null)[] = [];
   let pid: number | null = null;
   let family: string | null = null;
   for (const part of around) {
     if (typeof part === "string") {
-      const before = stampsIn(part);
+      const before = extractTimestamps(part);
       stamps.push(...before.stamps);
       names.push(nameBefore(before.rest));
       pid = pidBefore(part) ?? pid;
       family = familyOf(part) ?? family;
     } else {
       const key = Object.keys(part).find((name) => stampKey.test(name));
-      const stamp = key === undefined ? null : fieldStamp(part[key]);
+      const stamp = key === undefined ? null : parseTimestampField(part[key]);
       if (stamp !== null) stamps.push(stamp);
       names.push(nameAmong(part));
       pid = pidAmong(part) ?? pid;
@@ -55,7 +55,7 @@ function pidBefore(text: string): number | null {
   return digits === undefined || runners.test(found?.[1] ?? "") ? null : Number(digits);
 }
 
-function pidAmong(fields: Fields): number | null {
+function pidAmong(fields: StructuredLogFields): number | null {
   const pid = String(fields["_PID"]);
   const runner = String(fields["SYSLOG_IDENTIFIER"]);
   return /^\d{1,9}$/.test(pid) && !runners.test(runner) ? Number(pid) : null;
@@ -77,17 +77,17 @@ const nameKeys: readonly RegExp[] = [
   /(?:\b|_)(?:host|node)(?:[._-]?name)?$/i,
 ];
 
-function nameAmong(fields: Fields): string | null {
+function nameAmong(fields: StructuredLogFields): string | null {
   const names = new Map<number, string>();
-  const search = (value: Fields, path: string, depth: number): void => {
+  const search = (value: StructuredLogFields, path: string, depth: number): void => {
     for (const [key, each] of Object.entries(value)) {
       const whole = `${path}.${key}`;
       if (typeof each === "object" && each !== null && depth < 3) {
-        search(each as Fields, whole, depth + 1);
+        search(each as StructuredLogFields, whole, depth + 1);
       } else if (typeof each === "string") {
         const rank = nameKeys.findIndex((pattern) => pattern.test(whole));
         // A peer's address is no name of the writer.
-        const name = rank === -1 || /:\d+$/.test(each) ? null : nameOfPlace(each);
+        const name = rank === -1 || /:\d+$/.test(each) ? null : inferNameFromPath(each);
         if (name !== null && !names.has(rank)) names.set(rank, name);
       }
     }
@@ -105,7 +105,7 @@ function nameBefore(text: string): string | null {
     .replace(logger, "")
     .replace(/\b[AP]M(?=\w)/g, " ")
     .split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
-  const names = words.map(nameOfPlace).filter((name) => name !== null);
+  const names = words.map(inferNameFromPath).filter((name) => name !== null);
   const ofEtcd = names.filter((name) => name.includes("etcd"));
   // A service has one name on all hosts; the names of members and hosts have numbers.
   const numbered = [...ofEtcd, ...names].find((name) => /\d/.test(name));
@@ -129,7 +129,7 @@ const common = new RegExp(
 );
 
 /** The last part of a pod, host or path that is not a common word; null: none. */
-export function nameOfPlace(place: string): string | null {
+export function inferNameFromPath(place: string): string | null {
   const [file = "", ...folders] = place.split("/").toReversed();
   const parts = [
     file.replace(endings, ""),

@@ -1,29 +1,36 @@
 /** Puts a member's lines from all files into one order, and numbers its processes. */
 
-import type { Place, Process, RaftLine, ServerLine, Stamp, StampBasis } from "../history/history.ts";
-import type { KeptLine } from "./log-file.ts";
-import type { Share } from "./members.ts";
+import type {
+  SourceLocation,
+  ProcessLifetime,
+  RaftLine,
+  ServerLine,
+  Timestamp,
+  TimestampBasis,
+} from "../history/history.ts";
+import type { LogRecord } from "./log-file.ts";
+import type { MemberLog } from "./members.ts";
 
-export interface Ordered {
+export interface MergedMemberLog {
   readonly raft: readonly RaftLine[];
   readonly server: readonly ServerLine[];
-  readonly processes: readonly Process[];
+  readonly processes: readonly ProcessLifetime[];
   /** Remarks for the report: copies left out, lines reordered. */
   readonly warnings: readonly string[];
 }
 
-export function orderedLines(shares: readonly Share[]): Ordered {
+export function mergeMemberLogs(shares: readonly MemberLog[]): MergedMemberLog {
   const warnings: string[] = [];
   const kept = withoutCopies(shares, warnings);
-  const ofOneClock = kept.map((share) => ({ ...share, drafts: [...onOneClock(share.drafts)] }));
+  const ofOneClock = kept.map((share) => ({ ...share, records: [...onOneClock(share.records)] }));
   const sorted = ofOneClock.map((share) => inOrder(share, warnings)).toSorted(byStart);
-  return { ...numbered(sorted.flatMap((share) => share.drafts)), warnings };
+  return { ...numbered(sorted.flatMap((share) => share.records)), warnings };
 }
 
 /** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer stamps is kept. */
-function withoutCopies(shares: readonly Share[], warnings: string[]): readonly Share[] {
+function withoutCopies(shares: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
   const finestFirst = shares.toSorted((one, other) => resolutionOf(one) - resolutionOf(other));
-  const kept: Share[] = [];
+  const kept: MemberLog[] = [];
   for (const share of finestFirst) {
     const original = kept.find((one) => holds(one, share));
     if (original === undefined) kept.push(share);
@@ -32,16 +39,16 @@ function withoutCopies(shares: readonly Share[], warnings: string[]): readonly S
   return shares.filter((share) => kept.includes(share));
 }
 
-const resolutionOf = ({ drafts }: Share): number =>
-  drafts.find(({ said, stamp }) => said !== null && stamp !== null)?.stamp?.resolutionMs ??
+const resolutionOf = ({ records }: MemberLog): number =>
+  records.find(({ said, stamp }) => said !== null && stamp !== null)?.stamp?.resolutionMs ??
   Infinity;
 
 /** Does the first list contain every raft line of the second, in order? */
-function holds(first: Share, second: Share): boolean {
-  const wanted = second.drafts.filter(({ said }) => said !== null);
+function holds(first: MemberLog, second: MemberLog): boolean {
+  const wanted = second.records.filter(({ said }) => said !== null);
   if (wanted.length < copyMin) return false;
   let at = 0;
-  for (const { text, said } of first.drafts) {
+  for (const { text, said } of first.records) {
     if (said !== null && text === wanted[at]?.text) at += 1;
   }
   return at === wanted.length;
@@ -54,26 +61,26 @@ const copyMin = 4;
  * The file's order is the member's, unless terms decrease in it and never do once its lines are sorted by
  * fine stamps: then the lines were pasted in another order.
  */
-function inOrder(share: Share, warnings: string[]): Share {
-  const { file, drafts } = share;
-  const isReverse = isNewestFirst(drafts);
-  if (!isReverse && (termsGoBack(drafts) === 0 || !hasFineStamps(drafts))) return share;
+function inOrder(share: MemberLog, warnings: string[]): MemberLog {
+  const { file, records } = share;
+  const isReverse = isNewestFirst(records);
+  if (!isReverse && (termsGoBack(records) === 0 || !hasFineStamps(records))) return share;
   const sorted = isReverse
-    ? drafts.toReversed()
-    : drafts.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
-  if (!isReverse && termsGoBack(sorted) >= termsGoBack(drafts)) return share;
+    ? records.toReversed()
+    : records.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
+  if (!isReverse && termsGoBack(sorted) >= termsGoBack(records)) return share;
   warnings.push(`${file}: its lines are not in the order of their stamps; they were put in order`);
-  return { ...share, drafts: sorted };
+  return { ...share, records: sorted };
 }
 
-const termOf = ({ said }: KeptLine): number | null =>
+const termOf = ({ said }: LogRecord): number | null =>
   said !== null && /^became/.test(said.kind) && "term" in said.fields ? said.fields.term : null;
 
 /** How often the term decreases; it never should, as a member keeps its term over a restart. */
-function termsGoBack(drafts: readonly KeptLine[]): number {
+function termsGoBack(records: readonly LogRecord[]): number {
   let last = 0;
   let times = 0;
-  for (const draft of drafts) {
+  for (const draft of records) {
     const term = termOf(draft);
     if (term === null) continue;
     if (term < last) times += 1;
@@ -83,27 +90,27 @@ function termsGoBack(drafts: readonly KeptLine[]): number {
 }
 
 /** Log stores show the newest line first: no stamp is later than the one before it. */
-export function isNewestFirst(drafts: readonly KeptLine[]): boolean {
-  const [first, last] = [drafts[0]?.stamp, drafts.at(-1)?.stamp];
+export function isNewestFirst(records: readonly LogRecord[]): boolean {
+  const [first, last] = [records[0]?.stamp, records.at(-1)?.stamp];
   if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
-  return drafts.every(({ stamp }, at) => {
-    const before = drafts[at - 1]?.stamp ?? stamp;
+  return records.every(({ stamp }, at) => {
+    const before = records[at - 1]?.stamp ?? stamp;
     return (
       stamp !== null && before !== null && stamp.ms < before.ms + Math.max(1, before.resolutionMs)
     );
   });
 }
 
-const hasFineStamps = (drafts: readonly KeptLine[]): boolean =>
-  drafts.every(
+const hasFineStamps = (records: readonly LogRecord[]): boolean =>
+  records.every(
     ({ stamp }) =>
-      stamp !== null && stamp.resolutionMs < 1000 && stamp.basis === drafts[0]?.stamp?.basis,
+      stamp !== null && stamp.resolutionMs < 1000 && stamp.basis === records[0]?.stamp?.basis,
   );
 
 /** Files of one member are ordered by their first stamps, if those can be compared. */
-function byStart(...shares: readonly [Share, Share]): number {
+function byStart(...shares: readonly [MemberLog, MemberLog]): number {
   const [first, second] = shares.map(
-    ({ drafts }) => drafts.find(({ stamp }) => stamp !== null)?.stamp ?? null,
+    ({ records }) => records.find(({ stamp }) => stamp !== null)?.stamp ?? null,
   );
   return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
 }
@@ -111,17 +118,17 @@ function byStart(...shares: readonly [Share, Share]): number {
 interface Building {
   readonly number: number;
   readonly pid: number | null;
-  readonly first: Place;
+  readonly first: SourceLocation;
   readonly begins: boolean;
-  end: Process["end"];
+  end: ProcessLifetime["end"];
 }
 
-function numbered(drafts: readonly KeptLine[]): Omit<Ordered, "warnings"> {
+function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
   const processes: Building[] = [];
   const raft: RaftLine[] = [];
   const server: ServerLine[] = [];
-  const beginnings = beginningsIn(drafts);
-  for (const [order, { place, stamp, text, said, event, pid }] of drafts.entries()) {
+  const beginnings = beginningsIn(records);
+  for (const [order, { place, stamp, text, said, event, pid }] of records.entries()) {
     const current = processes.at(-1);
     const begins = beginnings.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -148,15 +155,15 @@ function numbered(drafts: readonly KeptLine[]): Omit<Ordered, "warnings"> {
  * The first line of each start. A start has stages; if one comes again, or an earlier one, the next process
  * has begun.
  */
-function beginningsIn(drafts: readonly KeptLine[]): ReadonlySet<number> {
+function beginningsIn(records: readonly LogRecord[]): ReadonlySet<number> {
   const found = new Set<number>();
-  const first = drafts.findIndex((draft) => !isBeforeStages(draft));
+  const first = records.findIndex((draft) => !isBeforeStages(draft));
   let reached = Infinity;
-  for (const [at, { stage, said, event }] of drafts.entries()) {
+  for (const [at, { stage, said, event }] of records.entries()) {
     if (stage !== null) {
       if (at === first) found.add(0);
       else if (stage <= reached)
-        found.add(said?.kind === "newRaft" ? firstOfStart(drafts, at) : at);
+        found.add(said?.kind === "newRaft" ? firstOfStart(records, at) : at);
       reached = stage;
     } else if ((said !== null && !startKinds.has(said.kind)) || event?.kind === "peerActive") {
       reached = Infinity;
@@ -166,7 +173,7 @@ function beginningsIn(drafts: readonly KeptLine[]): ReadonlySet<number> {
 }
 
 /** A start logs its settings, and what holds it up, before the stage that an excerpt may begin with. */
-const isBeforeStages = ({ event, stage }: KeptLine): boolean =>
+const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   stage === null &&
   event !== null &&
   (event.kind === "failure"
@@ -178,8 +185,8 @@ const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherCon
 /**
  * Before newRaft, raft logs its term and one configuration; further ones are changes in the process before.
  */
-function firstOfStart(drafts: readonly KeptLine[], newRaft: number): number {
-  const kindAt = (at: number): string | undefined => drafts[at]?.said?.kind;
+function firstOfStart(records: readonly LogRecord[], newRaft: number): number {
+  const kindAt = (at: number): string | undefined => records[at]?.said?.kind;
   let at = newRaft;
   if (kindAt(at - 1) === "becameFollower") at -= 1;
   if (kindAt(at - 1) === "switchedConfiguration") at -= 1;
@@ -191,19 +198,19 @@ function firstOfStart(drafts: readonly KeptLine[], newRaft: number): number {
  * have only the journal's. Lines with both show the difference: whole minutes, from the zone and year that
  * the journal leaves out.
  */
-function onOneClock(drafts: readonly KeptLine[]): readonly KeptLine[] {
-  const shifts = new Map<StampBasis, { readonly basis: StampBasis; readonly ms: number }>();
-  for (const { stamp, outer } of drafts) {
+function onOneClock(records: readonly LogRecord[]): readonly LogRecord[] {
+  const shifts = new Map<TimestampBasis, { readonly basis: TimestampBasis; readonly ms: number }>();
+  for (const { stamp, outer } of records) {
     if (stamp === null || outer === null || stamp.basis === outer.basis) continue;
     const ms = Math.round((stamp.ms - outer.ms) / minuteMs) * minuteMs;
     if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: stamp.basis, ms });
   }
-  if (shifts.size === 0) return drafts;
-  const shifted = (stamp: Stamp): Stamp => {
+  if (shifts.size === 0) return records;
+  const shifted = (stamp: Timestamp): Timestamp => {
     const shift = shifts.get(stamp.basis);
     return shift === undefined ? stamp : { ...stamp, ms: stamp.ms + shift.ms, basis: shift.basis };
   };
-  return drafts.map((draft) =>
+  return records.map((draft) =>
     draft.stamp === null ? draft : { ...draft, stamp: shifted(draft.stamp) },
   );
 }

@@ -3,9 +3,9 @@
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-import { refused } from "../../schema/parse-json.ts";
-import type { Read } from "../../schema/parse-json.ts";
-import { reasonOf } from "../../schema/write.ts";
+import { err } from "../../schema/parse-json.ts";
+import type { Result } from "../../schema/parse-json.ts";
+import { describeSystemError } from "../../schema/write.ts";
 import type { History } from "../history/history.ts";
 import { readLogs } from "./read-logs.ts";
 import type { ReadOptions, SourceFile } from "./read-logs.ts";
@@ -24,7 +24,7 @@ export interface ReadFilesOptions extends ReadOptions {
 export async function readHistory(
   sources: readonly LogSource[],
   options: ReadFilesOptions = {},
-): Promise<Read<History>> {
+): Promise<Result<History>> {
   const files: SourceFile[] = [];
   const size = { read: 0, all: 0 };
   const onPiece = (bytes: number): void => {
@@ -41,13 +41,13 @@ export async function readHistory(
       continue;
     }
     try {
-      for (const path of pathsIn(source)) {
+      for (const path of listFilesRecursively(source)) {
         size.all += statSync(path).size;
         files.push({ name: path, pieces: piecesOf(path, onPiece) });
       }
     } catch (error) {
-      return refused(
-        `${source}: cannot be read (${reasonOf(error)}). Give the path of a log that you may read.`,
+      return err(
+        `${source}: cannot be read (${describeSystemError(error)}). Give the path of a log that you may read.`,
       );
     }
   }
@@ -59,7 +59,7 @@ export async function readHistory(
  * Kubernetes' folders have links to logs, which are followed, each log once. Links to folders are not: they
  * may form circles.
  */
-export function pathsIn(path: string): readonly string[] {
+export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];
   const found = new Map<string, string>();
   for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {

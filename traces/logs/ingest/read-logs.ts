@@ -1,19 +1,25 @@
 /** Makes a history from logs. It takes bytes from any source, so it also runs in a browser. */
 
-import { refused } from "../../schema/parse-json.ts";
-import type { Read } from "../../schema/parse-json.ts";
-import { shown } from "../../schema/read.ts";
-import { inEtcdsWords, productOf } from "../hashicorp/translate.ts";
+import { err } from "../../schema/parse-json.ts";
+import type { Result } from "../../schema/parse-json.ts";
+import { formatValueForError } from "../../schema/read.ts";
+import { normalizeHashicorpLogs, detectProduct } from "../hashicorp/translate.ts";
 import type { Product } from "../hashicorp/lines.ts";
-import type { AbsentMember, History, Member, MemberName, SourceReport } from "../history/history.ts";
-import { readingLog } from "./log-file.ts";
-import type { KeptLine, LogFile, Room } from "./log-file.ts";
-import { namesOf, sharesOf } from "./members.ts";
-import type { Share } from "./members.ts";
-import { orderedLines } from "./processes.ts";
-import { isId } from "../etcd/server-lines.ts";
-import { linesFrom, unpacking } from "./archives.ts";
-import { settingsOf, versionOf } from "./versions.ts";
+import type {
+  MemberWithoutLog,
+  History,
+  MemberHistory,
+  MemberAlias,
+  FileParseReport,
+} from "../history/history.ts";
+import { createLogFileParser } from "./log-file.ts";
+import type { LogRecord, ParsedLogFile, RecordBudget } from "./log-file.ts";
+import { assignMemberNames, splitByMember } from "./members.ts";
+import type { MemberLog } from "./members.ts";
+import { mergeMemberLogs } from "./processes.ts";
+import { isMemberId } from "../etcd/server-lines.ts";
+import { createLineSplitter, createArchiveExtractor } from "./archives.ts";
+import { detectSettings, detectVersion } from "./versions.ts";
 
 /** A log, a compressed log, or an archive, even a nested one. */
 export interface SourceFile {
@@ -25,13 +31,13 @@ export interface SourceFile {
 
 export interface ReadOptions {
   /** Names that the user gives; they win over those in the logs. */
-  readonly members?: readonly MemberName[];
+  readonly members?: readonly MemberAlias[];
   /** The version of all members, if no line has it. */
   readonly version?: string;
   /** How many lines are kept in all; the oldest ones beyond are only counted. */
-  readonly keptMax?: number;
+  readonly maxRecords?: number;
   /** For a log that is still being written: told of each kept line at once. */
-  readonly onLine?: Room["onLine"];
+  readonly onLine?: RecordBudget["onLine"];
 }
 
 /** Each takes some hundred bytes, so this fits into a small machine's memory. */
@@ -44,16 +50,17 @@ const keptMaxDefault = 200_000;
 export async function readLogs(
   files: Iterable<SourceFile> | AsyncIterable<SourceFile>,
   options: ReadOptions = {},
-): Promise<Read<History>> {
-  const logs: LogFile[] = [];
+): Promise<Result<History>> {
+  const logs: ParsedLogFile[] = [];
   const odd = new Map<string, string>();
-  const room: Room = { left: options.keptMax ?? keptMaxDefault, onLine: options.onLine };
+  const room: RecordBudget = { left: options.maxRecords ?? keptMaxDefault, onLine: options.onLine };
   const found = {
-    open: (name: string) => linesFrom(readingLog(name, room, (log) => logs.push(log))),
+    open: (name: string) =>
+      createLineSplitter(createLogFileParser(name, room, (log) => logs.push(log))),
     broken: (name: string, why: string) => void odd.set(name, why),
   };
   for await (const { name, pieces } of files) {
-    const bytes = unpacking(name, found);
+    const bytes = createArchiveExtractor(name, found);
     try {
       for await (const piece of pieces) {
         if (!bytes.write(typeof piece === "string" ? new TextEncoder().encode(piece) : piece))
@@ -67,23 +74,23 @@ export async function readLogs(
   const { own, leftOut } = ofOneLibrary(
     logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
   );
-  const product = productOf(own);
-  const read = historyOf(ofOneGroup(inEtcdsWords(own)), product, odd, options);
+  const product = detectProduct(own);
+  const read = historyOf(ofOneGroup(normalizeHashicorpLogs(own)), product, odd, options);
   const history =
     leftOut === null
       ? read
       : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
   if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0))
     return { ok: true, value: history };
-  return refused(refusalOf(logs, odd));
+  return err(refusalOf(logs, odd));
 }
 
 /** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
-function ofOneLibrary(logs: readonly LogFile[]): {
-  own: readonly LogFile[];
+function ofOneLibrary(logs: readonly ParsedLogFile[]): {
+  own: readonly ParsedLogFile[];
   leftOut: string | null;
 } {
-  const all = logs.flatMap(({ drafts }) => drafts);
+  const all = logs.flatMap(({ records }) => records);
   const ofEtcd = all.filter(
     ({ said, event }) => said !== null || (event !== null && "peer" in event),
   ).length;
@@ -92,18 +99,18 @@ function ofOneLibrary(logs: readonly LogFile[]): {
   const isEtcd = ofEtcd > all.filter(({ hashicorp }) => hashicorp?.isOfRaft).length;
   const own = logs.map((log) => ({
     ...log,
-    drafts: log.drafts.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
+    records: log.records.filter(({ hashicorp }) => (hashicorp === null) === isEtcd),
   }));
-  return { own, leftOut: isEtcd ? (productOf(logs) ?? "hashicorp/raft") : "etcd" };
+  return { own, leftOut: isEtcd ? (detectProduct(logs) ?? "hashicorp/raft") : "etcd" };
 }
 
 /**
  * Some databases run many raft groups in one process, with the same member ids. A history is about one
  * group: the one with the most lines.
  */
-function ofOneGroup(logs: readonly LogFile[]): readonly LogFile[] {
+function ofOneGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const counts = new Map<string, number>();
-  for (const { group } of logs.flatMap(({ drafts }) => drafts))
+  for (const { group } of logs.flatMap(({ records }) => records))
     if (group !== null) counts.set(group, (counts.get(group) ?? 0) + 1);
   if (counts.size < 2) return logs;
   const [largest = "", ...others] = [...counts]
@@ -113,13 +120,13 @@ function ofOneGroup(logs: readonly LogFile[]): readonly LogFile[] {
   const says = `told is the raft group ${largest}; for another (${names}) give its lines alone`;
   return logs.map((log) => ({
     ...log,
-    drafts: log.drafts.filter(({ group }) => group === null || group === largest),
+    records: log.records.filter(({ group }) => group === null || group === largest),
     report: { ...log.report, warnings: [...log.report.warnings, says] },
   }));
 }
 
 /** Why these are not logs of etcd, and what to give instead. */
-function refusalOf(logs: readonly LogFile[], odd: ReadonlyMap<string, string>): string {
+function refusalOf(logs: readonly ParsedLogFile[], odd: ReadonlyMap<string, string>): string {
   const [broken] = odd;
   const [first] = logs;
   const about = (says: string): string =>
@@ -145,29 +152,31 @@ function refusalOf(logs: readonly LogFile[], odd: ReadonlyMap<string, string>): 
   const near = logs.flatMap(({ report }) => report.unknown)[0];
   return about(
     `no line of raft in it, such as "… became follower at term 2". Give a log of etcd, Consul, Nomad or Vault.` +
-      (near === undefined ? "" : ` The nearest is line ${near.line}: ${shown(near.text)}`),
+      (near === undefined
+        ? ""
+        : ` The nearest is line ${near.line}: ${formatValueForError(near.text)}`),
   );
 }
 
 function historyOf(
-  logs: readonly LogFile[],
+  logs: readonly ParsedLogFile[],
   product: Product | null,
   odd: ReadonlyMap<string, string>,
   options: ReadOptions,
 ): History {
-  const { shares: all, orphans } = sharesOf(logs);
+  const { shares: all, orphans } = splitByMember(logs);
   const ids = largestOf(all);
   const shares = all.filter(({ id }) => ids.has(id));
-  const names = namesOf(shares, [...listedIn(orphans), ...(options.members ?? [])]);
+  const names = assignMemberNames(shares, [...listedIn(orphans), ...(options.members ?? [])]);
   const warnings = new Map<string, string[]>();
   const left = all.find(({ id }) => !ids.has(id));
   if (left !== undefined)
     warnings.set(left.file, [
-      `more than ${membersMax} members; told are those with the most lines`,
+      `more than ${maxMembers} members; told are those with the most lines`,
     ]);
   const members = [...ids].map((id) => {
     const own = shares.filter((share) => share.id === id);
-    const { raft, server, processes, warnings: about } = orderedLines(own);
+    const { raft, server, processes, warnings: about } = mergeMemberLogs(own);
     for (const says of about) {
       const file = own[0]?.file ?? "";
       warnings.set(file, [...(warnings.get(file) ?? []), says]);
@@ -175,7 +184,7 @@ function historyOf(
     return { ...identityOf(id, own, names, options, orphans), processes, raft, server };
   });
   // Of etcd's peers, some lines have only the host.
-  const isMember = product === null ? isId : () => true;
+  const isMember = product === null ? isMemberId : () => true;
   const [cluster = [], ...others] = clustersOf(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
     isMember,
@@ -189,7 +198,7 @@ function historyOf(
     absent: absentOf(sorted, names, options.members ?? [], isMember),
     clusterSize: product === null ? sizeOf(sorted) : largestSize(sorted),
     ...(product === null ? {} : { product }),
-    sources: logs.map(({ report }): SourceReport => {
+    sources: logs.map(({ report }): FileParseReport => {
       const why = odd.get(report.file);
       const broken = why === undefined ? [] : [`reading stopped before the end (${why})`];
       const about = [...broken, ...report.warnings, ...(warnings.get(report.file) ?? [])];
@@ -199,39 +208,39 @@ function historyOf(
 }
 
 /** No cluster has nearly as many. Members are compared with each other, so more would take too long. */
-const membersMax = 200;
+const maxMembers = 200;
 
 /** The ids of the members with the most lines, in the order of their first lines. */
-function largestOf(shares: readonly Share[]): ReadonlySet<string> {
+function largestOf(shares: readonly MemberLog[]): ReadonlySet<string> {
   const counts = new Map<string, number>();
-  for (const { id, drafts } of shares) counts.set(id, (counts.get(id) ?? 0) + drafts.length);
+  for (const { id, records } of shares) counts.set(id, (counts.get(id) ?? 0) + records.length);
   const ids = [...counts.keys()];
-  if (ids.length <= membersMax) return new Set(ids);
+  if (ids.length <= maxMembers) return new Set(ids);
   const largest = new Set(
     ids
       .toSorted((one, other) => (counts.get(other) ?? 0) - (counts.get(one) ?? 0))
-      .slice(0, membersMax),
+      .slice(0, maxMembers),
   );
   return new Set(ids.filter((id) => largest.has(id)));
 }
 
-const listedIn = (drafts: readonly KeptLine[]): readonly MemberName[] =>
-  drafts.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
+const listedIn = (records: readonly LogRecord[]): readonly MemberAlias[] =>
+  records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : []));
 
-type Identity = Pick<Member, "name" | "id" | "version" | "versionFrom" | "settings">;
+type Identity = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | "settings">;
 
 function identityOf(
   id: string,
-  shares: readonly Share[],
+  shares: readonly MemberLog[],
   names: ReadonlyMap<string, string>,
   { version: given }: ReadOptions,
-  orphans: readonly KeptLine[],
+  orphans: readonly LogRecord[],
 ): Identity {
-  const drafts = shares.flatMap((share) => share.drafts);
-  const own = versionOf(drafts);
+  const records = shares.flatMap((share) => share.records);
+  const own = detectVersion(records);
   const files = new Set(shares.map(({ file }) => file));
   const ofFile = orphans.filter(({ place }) => files.has(place.file));
-  const above = versionOf(ofFile);
+  const above = detectVersion(ofFile);
   const { version, from } = own.from !== "line" && above.from === "line" ? above : own;
   const isGiven = from !== "line" && given !== undefined;
   return {
@@ -239,7 +248,7 @@ function identityOf(
     id,
     version: isGiven ? given : version,
     versionFrom: isGiven ? "option" : from,
-    settings: settingsOf([...ofFile, ...drafts]),
+    settings: detectSettings([...ofFile, ...records]),
   };
 }
 
@@ -248,13 +257,13 @@ function identityOf(
  * comes first. A member whose lines name no other belongs to any.
  */
 function clustersOf(
-  members: readonly Member[],
+  members: readonly MemberHistory[],
   isMember: IsMember,
-): readonly (readonly Member[])[] {
-  const clusters: { ids: ReadonlySet<string>; members: readonly Member[] }[] = [];
+): readonly (readonly MemberHistory[])[] {
+  const clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
   const silent = members.filter((member) => namedBy(member, isMember).size < 2);
   for (const member of members.filter((one) => !silent.includes(one))) {
-    let joined = { ids: namedBy(member, isMember), members: [member] as readonly Member[] };
+    let joined = { ids: namedBy(member, isMember), members: [member] as readonly MemberHistory[] };
     for (const known of clusters.filter(({ ids }) => [...ids].some((id) => joined.ids.has(id)))) {
       clusters.splice(clusters.indexOf(known), 1);
       const ids = new Set([...known.ids, ...joined.ids]);
@@ -262,10 +271,10 @@ function clustersOf(
     }
     clusters.push(joined);
   }
-  const linesOf = (all: readonly Member[]): number =>
+  const linesOf = (all: readonly MemberHistory[]): number =>
     all.reduce((sum, { raft }) => sum + raft.length, 0);
   // Two pairs may well be of one cluster, unless each has its leader.
-  const hasLeader = ({ raft }: Member): boolean =>
+  const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ said }) => /^(?:elected|changed)Leader/.test(said.kind));
   const parts = clusters.filter(
     (cluster) =>
@@ -281,7 +290,7 @@ function clustersOf(
 type IsMember = (peer: string) => boolean;
 
 /** The ids in a member's lines, its own included. */
-function namedBy({ id, raft, server }: Member, isMember: IsMember): ReadonlySet<string> {
+function namedBy({ id, raft, server }: MemberHistory, isMember: IsMember): ReadonlySet<string> {
   const named = new Set([id]);
   for (const { said } of raft) {
     const fields = said.fields as Readonly<Record<string, unknown>>;
@@ -297,11 +306,11 @@ function namedBy({ id, raft, server }: Member, isMember: IsMember): ReadonlySet<
 
 /** Members that lines name but that have no lines. */
 function absentOf(
-  members: readonly Member[],
+  members: readonly MemberHistory[],
   names: ReadonlyMap<string, string>,
-  given: readonly MemberName[],
+  given: readonly MemberAlias[],
   isMember: IsMember,
-): readonly AbsentMember[] {
+): readonly MemberWithoutLog[] {
   const present = new Set(members.map(({ id }) => id));
   const told = members.flatMap((member) => [...namedBy(member, isMember)]);
   const named = new Set([...given.map(({ id }) => id), ...told]);
@@ -315,7 +324,7 @@ function absentOf(
  * The last configuration in a line; otherwise the members that are asked for votes; otherwise the quorum in
  * tallies.
  */
-function sizeOf(members: readonly Member[]): number | null {
+function sizeOf(members: readonly MemberHistory[]): number | null {
   let configured = 0;
   let growing = 0;
   let quorum = 0;
@@ -344,7 +353,7 @@ function sizeOf(members: readonly Member[]): number | null {
  * With autopilot a member that is away is removed and added again, so a configuration may lack some. Only
  * leaders log it.
  */
-function largestSize(members: readonly Member[]): number | null {
+function largestSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>
     raft.map(({ said }) => {
       if (said.kind === "newRaft") return said.fields.peers.length;
@@ -359,7 +368,7 @@ function largestSize(members: readonly Member[]): number | null {
  * How many members took part in the last complete campaign, itself included. A log may begin or end within
  * a campaign; 0: none is complete.
  */
-function votersAsked({ raft }: Member): number {
+function votersAsked({ raft }: MemberHistory): number {
   let size = 0;
   let asked = new Set<string>();
   let hasOwnVote = false;

@@ -1,31 +1,31 @@
 /** etcd's version and settings, from a member's lines or from their wording. */
 
-import type { Member, Settings } from "../history/history.ts";
-import type { KeptLine } from "./log-file.ts";
+import type { MemberHistory, LoggedSettings } from "../history/history.ts";
+import type { LogRecord } from "./log-file.ts";
 
-export interface VersionFound {
+export interface DetectedVersion {
   readonly version: string | null;
   readonly from: "line" | "wording" | null;
 }
 
 /** The last one in any line: a member may have been upgraded. */
-export function versionOf(drafts: readonly KeptLine[]): VersionFound {
+export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
   let said: string | null = null;
-  for (const { event } of drafts) {
+  for (const { event } of records) {
     if (event?.kind === "version" && event.version !== "") said = event.version;
   }
   if (said !== null) return { version: said, from: "line" };
-  if (drafts.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
-  const family = familyOf(drafts);
+  if (records.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
+  const family = familyOf(records);
   return { version: family, from: family === null ? null : "wording" };
 }
 
 /** The versions whose words these are. */
-function familyOf(drafts: readonly KeptLine[]): string | null {
-  if (drafts.some(({ said }) => said?.wordings.length === 0)) return "2.x-3.0";
-  const form = drafts.find((draft) => draft.family !== null)?.family;
+function familyOf(records: readonly LogRecord[]): string | null {
+  if (records.some(({ said }) => said?.wordings.length === 0)) return "2.x-3.0";
+  const form = records.find((draft) => draft.family !== null)?.family;
   if (form != null) return form;
-  const has = (test: (draft: KeptLine) => boolean): boolean => drafts.some(test);
+  const has = (test: (draft: LogRecord) => boolean): boolean => records.some(test);
   if (has(({ said }) => said?.kind === "forgotLeader")) return "3.6";
   const isNew = has(
     ({ said }) =>
@@ -39,13 +39,18 @@ function familyOf(drafts: readonly KeptLine[]): string | null {
 }
 
 /** Before 3.3 raft.node names the sender of any message except a vote request as the leader. */
-const namesFalseLead = ({ said }: KeptLine): boolean =>
+const namesFalseLead = ({ said }: LogRecord): boolean =>
   said?.kind === "changedLeader" && said.fields.from === said.fields.node;
 
 /** From options in lines, and from campaigns: a member that asks for pre-votes has pre-vote on. */
-export function settingsOf(drafts: readonly KeptLine[]): Settings {
-  let found: Settings = { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null };
-  for (const { event, said } of drafts) {
+export function detectSettings(records: readonly LogRecord[]): LoggedSettings {
+  let found: LoggedSettings = {
+    heartbeatMs: null,
+    electionMs: null,
+    preVote: null,
+    tickAdvance: null,
+  };
+  for (const { event, said } of records) {
     if (event?.kind === "setting") found = merged(found, event.settings);
     if (event?.kind === "tickAdvance") found = { ...found, tickAdvance: !event.skipped };
     if (said?.kind === "becamePreCandidate") found = { ...found, preVote: true };
@@ -53,7 +58,7 @@ export function settingsOf(drafts: readonly KeptLine[]): Settings {
   return found;
 }
 
-const merged = (before: Settings, given: Partial<Settings>): Settings => ({
+const merged = (before: LoggedSettings, given: Partial<LoggedSettings>): LoggedSettings => ({
   heartbeatMs: allowed(given.heartbeatMs) ?? before.heartbeatMs,
   electionMs: allowed(given.electionMs) ?? before.electionMs,
   preVote: given.preVote ?? before.preVote,
@@ -67,7 +72,9 @@ const allowed = (ms: number | null | undefined): number | null =>
   ms != null && ms >= 1 && ms <= electionMsMax ? ms : null;
 
 /** The ticks that leases had left, as voters log them; none has more than the election timeout. */
-export const leasesLeft = (members: readonly Pick<Member, "raft">[]): readonly number[] =>
+export const listRemainingLeaseTicks = (
+  members: readonly Pick<MemberHistory, "raft">[],
+): readonly number[] =>
   members
     .flatMap(({ raft }) =>
       raft.flatMap(({ said }) => (said.kind === "leaseNotExpired" ? [said.fields.remaining] : [])),
@@ -75,7 +82,7 @@ export const leasesLeft = (members: readonly Pick<Member, "raft">[]): readonly n
     .filter((ticks) => ticks <= electionMsMax);
 
 /** The version as one number, 3.10 as 310; null: unknown. */
-export function minorOf(version: string | null): number | null {
+export function toComparableVersion(version: string | null): number | null {
   const found = /^v?(\d+)\.(\d+)/.exec(version ?? "");
   return found === null ? null : Number(found[1]) * 100 + Number(found[2]);
 }
@@ -84,11 +91,11 @@ export function minorOf(version: string | null): number | null {
  * The variant with the rules of a version and these settings; unknown settings are the version's defaults.
  * A range such as "3.4-3.6" counts as its first version. null: no variant has them.
  */
-export function variantFor(
+export function variantNameForVersion(
   version: string | null,
-  { preVote, tickAdvance }: Pick<Settings, "preVote" | "tickAdvance">,
+  { preVote, tickAdvance }: Pick<LoggedSettings, "preVote" | "tickAdvance">,
 ): string | null {
-  const minor = minorOf(version?.split("-")[0] ?? null);
+  const minor = toComparableVersion(version?.split("-")[0] ?? null);
   if (minor === null) return version === "2.x-3.0" ? "etcd-3.1.4" : null;
   if (minor < 303) {
     // From 3.1.13 and 3.2.18 on, the election timer advances once peers are connected.

@@ -1,15 +1,23 @@
 /** Toys whose graphs are known by formula. */
 
-import type { Move, System } from "../../../../checker/explore/system.ts";
+import type { Transition, TransitionSystem } from "../../../../checker/explore/system.ts";
 
-type Toy<Part> = System<Part, number, string, null, number, Part, number>;
-type ToyMove<Part> = Move<Part, string, null, number>;
+type Toy<LocalState> = TransitionSystem<
+  LocalState,
+  number,
+  string,
+  null,
+  number,
+  LocalState,
+  number
+>;
+type ToyMove<LocalState> = Transition<LocalState, string, null, number>;
 
-const move = <Part>(
+const move = <LocalState>(
   kind: string,
-  part: Part,
-  rest: Partial<ToyMove<Part>> = {},
-): ToyMove<Part> => ({
+  part: LocalState,
+  rest: Partial<ToyMove<LocalState>> = {},
+): ToyMove<LocalState> => ({
   action: kind,
   kind,
   part,
@@ -19,12 +27,12 @@ const move = <Part>(
   ...rest,
 });
 
-function toy<Part>(
+function toy<LocalState>(
   name: string,
-  parts: readonly Part[],
-  moves: (slot: number, part: Part) => readonly ToyMove<Part>[],
-  rest: Partial<Toy<Part>> = {},
-): Toy<Part> {
+  parts: readonly LocalState[],
+  moves: (slot: number, part: LocalState) => readonly ToyMove<LocalState>[],
+  rest: Partial<Toy<LocalState>> = {},
+): Toy<LocalState> {
   return {
     name,
     slots: parts.length,
@@ -46,7 +54,7 @@ function toy<Part>(
   };
 }
 
-const repeat = <Part>(count: number, part: Part): readonly Part[] =>
+const repeat = <LocalState>(count: number, part: LocalState): readonly LocalState[] =>
   Array.from({ length: count }, () => part);
 
 /** Counters from 0 to `most`, each on its own. */

@@ -6,9 +6,14 @@
 
 import fc from "fast-check";
 
-import type { Move, Moves, Received, System } from "../../../../checker/explore/system.ts";
+import type {
+  Transition,
+  EnabledTransitions,
+  ReceiveResult,
+  TransitionSystem,
+} from "../../../../checker/explore/system.ts";
 
-interface Part {
+interface LocalState {
   readonly place: number;
   readonly turn: number;
 }
@@ -54,7 +59,15 @@ export interface Tables {
   readonly anchor: number;
 }
 
-export type RandomSystem = System<Part, number, string, Message, number, number, number>;
+export type RandomSystem = TransitionSystem<
+  LocalState,
+  number,
+  string,
+  Message,
+  number,
+  number,
+  number
+>;
 
 /** Null as often as `nulls` out of ten times. */
 const orNull = <Value>(value: fc.Arbitrary<Value>, nulls: number): fc.Arbitrary<Value | null> =>
@@ -146,10 +159,14 @@ export function systemOf(given: Tables, isReduced: boolean): RandomSystem {
   };
 }
 
-function movesOf(slot: number, part: Part, given: Tables): Moves<Part, string, Message, number> {
+function movesOf(
+  slot: number,
+  part: LocalState,
+  given: Tables,
+): EnabledTransitions<LocalState, string, Message, number> {
   const { slots, places, turns } = given;
   const offered = cyclic(given.offers, slot * places + part.place);
-  const moves = offered.moves.map((row, at): Move<Part, string, Message, number> => ({
+  const moves = offered.moves.map((row, at): Transition<LocalState, string, Message, number> => ({
     action: `move ${at}`,
     kind: cyclic(["a", "b", "c"], row.kind),
     part: { place: row.place % places, turn: (part.turn + row.turns) % turns },
@@ -168,11 +185,11 @@ function movesOf(slot: number, part: Part, given: Tables): Moves<Part, string, M
 
 function received(
   slot: number,
-  part: Part,
+  part: LocalState,
   { text, turn }: Message,
   view: number,
   { places, turns, receives }: Tables,
-): Received<Part, number> {
+): ReceiveResult<LocalState, number> {
   const ahead = (turn - part.turn + turns) % turns;
   const at = (((slot * places + part.place) * 2 + text) * turns + ahead) * 3 + view;
   const outcomes = cyclic(receives, at).map((row) => ({

@@ -4,7 +4,11 @@
  * A slot is a node with its two inbound channels; the shared part is the clocks and what is in flight.
  */
 
-import type { SentMessage, Move, System } from "../../../../checker/explore/system.ts";
+import type {
+  AddressedMessage,
+  Transition,
+  TransitionSystem,
+} from "../../../../checker/explore/system.ts";
 
 export interface RejoinTBounds {
   readonly electionTick: number;
@@ -40,7 +44,7 @@ interface Message {
   readonly b: number;
 }
 
-interface Part {
+interface LocalState {
   readonly node: Node;
   /** By sender; a node's channel from itself stays empty. */
   readonly inbox: readonly (readonly Message[])[];
@@ -52,7 +56,7 @@ interface Shared {
   readonly inFlight: number;
 }
 
-type Demand =
+type SharedEffect =
   | { readonly kind: "tick"; readonly node: number }
   | { readonly kind: "take" }
   | { readonly kind: "send" };
@@ -63,16 +67,24 @@ interface Action {
 }
 
 /** What properties see: enough for `one leader per term`. */
-interface Seen {
+interface Observation {
   readonly role: Node["role"];
   readonly term: number;
 }
 
-export type RejoinT = System<Part, Shared, Action, Message, Demand, Seen, null>;
+export type RejoinT = TransitionSystem<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  null
+>;
 
 interface Outcome {
   readonly node: Node;
-  readonly messages: readonly SentMessage<Message>[];
+  readonly messages: readonly AddressedMessage<Message>[];
 }
 
 const nodes = [0, 1, 2];
@@ -124,7 +136,7 @@ const roles: readonly Node["role"][] = ["follower", "candidate", "leader"];
 const types: readonly MessageType[] = ["vote", "voteResponse", "heartbeat", "heartbeatResponse"];
 
 /** The key's fields as numbers, a character each. */
-function partName({ node, inbox }: Part): string {
+function partName({ node, inbox }: LocalState): string {
   const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
   const answers = [granted, rejected];
   const fields = [
@@ -145,7 +157,7 @@ function partName({ node, inbox }: Part): string {
   return String.fromCharCode(...fields);
 }
 
-function initialParts({ electionTick }: RejoinTBounds): readonly Part[] {
+function initialParts({ electionTick }: RejoinTBounds): readonly LocalState[] {
   const quiet = { elapsed: 0, granted: 0, rejected: 0, lastTerm: 1 };
   const follower = { ...quiet, role: "follower", timeout: electionTick } as const;
   return [
@@ -155,7 +167,7 @@ function initialParts({ electionTick }: RejoinTBounds): readonly Part[] {
   ].map((node) => ({ node, inbox: [[], [], []] }));
 }
 
-function guard({ ticked, inFlight }: Shared, demand: Demand): ReturnType<RejoinT["guard"]> {
+function guard({ ticked, inFlight }: Shared, demand: SharedEffect): ReturnType<RejoinT["guard"]> {
   switch (demand.kind) {
     case "tick": {
       if ((ticked & bit(demand.node)) !== 0) return { shared: null, refusedBy: "clocks" };
@@ -171,11 +183,12 @@ function guard({ ticked, inFlight }: Shared, demand: Demand): ReturnType<RejoinT
 
 function movesOf(
   self: number,
-  part: Part,
+  part: LocalState,
   bounds: RejoinTBounds,
-): Move<Part, Action, Message, Demand>[] {
+): Transition<LocalState, Action, Message, SharedEffect>[] {
   const move =
-    (kind: Action["kind"], demand: Demand, inbox: Part["inbox"]) => (outcome: Outcome) => ({
+    (kind: Action["kind"], demand: SharedEffect, inbox: LocalState["inbox"]) =>
+    (outcome: Outcome) => ({
       action: { kind, node: self },
       kind,
       part: { node: outcome.node, inbox },
@@ -220,7 +233,10 @@ const followers = (
 ): readonly Node[] =>
   timeouts(bounds).map((timeout) => ({ ...reset(node, term, timeout), lead, role: "follower" }));
 
-const toPeers = (self: number, message: Omit<Message, "from">): readonly SentMessage<Message>[] =>
+const toPeers = (
+  self: number,
+  message: Omit<Message, "from">,
+): readonly AddressedMessage<Message>[] =>
   nodes.filter((to) => to !== self).map((to) => ({ to, message: { ...message, from: self } }));
 
 function tick(self: number, node: Node, bounds: RejoinTBounds): readonly Outcome[] {
@@ -271,7 +287,7 @@ function sameTerm(
   bounds: RejoinTBounds,
 ): readonly Outcome[] {
   const { from } = message;
-  const answer = (type: MessageType, a: number): SentMessage<Message> => ({
+  const answer = (type: MessageType, a: number): AddressedMessage<Message> => ({
     to: from,
     message: { type, from: self, term: node.term, a, b: 0 },
   });

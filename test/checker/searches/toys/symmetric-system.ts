@@ -7,14 +7,14 @@
 import fc from "fast-check";
 
 import type {
-  Canonical,
-  Moves,
-  Received,
+  Canonicalizer,
+  EnabledTransitions,
+  ReceiveResult,
   Relabelling,
-  System,
+  TransitionSystem,
 } from "../../../../checker/explore/system.ts";
 
-interface Part {
+interface LocalState {
   readonly self: number;
   readonly place: number;
   /** A slot, or -1. */
@@ -51,7 +51,15 @@ export interface SymmetricTables {
   readonly receives: readonly (readonly OutcomeRow[])[];
 }
 
-export type SymmetricSystem = System<Part, Purses, string, Message, number, string, number>;
+export type SymmetricSystem = TransitionSystem<
+  LocalState,
+  Purses,
+  string,
+  Message,
+  number,
+  string,
+  number
+>;
 
 export const symmetricTables: fc.Arbitrary<SymmetricTables> = fc.record({
   slots: fc.integer({ min: 2, max: 3 }),
@@ -122,7 +130,7 @@ export function symmetricSystem(given: SymmetricTables, isReduced: boolean): Sym
   };
 }
 
-function movesOf(part: Part, { slots, places, offers }: SymmetricTables) {
+function movesOf(part: LocalState, { slots, places, offers }: SymmetricTables) {
   const { self, peer } = part;
   const others = Array.from({ length: slots }, (_, slot) => slot).filter((slot) => slot !== self);
   const isOwn = peer === self ? 2 : peer === -1 ? 1 : 0;
@@ -140,14 +148,19 @@ function movesOf(part: Part, { slots, places, offers }: SymmetricTables) {
     ),
     marks: 0,
   }));
-  return { moves, ample: null, refused: [] } satisfies Moves<Part, string, Message, number>;
+  return { moves, ample: null, refused: [] } satisfies EnabledTransitions<
+    LocalState,
+    string,
+    Message,
+    number
+  >;
 }
 
 function received(
-  { self, place, peer }: Part,
+  { self, place, peer }: LocalState,
   { from, text }: Message,
   { places, receives }: SymmetricTables,
-): Received<Part, number> {
+): ReceiveResult<LocalState, number> {
   const isPeer = peer === from ? 1 : 0;
   const outcomes = cyclic(receives, 4 * place + 2 * text + isPeer).map((row) => ({
     part: {
@@ -161,7 +174,7 @@ function received(
 }
 
 /** By place alone, so that slots of one place stay as they are: not always the same representative. */
-function sorted(slots: number): Canonical<Part, Purses> {
+function sorted(slots: number): Canonicalizer<LocalState, Purses> {
   return {
     signature: (_slot, { place }) => String(place),
     relabelling: (signatures) => {
@@ -174,7 +187,7 @@ function sorted(slots: number): Canonical<Part, Purses> {
   };
 }
 
-export const renaming = (to: readonly number[]): Relabelling<Part, Purses> => ({
+export const renaming = (to: readonly number[]): Relabelling<LocalState, Purses> => ({
   key: to.join(),
   apply: (_slot, { self, place, peer }) => ({
     self: to[self] ?? self,
