@@ -17,24 +17,7 @@ export function unwrap<Value>(read: Result<Value>, where?: string): Value {
   return read.value;
 }
 
-/* Text that is safe to print on a terminal, whatever file it comes from. */
-
-/**
- * Control characters are printed as their code, such as `\u001b`, which means the same in JSON. Colours
- * stay, as quorate writes them itself; those in a log are removed when it is read.
- */
-export const escapeControlCharacters = (text: string): string =>
-  text.replaceAll(
-    // eslint-disable-next-line no-control-regex -- these are the characters that are meant
-    /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
-    (found) => (found.length > 1 ? found : codeOf(found)),
-  );
-
-const codeOf = (character: string): string =>
-  `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
-
-/* Commands that a user can copy from a report: in the repository, through npx, or installed. */
-
+/** Returns a command that the user can copy: for the repository, npx, or an installed package. */
 export function formatCommandHint(args: string): string {
   const isThroughNpx = process.env["npm_command"] === "exec";
   const program = isRunningFromSource

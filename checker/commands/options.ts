@@ -1,5 +1,7 @@
 /** The options that several commands share, and how each is read. */
 
+import { availableParallelism } from "node:os";
+
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 
@@ -114,6 +116,25 @@ const count = integerParser(0);
 /** Creates `--format`; the first name is the default. */
 export const createFormatOption = (of: string, ...names: readonly [string, ...string[]]): Option =>
   new Option("--format <format>", `output format of the ${of}`).choices(names).default(names[0]);
+
+/** How a command prints its output and reports its exit code. */
+export interface CommandContext {
+  readonly out: (text: string) => void;
+  readonly setExitCode: (code: number) => void;
+}
+
+export const createJobsOption = (): Option =>
+  new Option("--jobs <n>", "number of searches to run in parallel")
+    .argParser(integerParser(1))
+    .default(availableParallelism());
+
+export const createExpectOption = (): Option =>
+  new Option(
+    "--expect <name=verdict>",
+    "a property's expected verdict, such as ElectionSafety=violated; may be repeated",
+  )
+    .argParser(collectRepeatedOption)
+    .default([]);
 
 export const addQuietOption = (command: Command): Command =>
   command.option("--quiet", "no progress on standard error", false);

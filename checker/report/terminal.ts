@@ -9,3 +9,17 @@ export const colours = pc.createColors(stdout.isTTY === true && !process.env["NO
 
 /** In characters; some terminals do not say theirs. */
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
+
+/**
+ * Control characters are printed as their code, such as `\u001b`, which means the same in JSON. Colours
+ * stay, as quorate writes them itself; those in a log are removed when it is read.
+ */
+export const escapeControlCharacters = (text: string): string =>
+  text.replaceAll(
+    // eslint-disable-next-line no-control-regex -- these are the characters that are meant
+    /\u001b\[[0-9;]*m|[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
+    (found) => (found.length > 1 ? found : codeOf(found)),
+  );
+
+const codeOf = (character: string): string =>
+  `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

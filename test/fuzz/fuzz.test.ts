@@ -5,7 +5,8 @@ import { rmSync } from "node:fs";
 import test from "node:test";
 
 import { formatGithub } from "../../checker/report/github.ts";
-import { UsageError, escapeControlCharacters } from "../../checker/usage-error.ts";
+import { escapeControlCharacters } from "../../checker/report/terminal.ts";
+import { UsageError } from "../../checker/usage-error.ts";
 import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { follower, historyOf, id, json } from "../traces/logs/reading.ts";

@@ -11,7 +11,7 @@ import { runExplainCommand } from "../../checker/commands/explain.ts";
 import { traceExporters } from "../../checker/commands/exporters.ts";
 import { exportTrace, runReplayCommand, readTraceFile } from "../../checker/commands/export.ts";
 import { runValidateCommand } from "../../checker/commands/validate.ts";
-import { escapeControlCharacters } from "../../checker/usage-error.ts";
+import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { readScenarioFile, readVariantFile } from "../../checker/check/user-files.ts";
 import type { SeededRandom } from "../../checker/check/simulate.ts";
 import { readSweepPlan } from "../../checker/sweep/jobs.ts";

@@ -1,6 +1,7 @@
 /** What no input, however hostile, may do: each breach is a sentence. */
 
-import { UsageError, escapeControlCharacters } from "../../checker/usage-error.ts";
+import { escapeControlCharacters } from "../../checker/report/terminal.ts";
+import { UsageError } from "../../checker/usage-error.ts";
 import { markup } from "./mutate.ts";
 
 /** How a command ended, called in this process. */

@@ -1,0 +1,20 @@
+/** Declares the arguments and options of `quorate bugs`. */
+
+import type { Command } from "commander";
+
+import type { BugsOptions } from "./bugs.ts";
+import { createFormatOption, addQuietOption } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addBugsCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("bugs"))
+    .description("reproduce known Raft bugs and check their fixes")
+    .argument("[name]", "its name; default: all")
+    .option("--variant <name>", "does this variant fail in the same way? a name or a .json file")
+    .option("--out <dir>", "folder for traces, and pages to step through")
+    .addOption(createFormatOption("report", "text", "json"))
+    .action(async (name: string | undefined, options: BugsOptions) => {
+      const { runBugsCommand } = await import("./bugs.ts");
+      setExitCode(await runBugsCommand(name, options, out));
+    });
+}

@@ -1,0 +1,40 @@
+/** Declares the arguments and options of `quorate check`. */
+
+import type { Command } from "commander";
+
+import type { CheckCommandOptions } from "./check.ts";
+import {
+  collectRepeatedOption,
+  createFormatOption,
+  createExpectOption,
+  addLimitOptions,
+  addQuietOption,
+  addSetupOptions,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addCheckCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const check = program
+    .command("check")
+    .description("check safety, liveness and election rounds")
+    .argument("[variant...]", "names (quorate list variants) or .json files", ["etcd-3.1.4"])
+    .option(
+      "--property <names>",
+      "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",
+      collectRepeatedOption,
+      [],
+    )
+    .addOption(createExpectOption());
+  addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup("Output:"))
+    .option(
+      "--out <dir>",
+      "directory for counterexamples and worst-case traces; default: counterexamples only, in traces-out",
+    )
+    .option("--no-out", "do not save traces")
+    .addOption(createFormatOption("report", "text", "json", "junit", "github"))
+    .option("--verbose", "print every invariant, every counterexample and search statistics", false)
+    .action(async (names: string[], options: CheckCommandOptions) => {
+      const { runCheckCommand: run } = await import("./check.ts");
+      setExitCode(await run(names, options, out));
+    });
+}

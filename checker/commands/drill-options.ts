@@ -1,0 +1,82 @@
+/** Declares the arguments and options of `quorate drill`. */
+
+import type { Command } from "commander";
+import { Option } from "commander";
+
+import type { DrillOptions } from "./drill.ts";
+import {
+  createFormatOption,
+  millisecondsParser,
+  integerParser,
+  addQuietOption,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import { faultNames, drillFaults } from "../drill/faults.ts";
+
+const drillHelp = `
+A drill never touches a cluster that it did not start: it starts three servers, with data and sockets in
+a folder of its own, and ends them, even if it is interrupted or killed. Where Linux allows it, each server
+has a machine of its own (a network namespace, no root needed), whose interface goes down and which reboots.
+Otherwise relays on loopback ports cut servers off.
+
+Faults:
+${Object.entries(drillFaults)
+  .map(([name, { description }]) => `  ${name.padEnd(12)} ${description}`)
+  .join("\n")}
+  late-acknowledgements: the leader hears late from the others, and stands still. On some releases a
+               linearizable read then returns old data (etcd#20418). Not in "all".
+
+What happens is compared with the model's answer to the same fault, and the logs with explain and validate.
+With 30 runs or more, the times of rejoins stand beside the model's odds:
+  quorate drill --pre-vote off --runs 300 --heartbeat-interval 300ms --election-timeout 1.5s
+Exit code 1: something differs from the model.`;
+
+export function addDrillCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const choice = (flags: string, says: string): Option =>
+    new Option(flags, says).choices(["on", "off", "both"]).default("both");
+  addQuietOption(program.command("drill"))
+    .description("inject faults into three real etcd servers")
+    .addOption(
+      new Option("--fault <name>", "what fails, see below")
+        .choices([...faultNames, "late-acknowledgements", "all"])
+        .default("rejoin"),
+    )
+    .option("--etcd <path>", "the server's program, 3.1 or newer", "etcd")
+    .option(
+      "--runs <n>",
+      "runs of each setting; several clusters run side by side",
+      integerParser(1),
+      3,
+    )
+    .option(
+      "--heartbeat-interval, --heartbeat-ms <time>",
+      "as etcd's flag",
+      millisecondsParser(10),
+      100,
+    )
+    .option(
+      "--election-timeout, --election-ms <time>",
+      "as etcd's flag",
+      millisecondsParser(50),
+      500,
+    )
+    .addOption(choice("--pre-vote <setting>", "the server's pre-vote, from 3.4 on"))
+    .addOption(choice("--tick-advance <setting>", "its initial-election-tick-advance, from 3.4 on"))
+    .addOption(
+      new Option("--logger <name>", "the server's logger")
+        .choices(["zap", "capnslog"])
+        .default("zap"),
+    )
+    .option(
+      "--clients",
+      "clients write and read meanwhile: who reads old data? (etcd 3.4 or newer)",
+      false,
+    )
+    .option("--out <dir>", "folder for the document, each run's logs, and what clients did")
+    .addOption(createFormatOption("table", "text", "json", "md"))
+    .addHelpText("after", drillHelp)
+    .action(async (options: DrillOptions) => {
+      const { runDrillCommand } = await import("./drill.ts");
+      setExitCode(await runDrillCommand(options, out));
+    });
+}

@@ -1,0 +1,36 @@
+/** Declares the arguments and options of `quorate export` and `quorate replay`. */
+
+import type { Command } from "commander";
+import { Option } from "commander";
+
+import type { ReplayOptions } from "./export.ts";
+import { traceExporters } from "./exporters.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addExportCommand(program: Command, { out }: CommandContext): void {
+  const to = new Option(
+    "--to, --format <format>",
+    traceExporters.map(({ name, description }) => `${name}: ${description}`).join("; "),
+  );
+  program
+    .command("export")
+    .description("convert a trace to HTML, Markdown, logs or JSON")
+    .argument("<trace>", "a trace's JSON file")
+    .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
+    .action(async (path: string, { format }: { readonly format: string }) => {
+      const { exportTrace, readTraceFile } = await import("./export.ts");
+      out((await exportTrace(readTraceFile(path), format, path)).replace(/\n$/, ""));
+    });
+}
+
+export function addReplayCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  program
+    .command("replay")
+    .description("verify a trace against the model")
+    .argument("<trace>", "a trace's JSON file")
+    .option("--property <file>", "your own property, if the trace is about one")
+    .action(async (path: string, options: ReplayOptions) => {
+      const { runReplayCommand } = await import("./export.ts");
+      setExitCode(await runReplayCommand(path, out, options));
+    });
+}

@@ -1,0 +1,19 @@
+/** Declares the arguments and options of `quorate incident`. */
+
+import { join } from "node:path";
+
+import type { Command } from "commander";
+
+import type { IncidentOptions } from "./incident.ts";
+import { addQuietOption } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("incident"))
+    .description("reproduce the etcd 3.1.4 incident, verify the fix")
+    .option("--out <dir>", "folder for traces and pages", join("traces-out", "incident"))
+    .action(async (options: IncidentOptions) => {
+      const { runIncidentCommand } = await import("./incident.ts");
+      setExitCode(await runIncidentCommand(options, out));
+    });
+}

@@ -1,0 +1,42 @@
+/** Declares the arguments and options of `quorate odds`. */
+
+import type { Command } from "commander";
+
+import type { OddsCommandOptions } from "./odds.ts";
+import {
+  createFormatOption,
+  parseSeconds,
+  integerParser,
+  addInitialStateOptions,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+
+export function addOddsCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const severalSeconds = (text: string, before: readonly number[]): readonly number[] => [
+    ...before,
+    parseSeconds(text),
+  ];
+  const odds = program
+    .command("odds")
+    .description("compute the distribution of recovery times")
+    .argument("<variant>", "a name (quorate list variants) or a .json file")
+    .option(
+      "--at-least <time>",
+      "how likely it takes so long or longer; default: 13s, as the incident; may be repeated",
+      severalSeconds,
+      [],
+    )
+    .option(
+      "--max-states <n>",
+      "stop after so many states for each order of ticks",
+      integerParser(1),
+    );
+  addInitialStateOptions(odds)
+    .option("--election-tick <ticks>", "election timeout in ticks", integerParser(0))
+    .optionsGroup("Output:")
+    .addOption(createFormatOption("answer", "text", "json"))
+    .action(async (name: string, options: OddsCommandOptions) => {
+      const { runOddsCommand } = await import("./odds.ts");
+      setExitCode(runOddsCommand(name, options, out));
+    });
+}

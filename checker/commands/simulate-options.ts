@@ -1,0 +1,48 @@
+/** Declares the arguments and options of `quorate simulate`. */
+
+import type { Command } from "commander";
+
+import {
+  collectRepeatedOption,
+  createFormatOption,
+  createExpectOption,
+  parseSeconds,
+  integerParser,
+  addQuietOption,
+  addSetupOptions,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import type { SimulateOptions } from "./simulate.ts";
+
+const simulationHelp = `
+A simulation samples executions and stops at the first violation (exit code 1).
+If it finds none, the exit code is 0 and the JSON verdicts are "unknown".
+By default any fault may occur at any member, and messages may take any time and
+arrive in any order. The same seed and options give the same walks and traces.`;
+
+export function addSimulateCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  const simulate = program
+    .command("simulate")
+    .description("test safety on random executions")
+    .argument("<variant>", "a name (quorate list variants) or a .json file")
+    .option("--seed <n>", "seed of the first walk; each further walk adds 1", integerParser(0), 1)
+    .option("--walks <n>", "number of walks", integerParser(1), 200)
+    .option("--steps <n>", "maximum steps per walk", integerParser(1), 400)
+    .option("--max-seconds <time>", "stop after this time, such as 90s or 10m", parseSeconds)
+    .option(
+      "--property <names>",
+      "safety properties, with commas between; default: all",
+      collectRepeatedOption,
+      [],
+    )
+    .addOption(createExpectOption());
+  addQuietOption(addSetupOptions(simulate).optionsGroup("Output:"))
+    .option("--out <dir>", "directory for counterexamples; default: traces-out")
+    .option("--no-out", "do not save traces")
+    .addOption(createFormatOption("answer", "text", "json"))
+    .addHelpText("after", simulationHelp)
+    .action(async (name: string, options: SimulateOptions) => {
+      const { runSimulateCommand } = await import("./simulate.ts");
+      setExitCode(await runSimulateCommand(name, options, out));
+    });
+}

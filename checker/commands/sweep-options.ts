@@ -1,0 +1,37 @@
+/** Declares the arguments and options of `quorate sweep` and `quorate worker`. */
+
+import type { Command } from "commander";
+import { Option } from "commander";
+
+import { createFormatOption, createJobsOption, addQuietOption } from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import type { SweepOptions } from "./sweep.ts";
+
+const createQueueOption = (): Option =>
+  new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE");
+
+export function addSweepCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("sweep"))
+    .description("run a matrix of checks, with cached results")
+    .argument("<plan>", "a JSON file")
+    .addOption(createJobsOption())
+    .addOption(createQueueOption())
+    .option("--store <dir>", "directory of cached results; default: in the user's cache")
+    .addOption(createFormatOption("results", "text", "json", "csv", "md"))
+    .action(async (path: string, options: SweepOptions) => {
+      const { runSweepCommand } = await import("./sweep.ts");
+      setExitCode(await runSweepCommand(path, options, out));
+    });
+}
+
+export function addWorkerCommand(program: Command): void {
+  program
+    .command("worker")
+    .description("run sweep jobs from a Redis queue")
+    .addOption(createQueueOption().makeOptionMandatory())
+    .addOption(createJobsOption())
+    .action(async (options: { readonly queue: string; readonly jobs: number }) => {
+      const { runWorkerCommand } = await import("./sweep.ts");
+      await runWorkerCommand(options);
+    });
+}

@@ -1,0 +1,54 @@
+/** Declares the arguments and options of `quorate validate`. */
+
+import type { Command } from "commander";
+
+import {
+  collectRepeatedOption,
+  createFormatOption,
+  millisecondsParser,
+  parseSeconds,
+  integerParser,
+  addQuietOption,
+} from "./options.ts";
+import type { CommandContext } from "./options.ts";
+import type { ValidateCommandOptions } from "./validate.ts";
+
+export function addValidateCommand(program: Command, { out, setExitCode }: CommandContext): void {
+  addQuietOption(program.command("validate"))
+    .description("check that logs conform to the model")
+    .argument("<log...>", "files or folders; - is standard input")
+    .option("--variant <name>", "a name, a .json file, or auto: the version in the logs", "auto")
+    .option(
+      "--member <name=id>",
+      "a member's name, if the logs do not have it; may be repeated",
+      collectRepeatedOption,
+      [],
+    )
+    .option(
+      "--election-tick <ticks>",
+      "election timeout in ticks, if the logs do not have it",
+      integerParser(2),
+    )
+    .option("--out <dir>", "search for the executions that produce the logs, and write them here")
+    .option(
+      "--heartbeat-interval <time>",
+      "with --out: such as 100ms, if the logs do not have it",
+      millisecondsParser(1),
+    )
+    .option(
+      "--max-states <n>",
+      "with --out: state limit for each episode (default: 50000)",
+      integerParser(1),
+    )
+    .option(
+      "--max-seconds <time>",
+      "stop after this time (verdict unknown), such as 90s",
+      parseSeconds,
+      60,
+    )
+    .addOption(createFormatOption("answer", "text", "json"))
+    .action(async (paths: string[], options: ValidateCommandOptions) => {
+      const { runValidateCommand } = await import("./validate.ts");
+      setExitCode(await runValidateCommand(paths, options, out));
+    });
+}
