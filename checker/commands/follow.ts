@@ -55,9 +55,9 @@ export function followStdin(
     source: { name: "-", pieces: pieces() },
     onLine: (line, before) => {
       // Lines of the server may be held back for a while.
-      if (line.said === null) return;
+      if (line.parsed === null) return;
       const says = news.take(line, before);
-      if (!isNew(line.stamp) || says === null) return;
+      if (!isNew(line.timestamp) || says === null) return;
       greet();
       progress.say(says);
     },
@@ -68,15 +68,15 @@ interface Arrivals {
   /** The next piece has come, after so long a wait. */
   readonly arrive: (nowMs: number, waitedMs: number) => void;
   /** Has a line of this piece just been written? */
-  readonly isNew: (stamp: Timestamp | null) => boolean;
+  readonly isNew: (timestamp: Timestamp | null) => boolean;
 }
 
-/** Stamps and arrivals of new lines keep their distance, but for a buffer and the stamps' resolution. */
+/** Stamps and arrivals of new lines keep their distance, but for a buffer and the timestamps' resolution. */
 const jitterMs = 2500;
 
 /**
  * Old lines arrive faster than they were written, or much later. The writer's clock and zone may differ from
- * ours, so only the distance from stamp to arrival is compared, with the least so far.
+ * ours, so only the distance from timestamp to arrival is compared, with the least so far.
  */
 export function createArrivalTracker(): Arrivals {
   let arrivedMs = 0;
@@ -89,10 +89,10 @@ export function createArrivalTracker(): Arrivals {
       arrivedMs = nowMs;
       if (waitedMs >= quietMs) isLive = mayLeap = true;
     },
-    isNew: (stamp) => {
+    isNew: (timestamp) => {
       // A time without a date begins again at midnight.
-      if (stamp === null || stamp.basis === "timeOfDay") return isLive;
-      const ms = arrivedMs - stamp.ms;
+      if (timestamp === null || timestamp.basis === "timeOfDay") return isLive;
+      const ms = arrivedMs - timestamp.ms;
       const isOld = ms > least.ms + jitterMs;
       const isFaster = ms < least.ms - jitterMs;
       if (isFaster) least = { ms, sinceMs: arrivedMs };

@@ -184,9 +184,9 @@ function listener(logFile: (name: DrillMemberName) => string): Pick<
   const told: ObservedServerEvent[] = [];
   const hear = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
-    for (const { said, events, around } of extractMessages(text)) {
-      const atMs = parseLineOrigin(around).stamp?.ms ?? Date.now();
-      if (said !== null) heard.push({ atMs, member, line: said });
+    for (const { parsed, events, around } of extractMessages(text)) {
+      const atMs = parseLineOrigin(around).timestamp?.ms ?? Date.now();
+      if (parsed !== null) heard.push({ atMs, member, line: parsed });
       for (const { kind } of events) told.push({ atMs, member, kind });
     }
   };

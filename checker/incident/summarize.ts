@@ -90,12 +90,12 @@ function describeCause(
   const [first] = stepDowns;
   const election = ofKind("becameLeader").at(-1);
   const winner = episode.members.find(({ id }) => id === election?.fields["node"]);
-  if (!rejoiner || !winner || !first?.line.stamp || !election?.line.stamp) {
+  if (!rejoiner || !winner || !first?.line.timestamp || !election?.line.timestamp) {
     throw new Error("the incident's log does not show a rejoin that deposes a leader");
   }
   const timeOf = (expected: ExpectedLine | undefined): string =>
-    formatTimeOfDay(expected?.line.stamp ?? null) ?? "";
-  const seconds = (election.line.stamp.ms - first.line.stamp.ms) / 1000;
+    formatTimeOfDay(expected?.line.timestamp ?? null) ?? "";
+  const seconds = (election.line.timestamp.ms - first.line.timestamp.ms) / 1000;
   const lostElections = new Set(rejections.map((line) => getNumberField(line, "term"))).size;
   const { name } = rejoiner;
   return {

@@ -81,7 +81,7 @@ export function listObservedMembers(
   const unnamed = Array.from({ length: silent }, () => ({ name: "a silent member", id: "" }));
   return [...byId, ...unnamed].map((member, slot) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
-    const lines = raft?.filter(({ said }) => validatedLineKinds.has(said.kind)) ?? null;
+    const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;
     return {
       node: (slot + 1) as NodeId,
       name: member.name ?? member.id,
@@ -92,22 +92,24 @@ export function listObservedMembers(
   });
 }
 
-const configuredIn = ({ said }: RaftLine): readonly string[] =>
-  said.kind === "switchedConfiguration" ? [...said.fields.voters, ...said.fields.learners] : [];
+const configuredIn = ({ parsed }: RaftLine): readonly string[] =>
+  parsed.kind === "switchedConfiguration"
+    ? [...parsed.fields.voters, ...parsed.fields.learners]
+    : [];
 
 /** The only member of a cluster wins by its own vote; otherwise there are at least three. */
 const isAlone = ({ raft }: MemberHistory): boolean =>
   raft.some(
-    ({ said }, at) =>
-      said.kind === "receivedVote" &&
-      said.fields.from === said.fields.node &&
-      ["becameLeader", "becameCandidate"].includes(raft[at + 1]?.said.kind ?? ""),
+    ({ parsed }, at) =>
+      parsed.kind === "receivedVote" &&
+      parsed.fields.from === parsed.fields.node &&
+      ["becameLeader", "becameCandidate"].includes(raft[at + 1]?.parsed.kind ?? ""),
   );
 
 const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): ExpectedLine => ({
   line,
-  kind: line.said.kind,
-  fields: line.said.fields as Readonly<Record<string, unknown>>,
+  kind: line.parsed.kind,
+  fields: line.parsed.fields as Readonly<Record<string, unknown>>,
   beginsProcess: all[at - 1]?.process !== line.process,
 });
 

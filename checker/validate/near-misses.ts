@@ -192,6 +192,6 @@ function addTo<Key>(
   all.set(key, known.set(whom, known.get(whom) ?? line));
 }
 
-const msOf = ({ line }: ExpectedLine): number => line.stamp?.ms ?? 0;
+const msOf = ({ line }: ExpectedLine): number => line.timestamp?.ms ?? 0;
 
 const placeOf = ({ line }: ExpectedLine): string => `${line.place.file}:${line.place.line}`;

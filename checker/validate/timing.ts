@@ -105,7 +105,10 @@ export class EpisodeTiming {
     const clocks: [string, number][] = [];
     let referenceZero: number | undefined;
     for (const [i, { name, lines, clockOffset }] of this.members.entries()) {
-      if (!lines?.some(({ line }) => line.stamp !== null) || !Number.isFinite(middle(clockZero(i))))
+      if (
+        !lines?.some(({ line }) => line.timestamp !== null) ||
+        !Number.isFinite(middle(clockZero(i)))
+      )
         continue;
       referenceZero ??= middle(clockZero(i)) - clockOffset.estimateMs;
       clocks.push([
@@ -133,7 +136,7 @@ export class EpisodeTiming {
 
   /** Returns when the step that printed a line can have happened, on the member's own clock. */
   private window(expected: ExpectedLine | undefined): [earliest: number, latest: number] {
-    const timestamp = expected?.line.stamp ?? null;
+    const timestamp = expected?.line.timestamp ?? null;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);
     return [ms - this.toleranceMs, ms + Math.ceil(timestamp.resolutionMs) - 1];

@@ -104,7 +104,7 @@ type StuckOutcome = Outcome & { readonly stuck: Stuck };
 /** The earliest impossible line, by the members' aligned clocks. */
 function firstStuck(outcomes: readonly Outcome[], clocks: ClockSkewEstimate): StuckOutcome | null {
   const msOf = ({ member, stuck }: StuckOutcome): number =>
-    clocks.msOf(member.id, member.lines?.[stuck.at]?.line.stamp ?? null) ?? 0;
+    clocks.msOf(member.id, member.lines?.[stuck.at]?.line.timestamp ?? null) ?? 0;
   const stuck = outcomes.filter((one): one is StuckOutcome => one.stuck !== null);
   return stuck.toSorted((a, b) => msOf(a) - msOf(b))[0] ?? null;
 }
@@ -178,11 +178,11 @@ export function rankLikelyVariants({ members }: Pick<History, "members">): reado
   };
   const isSaid = ({ versionFrom }: MemberHistory): boolean =>
     versionFrom !== null && versionFrom !== "wording";
-  const said = members.find(isSaid)?.version ?? null;
+  const parsed = members.find(isSaid)?.version ?? null;
   const worded = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
     versions.flatMap((version) => variantNameForVersion(version, settings) ?? []);
-  const names = said === null ? [] : namesOf([said]);
+  const names = parsed === null ? [] : namesOf([parsed]);
   // Other programs have raft without check-quorum.
   const all = names.length > 0 ? names : [...namesOf([worded, ...everyVersion]), "raft-basic"];
   return [...new Set(all)];
@@ -194,11 +194,11 @@ const everyVersion = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 function preVoteOf(members: readonly MemberHistory[]): boolean | null {
   const set = members.flatMap(({ settings }) => settings.preVote ?? []);
   const asksPreVotes = members.some(({ raft }) =>
-    raft.some(({ said }) => said.kind === "castVote" && said.fields.type === "MsgPreVote"),
+    raft.some(({ parsed }) => parsed.kind === "castVote" && parsed.fields.type === "MsgPreVote"),
   );
   if (asksPreVotes || set.includes(true)) return true;
   const campaigns = members.some(({ raft }) =>
-    raft.some(({ said }) => said.kind === "startingElection"),
+    raft.some(({ parsed }) => parsed.kind === "startingElection"),
   );
   return campaigns || set.includes(false) ? false : null;
 }

@@ -41,7 +41,7 @@ test("times, process ids, and timeouts that no etcd has are left out", async () 
   });
   const [member] = history.members;
   assert.deepEqual(
-    member?.raft.map(({ stamp }) => stamp),
+    member?.raft.map(({ timestamp }) => timestamp),
     [null, null],
   );
   assert.ok(member.processes.every(({ pid }) => pid === null));

@@ -189,14 +189,14 @@ function deriveEvents(
       );
       let before = previous;
       return lines.flatMap((_, at) => {
-        const { fact, news } = interpretRaftLine({
+        const { fact, stateDelta } = interpretRaftLine({
           member,
           lines,
           at,
           was: before,
           led: knownLeaders,
         });
-        before = { ...before, ...news };
+        before = { ...before, ...stateDelta };
         return fact ?? [];
       });
     }

@@ -77,9 +77,9 @@ export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryE
       fields: Object.fromEntries(
         stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)]),
       ),
-      lines: group.map(({ line: { text, place, stamp } }) => ({
+      lines: group.map(({ line: { text, place, timestamp } }) => ({
         text,
-        place: { ...place, stamp: formatTimestamp(stamp) },
+        place: { ...place, timestamp: formatTimestamp(timestamp) },
       })),
     };
   });
@@ -95,7 +95,7 @@ function extractServerEvents(
   const member = group[0].member.id;
   const verb = group[0].line.process > 0 ? "restarts" : "starts";
   const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
-  const [event] = group.flatMap(({ line }) => ("event" in line ? [line.event] : []));
+  const [event] = group.flatMap(({ line }) => (line.source === "server" ? [line.event] : []));
   const note = event === undefined ? null : describeServerEvent(event, nameOf);
   return [
     ...(isStart(group) ? [{ kind: "starts", member, says } as const] : []),
@@ -106,7 +106,8 @@ function extractServerEvents(
 /** Detects the configuration that is loaded at startup, which is not a membership change. */
 const isStartupConfiguration = ({ kind }: TimelineEvent, group: LineGroup): boolean =>
   kind === "reconfigured" &&
-  (isStart(group) || group.some(({ line }) => "said" in line && line.said.kind === "newRaft"));
+  (isStart(group) ||
+    group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
 
 /** Selects Raft lines, process starts, and the server lines that matter for elections. */
 const isShown = (moment: HistoryEvent): boolean =>
@@ -171,18 +172,18 @@ function continuesStep(group: LineGroup, moment: HistoryEvent): boolean {
   if (first.line.process !== moment.line.process) return false;
   if (!isRaftEvent(moment)) return !isRaftEvent(last) && last.line.text === moment.line.text;
   if (!isRaftEvent(last))
-    return isStart(group) && group.length === 1 && beginsRaft(moment.line.said.kind);
-  const [{ said }, before] = [moment.line, last.line.said];
-  switch (said.kind) {
+    return isStart(group) && group.length === 1 && beginsRaft(moment.line.parsed.kind);
+  const [{ parsed }, before] = [moment.line, last.line.parsed];
+  switch (parsed.kind) {
     case "receivedVote":
-      return said.fields.from === said.fields.node;
+      return parsed.fields.from === parsed.fields.node;
     case "lostLeader":
       return true;
     case "electedLeader":
     case "changedLeader":
-      return said.fields.lead === said.fields.node || adoptsTermFrom(group, said.fields.lead);
+      return parsed.fields.lead === parsed.fields.node || adoptsTermFrom(group, parsed.fields.lead);
     default:
-      return predecessorKinds[said.kind]?.includes(before.kind) === true;
+      return predecessorKinds[parsed.kind]?.includes(before.kind) === true;
   }
 }
 
@@ -194,8 +195,9 @@ const beginsRaft = (kind: Kind): boolean => kind === "newRaft" || kind === "beca
  */
 const adoptsTermFrom = (group: LineGroup, id: string): boolean =>
   group.some(
-    ({ line }) => "said" in line && line.said.kind === "higherTerm" && line.said.fields.from === id,
-  ) && !group.some(({ line }) => "said" in line && /Vote$/.test(line.said.kind));
+    ({ line }) =>
+      line.source === "raft" && line.parsed.kind === "higherTerm" && line.parsed.fields.from === id,
+  ) && !group.some(({ line }) => line.source === "raft" && /Vote$/.test(line.parsed.kind));
 
 /** Returns true if these are the first lines of a process. */
 function isStart([{ member, line }]: LineGroup): boolean {
@@ -213,7 +215,7 @@ function fieldsAfter(
   const start: PartialMemberState = isStart(group)
     ? { up: true, role: "follower", lead: null }
     : {};
-  const stateDeltas = group.map(({ line }) => readings.get(line)?.news);
+  const stateDeltas = group.map(({ line }) => readings.get(line)?.stateDelta);
   const end: PartialMemberState = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
   return Object.assign({}, start, ...stateDeltas, end) as PartialMemberState;
 }
@@ -255,7 +257,7 @@ function inferInitialStates(
 }
 
 const hasNote = (line: Line): boolean =>
-  "event" in line &&
+  line.source === "server" &&
   (line.event.kind === "peerActive" || describeServerEvent(line.event, (id) => id) !== null);
 
 /** Describes a server event as a predicate, or returns null if the event is not shown. */

@@ -135,10 +135,10 @@ function toPendingStep(group: LineGroup): PendingStep {
   const member = group[0].member.id;
   const lines = group.filter(isRaftEvent).map(({ line }) => line);
   const [receipt = null] = lines.flatMap((line) => {
-    const message = parseReceipt(line.said);
+    const message = parseReceipt(line.parsed);
     return message === null || message.from === member ? [] : [{ ...message, line }];
   });
-  const sends = lines.flatMap((line) => parseSend(line.said) ?? []);
+  const sends = lines.flatMap((line) => parseSend(line.parsed) ?? []);
   if (receipt?.type === "MsgApp" && !receipt.isIgnored) sends.push(`MsgAppResp ${receipt.from}`);
   return { group, member, receipt, sends, index: null };
 }

@@ -54,7 +54,7 @@ export interface LogLineLocation {
   readonly file: string;
   readonly line: number;
   /** The line's own timestamp, not corrected for clock skew. */
-  readonly stamp: string | null;
+  readonly timestamp: string | null;
 }
 
 /** A message in the sequence diagram. */

@@ -195,7 +195,7 @@ const markedKinds: readonly TimelineEventKind[] = ["deposed", "elected", "campai
 function Comparison({ report }: { readonly report: IncidentReport }) {
   const tracks = buildTracks(report);
   const resolutionMs = Math.max(
-    ...report.history.members.map(({ raft }) => raft[0]?.stamp?.resolutionMs ?? 0),
+    ...report.history.members.map(({ raft }) => raft[0]?.timestamp?.resolutionMs ?? 0),
   );
   const lengthsMs = tracks.map(
     ({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs,

@@ -62,7 +62,7 @@ function StepDescription({ moment: { says, lines } }: { readonly moment: Timelin
         <div class="log-lines">
           {lines.map(({ text, place }, at) => (
             <p key={at}>
-              <span class="place">{place?.stamp}</span> <SourceLocationLabel place={place} />{" "}
+              <span class="place">{place?.timestamp}</span> <SourceLocationLabel place={place} />{" "}
               <code>{escapeInvisibleCharacters(text)}</code>
             </p>
           ))}

@@ -133,7 +133,7 @@ export function formatStepTime(timeline: Timeline, index: number): string {
   if (step?.atMs == null) return "";
   const label = formatTime(timeline, step.atMs);
   if (timeline.tickMs !== null) return label;
-  const timestamp = step.lines[0]?.place?.stamp ?? "";
+  const timestamp = step.lines[0]?.place?.timestamp ?? "";
   if (timestamp.includes(label)) return label;
   const uptimeSeconds = Math.floor(step.atMs / 1000);
   return Number.parseInt(timestamp) === uptimeSeconds ? `${uptimeSeconds} s` : "";

@@ -95,9 +95,9 @@ const reworded = (from: RegExp, to: string): History =>
   changed(({ raft }) =>
     raft.map((line) => {
       const text = line.text.replace(from, to);
-      const said = parseRaftLine(text);
-      assert.ok(said !== null);
-      return { ...line, text, said };
+      const parsed = parseRaftLine(text);
+      assert.ok(parsed !== null);
+      return { ...line, text, parsed };
     }),
   );
 

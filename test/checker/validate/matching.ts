@@ -25,12 +25,12 @@ export function assertMatchesLogs(trace: Trace, history: History): void {
       .find(({ name }) => name === member)
       ?.raft.find(({ place }) => basename(place.file) === basename(file) && place.line === line);
     assert.ok(
-      logged?.stamp != null && log.includes(logged.text.trim()),
+      logged?.timestamp != null && log.includes(logged.text.trim()),
       `${file}:${line} is not printed`,
     );
-    const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.stamp.ms);
+    const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.timestamp.ms);
     assert.ok(
-      lateMs >= -toleranceMs && lateMs < logged.stamp.resolutionMs,
+      lateMs >= -toleranceMs && lateMs < logged.timestamp.resolutionMs,
       `${file}:${line} is ${lateMs} ms late`,
     );
   }

@@ -137,12 +137,20 @@ function newCluster(variant: string, size: 3 | 5): Cluster {
 }
 
 function print({ lines, now, starts }: Cluster, slot: number, text: string): void {
-  const said = parseRaftLine(text);
-  if (said === null) throw new Error(`no template has: ${text}`);
+  const parsed = parseRaftLine(text);
+  if (parsed === null) throw new Error(`no template has: ${text}`);
   const own = lines[slot] ?? [];
   const place = { file: ids[slot] ?? "", line: own.length + 1 };
-  const stamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
-  own.push({ place, stamp, process: starts[slot] ?? 0, order: own.length, text, said });
+  const timestamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
+  own.push({
+    source: "raft",
+    place,
+    timestamp,
+    process: starts[slot] ?? 0,
+    order: own.length,
+    text,
+    parsed,
+  });
 }
 
 function randomStep(cluster: Cluster, random: () => number): void {

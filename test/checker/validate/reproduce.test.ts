@@ -42,7 +42,7 @@ const shiftTimestamps = (
     ...member,
     raft: member.raft.map((line) => ({
       ...line,
-      stamp: { ...line.stamp!, ms: line.stamp!.ms + shiftMs(member.name, line) },
+      timestamp: { ...line.timestamp!, ms: line.timestamp!.ms + shiftMs(member.name, line) },
     })),
   })),
 });

@@ -12,34 +12,34 @@ interface Sample {
   readonly version?: string;
 }
 
-const said = [follower, elected];
+const parsed = [follower, elected];
 
 const samples: readonly Sample[] = [
-  { format: "bare messages", lines: said, basis: null },
+  { format: "bare messages", lines: parsed, basis: null },
   {
     format: "journald, short",
-    lines: said.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
+    lines: parsed.map((text) => `Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,
     pid: 846,
   },
   {
     format: "journald in an editor",
-    lines: said.map((text, at) => `\tLine ${at + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
+    lines: parsed.map((text, at) => `\tLine ${at + 90}: Mar 13 05:51:09 host-a etcd[846]: ${text}`),
     basis: "localWithoutYear",
     resolutionMs: 1000,
     pid: 846,
   },
   {
     format: "journald, ISO stamps",
-    lines: said.map((text) => `2026-03-13T05:51:09+0100 host-a etcd[846]: ${text}`),
+    lines: parsed.map((text) => `2026-03-13T05:51:09+0100 host-a etcd[846]: ${text}`),
     basis: "instant",
     resolutionMs: 1000,
     pid: 846,
   },
   {
     format: "journald of podman around capnslog",
-    lines: said.map(
+    lines: parsed.map(
       (text) => `Jan 20 22:15:10 host-a podman[9]: 2026-01-20 22:15:10.486290 I | raft: ${text}`,
     ),
     basis: "local",
@@ -47,7 +47,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "journald, JSON",
-    lines: said.map(
+    lines: parsed.map(
       (text) =>
         `{"MESSAGE":"${text}","_PID":"846","__REALTIME_TIMESTAMP":"1700000000000001","_HOSTNAME":"host-a"}`,
     ),
@@ -57,30 +57,30 @@ const samples: readonly Sample[] = [
   },
   {
     format: "capnslog",
-    lines: said.map((text) => `2026-03-13 05:51:09.123456 I | raft: ${text}`),
+    lines: parsed.map((text) => `2026-03-13 05:51:09.123456 I | raft: ${text}`),
     basis: "local",
     resolutionMs: 0.001,
   },
   {
     format: "capnslog, its date cut off",
-    lines: said.map((text) => `05:51:09.123456 I | raft: ${text}`),
+    lines: parsed.map((text) => `05:51:09.123456 I | raft: ${text}`),
     basis: "timeOfDay",
     resolutionMs: 0.001,
   },
   {
     format: "capnslog, its stamp cut off",
-    lines: said.map((text) => `I | raft: ${text}`),
+    lines: parsed.map((text) => `I | raft: ${text}`),
     basis: null,
   },
   {
     format: "docker-compose around capnslog",
-    lines: said.map((text) => `etcd_1   | 2026-03-13 05:51:09.123456 I | raft: ${text}`),
+    lines: parsed.map((text) => `etcd_1   | 2026-03-13 05:51:09.123456 I | raft: ${text}`),
     basis: "local",
     resolutionMs: 0.001,
   },
   {
     format: "docker logs -t around raft's own logger",
-    lines: said.map(
+    lines: parsed.map(
       (text) => `2026-03-13T05:51:09.123456789Z raft2026/03/13 05:51:09 INFO: ${text}`,
     ),
     basis: "local",
@@ -88,7 +88,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "kubectl --prefix around zap",
-    lines: said.map(
+    lines: parsed.map(
       (text) =>
         `[pod/etcd-a/etcd] ${json('"2026-03-13T05:51:09.1Z"', '"caller":"raft/raft.go:7",', text)}`,
     ),
@@ -98,7 +98,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "docker's own file around zap",
-    lines: said.map((text) =>
+    lines: parsed.map((text) =>
       JSON.stringify({
         log: `${json('"2026-03-13T05:51:09.123Z"', "", text)}\n`,
         stream: "stderr",
@@ -110,7 +110,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "raft's own logger",
-    lines: said.map((text) => `raft2026/03/13 05:51:09 INFO: ${text}`),
+    lines: parsed.map((text) => `raft2026/03/13 05:51:09 INFO: ${text}`),
     basis: "local",
     resolutionMs: 1000,
   },
@@ -122,14 +122,14 @@ const samples: readonly Sample[] = [
   },
   {
     format: "zap, numeric stamps",
-    lines: said.map((text) => json("1526587299.0717514", '"caller":"raft/raft.go:7",', text)),
+    lines: parsed.map((text) => json("1526587299.0717514", '"caller":"raft/raft.go:7",', text)),
     basis: "instant",
     resolutionMs: 0.001,
     version: "3.4",
   },
   {
     format: "zap of 3.5",
-    lines: said.map((text) =>
+    lines: parsed.map((text) =>
       json(
         '"2026-03-13T05:51:09.123456+0530"',
         '"logger":"raft","caller":"etcdserver/zap_raft.go:77",',
@@ -142,7 +142,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "zap of 3.6 after ^C",
-    lines: said.map(
+    lines: parsed.map(
       (text) =>
         `^C${json('"2026-03-13T05:51:09.123456Z"', '"logger":"raft","caller":"v3@v3.6.0/raft.go:970",', text)}`,
     ),
@@ -152,7 +152,7 @@ const samples: readonly Sample[] = [
   },
   {
     format: "zap under k3s",
-    lines: said.map(
+    lines: parsed.map(
       (text) =>
         `Jan 20 22:15:10 host-a k3s[77]: ${json('"2026-01-20T22:15:10.486+0800"', '"caller":"raft/raft.go:7",', text)}`,
     ),
@@ -162,16 +162,16 @@ const samples: readonly Sample[] = [
   },
   {
     format: "logrus",
-    lines: said.map((text) => `time="2026-01-20T22:15:10Z" level=info msg="${text}"`),
+    lines: parsed.map((text) => `time="2026-01-20T22:15:10Z" level=info msg="${text}"`),
     basis: "instant",
     resolutionMs: 1000,
   },
   {
     format: "grep -n",
-    lines: said.map((text) => `221:${json('"2026-03-13T05:51:09.1Z"', "", text)}`),
+    lines: parsed.map((text) => `221:${json('"2026-03-13T05:51:09.1Z"', "", text)}`),
     basis: "instant",
   },
-  { format: "raft's test runner", lines: said.map((text) => `  INFO ${text}`), basis: null },
+  { format: "raft's test runner", lines: parsed.map((text) => `  INFO ${text}`), basis: null },
 ];
 
 test("a line of raft reads the same, whatever is around it", async () => {
@@ -181,13 +181,14 @@ test("a line of raft reads the same, whatever is around it", async () => {
     assert.equal(members.length, 1, format);
     assert.equal(member?.id, id, format);
     assert.deepEqual(
-      member?.raft.map(({ said: { kind } }) => kind),
+      member?.raft.map(({ parsed: { kind } }) => kind),
       ["becameFollower", "electedLeader"],
       format,
     );
     const [first] = member?.raft ?? [];
-    assert.equal(first?.stamp?.basis ?? null, basis, format);
-    if (resolutionMs !== undefined) assert.equal(first?.stamp?.resolutionMs, resolutionMs, format);
+    assert.equal(first?.timestamp?.basis ?? null, basis, format);
+    if (resolutionMs !== undefined)
+      assert.equal(first?.timestamp?.resolutionMs, resolutionMs, format);
     assert.equal(member?.processes[0]?.pid, pid ?? null, format);
     if (version !== undefined) assert.equal(member?.version, version, format);
     assert.equal(sources[0]?.noise, 0, format);
@@ -201,8 +202,12 @@ test("zones and zap's layouts give the same instant", async () => {
     '"2026-03-13T05:51:09.5Z"',
     "1773381069.5",
   ];
-  for (const stamp of stamps) {
-    const { members } = await historyOf({ "a.log": json(stamp, '"logger":"raft",', follower) });
-    assert.equal(members[0]?.raft[0]?.stamp?.ms, Date.UTC(2026, 2, 13, 5, 51, 9, 500), stamp);
+  for (const timestamp of stamps) {
+    const { members } = await historyOf({ "a.log": json(timestamp, '"logger":"raft",', follower) });
+    assert.equal(
+      members[0]?.raft[0]?.timestamp?.ms,
+      Date.UTC(2026, 2, 13, 5, 51, 9, 500),
+      timestamp,
+    );
   }
 });

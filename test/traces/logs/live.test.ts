@@ -77,8 +77,8 @@ function newOnes(lines: readonly Arrival[]): readonly boolean[] {
     arrive(at * 1000, waited * 1000);
     // The writer's clock is five hours ahead.
     const ms = (at - (age ?? 0) + 18_000) * 1000;
-    const stamp: Timestamp = { ms, resolutionMs: 1, aheadMs: 0, basis: "local" };
-    return isNew(age === null ? null : stamp);
+    const timestamp: Timestamp = { ms, resolutionMs: 1, aheadMs: 0, basis: "local" };
+    return isNew(age === null ? null : timestamp);
   });
 }
 
@@ -158,7 +158,7 @@ test("of a log without end the latest lines are kept, and what a member said onc
   const text = ["etcdmain: etcd Version: 3.4.9", ...lines].join("\n");
   const { members, sources } = await historyOf({ "x.log": text }, { maxRecords: 100 });
   assert.equal(members[0]?.version, "3.4.9");
-  const terms = members[0].raft.flatMap(({ said: { fields } }) =>
+  const terms = members[0].raft.flatMap(({ parsed: { fields } }) =>
     "term" in fields ? [fields.term] : [],
   );
   assert.ok(terms.length >= 50 && terms.length <= 100);

@@ -19,7 +19,7 @@ test("votes in the words of 3.0 are those of the one table", async () => {
   ];
   const { members } = await historyOf({ "a.log": lines.join("\n") });
   assert.deepEqual(
-    members[0]?.raft.map(({ said: { kind } }) => kind),
+    members[0]?.raft.map(({ parsed: { kind } }) => kind),
     ["castVote", "rejectedVote", "leaseNotExpired", "tally", "receivedVote", "sentVoteRequest"],
   );
   assert.equal(members[0]?.version, "2.x-3.0");

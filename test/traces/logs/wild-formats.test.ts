@@ -11,7 +11,7 @@ import { whenDeep } from "../../support/deep.ts";
 
 const id = "a1b2c3d4e5f60718";
 const peer = "9c64fba479c5e94";
-const said = [
+const parsed = [
   `${id} became follower at term 7`,
   `${id} [logterm: 7, index: 90, vote: 0] cast MsgVote for ${peer} [logterm: 7, index: 90] at term 8`,
   `raft.node: ${id} elected leader ${peer} at term 8`,
@@ -27,7 +27,7 @@ const objects: readonly Readonly<Record<string, string>>[] = [
     msg: lost,
     "remote-peer-id": peer,
   },
-  ...said.map((msg) => ({
+  ...parsed.map((msg) => ({
     level: "info",
     ts: "2024-05-06T10:00:01.600Z",
     logger: "raft",
@@ -38,7 +38,7 @@ const objects: readonly Readonly<Record<string, string>>[] = [
 const zap = objects.map((object) => JSON.stringify(object));
 const capnslog = [
   `2024-05-06 10:00:00.200000 W | rafthttp: lost the TCP streaming connection with peer ${peer} (stream Message reader)`,
-  ...said.map((text) => `2024-05-06 10:00:01.600000 I | raft: ${text}`),
+  ...parsed.map((text) => `2024-05-06 10:00:01.600000 I | raft: ${text}`),
 ];
 const quoted = (text: string): string => JSON.stringify(text);
 
@@ -55,14 +55,14 @@ function assertSame(history: History, form: string): void {
   const [member, ...others] = history.members;
   assert.equal(others.length, 0, `${form}: ${others.map(({ name }) => name).join()}`);
   assert.equal(member?.id, id, form);
-  const kinds = member.raft.map((line) => line.said.kind);
+  const kinds = member.raft.map((line) => line.parsed.kind);
   assert.deepEqual(kinds, ["becameFollower", "castVote", "electedLeader"], form);
   const events = member.server.map(({ event }) =>
     "peer" in event ? [event.kind, event.peer] : [event.kind],
   );
   assert.deepEqual(events, [["streamLost", peer]], form);
-  const stamp = member.raft[0]?.stamp;
-  assert.equal(new Date(stamp?.ms ?? 0).toISOString().slice(5, 19), "05-06T10:00:01", form);
+  const timestamp = member.raft[0]?.timestamp;
+  assert.equal(new Date(timestamp?.ms ?? 0).toISOString().slice(5, 19), "05-06T10:00:01", form);
 }
 
 const forms: Readonly<Record<string, string>> = {
@@ -145,7 +145,7 @@ test("of many raft groups in one file one is told, and the others are named", as
   ];
   const { members, sources } = await historyOf([lines.join("\n")]);
   assert.deepEqual(
-    members[0]?.raft.map(({ said: { kind } }) => kind),
+    members[0]?.raft.map(({ parsed: { kind } }) => kind),
     ["becameFollower", "electedLeader"],
   );
   assert.match(sources[0]?.warnings.join() ?? "", /group system; for another \(sales\)/);
@@ -158,7 +158,7 @@ test("voters are read in decimal, and in hexadecimal as 3.7 writes them", async 
     ]);
     assert.equal(clusterSize, 2);
     const [line] = members[0]?.raft ?? [];
-    assert.deepEqual(line?.said.kind === "switchedConfiguration" && line.said.fields.voters, [
+    assert.deepEqual(line?.parsed.kind === "switchedConfiguration" && line.parsed.fields.voters, [
       id,
       peer,
     ]);

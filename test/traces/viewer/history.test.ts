@@ -116,7 +116,7 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
   assert.equal(new Set(distances).size, 1);
   const labels = timeline.moments.map(({ at }) => formatStepTime(timeline, at));
   for (const [i, label] of labels.entries())
-    assert.ok(timeline.moments[i]?.lines[0]?.place?.stamp?.includes(label));
+    assert.ok(timeline.moments[i]?.lines[0]?.place?.timestamp?.includes(label));
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);

@@ -239,11 +239,11 @@ export const areNewMembers = ({ members }: FoundCause, { history }: Situation): 
 
 /** Is this the line of an added member? At a start, too, each member gets such a line. */
 function isAddedAt(raft: readonly RaftLine[], at: number, id: string): boolean {
-  const [said, last] = [raft[at]?.said, raft[at - 1]?.said.kind ?? "newRaft"];
-  if (said?.kind !== "switchedConfiguration" || !said.fields.voters.includes(id)) return false;
+  const [parsed, last] = [raft[at]?.parsed, raft[at - 1]?.parsed.kind ?? "newRaft"];
+  if (parsed?.kind !== "switchedConfiguration" || !parsed.fields.voters.includes(id)) return false;
   const before = raft
     .slice(0, at)
-    .findLast((line) => line.said.kind === "switchedConfiguration")?.said;
+    .findLast((line) => line.parsed.kind === "switchedConfiguration")?.parsed;
   const isStart = ["newRaft", "becameFollower", "switchedConfiguration"].includes(last);
   return !isStart && before?.kind === "switchedConfiguration" && !before.fields.voters.includes(id);
 }

@@ -80,7 +80,8 @@ export const unreachedFound = ({ members, reason, error, lines }: Unreached): Fo
 export function byReason(cause: FoundCause): readonly FoundCause[] {
   const errorsOf = (id: string): readonly string[] =>
     cause.lines.flatMap(({ line }) => {
-      if (!("event" in line) || !("peer" in line.event) || !("error" in line.event)) return [];
+      if (!(line.source === "server") || !("peer" in line.event) || !("error" in line.event))
+        return [];
       return line.event.peer === id && line.event.error !== null ? [line.event.error] : [];
     });
   const parts = groupToMap(cause.members, (id) => reasonAmong(errorsOf(id)));
@@ -93,8 +94,8 @@ export function byReason(cause: FoundCause): readonly FoundCause[] {
 
 /** Who stands for election, as a line shows it; null: it does not. */
 export function candidateIn({ member, line }: HistoryEvent): string | null {
-  if (!("said" in line)) return null;
-  const { kind, fields } = line.said;
+  if (!(line.source === "raft")) return null;
+  const { kind, fields } = line.parsed;
   if (kind === "leaseNotExpired") return fields.from;
   if (kind === "higherTerm") return /Vote$/.test(fields.type) ? fields.from : null;
   return kind === "startingElection" || kind === "becamePreCandidate" ? member.id : null;
@@ -116,7 +117,7 @@ export function refusedIn(moments: readonly HistoryEvent[]): FoundCause | null {
 type Refusal = Extract<ServerEvent, { readonly kind: "connectionRejected" }>;
 
 const refusalIn = ({ line }: HistoryEvent): Refusal | null =>
-  "event" in line && line.event.kind === "connectionRejected" ? line.event : null;
+  line.source === "server" && line.event.kind === "connectionRejected" ? line.event : null;
 
 /** Whose connections are refused, by address. */
 export const callersIn = ({ lines }: FoundCause): readonly string[] =>
@@ -131,7 +132,7 @@ export const refusedFrom = (cause: FoundCause): string | null =>
 /** The leader does not reach it, though it reaches the voters that ignore it. */
 export const isUnheard = ({ lines }: FoundCause): boolean =>
   lines.length > 0 &&
-  lines.every(({ line }) => "said" in line && line.said.kind === "leaseNotExpired");
+  lines.every(({ line }) => line.source === "raft" && line.parsed.kind === "leaseNotExpired");
 
 export const isOfConnections = ({ kind }: FoundCause): boolean =>
   kind === "peersUnreachable" || kind === "linkLost";

@@ -9,8 +9,8 @@ import type { FoundCause } from "./cause.ts";
 
 /** Whose message came only after its term was over; null: the line is about something else. */
 function lateSenderIn({ line }: HistoryEvent): string | null {
-  if (!("said" in line) || line.said.kind !== "lowerTerm") return null;
-  const { type, from } = line.said.fields;
+  if (!(line.source === "raft") || line.parsed.kind !== "lowerTerm") return null;
+  const { type, from } = line.parsed.fields;
   // A candidate that is behind asks at once, in its old term.
   return type.endsWith("Vote") ? null : from;
 }

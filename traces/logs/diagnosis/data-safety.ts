@@ -133,9 +133,9 @@ export function lastEntryOf(
   { members }: Pick<History, "members">,
 ): (Entry & { when: string }) | null {
   const entries = members.flatMap(({ raft }) =>
-    raft.flatMap(({ said, stamp }) => {
-      const time = formatTimeOfDay(stamp);
-      return entriesIn(said).map((entry) => ({
+    raft.flatMap(({ parsed, timestamp }) => {
+      const time = formatTimeOfDay(timestamp);
+      return entriesIn(parsed).map((entry) => ({
         ...entry,
         when: time === null ? "" : ` by ${time}`,
       }));
@@ -149,7 +149,7 @@ export function lastEntryOf(
 function entriesIn({
   kind,
   fields,
-}: MemberHistory["raft"][number]["said"]): readonly (Entry & { member: string })[] {
+}: MemberHistory["raft"][number]["parsed"]): readonly (Entry & { member: string })[] {
   switch (kind) {
     case "newRaft":
       return [{ member: fields.node, term: fields.lastTerm, index: fields.lastIndex }];
@@ -211,7 +211,7 @@ export function dataSays(
 function couldShowLoss({ members, clusterSize }: History): boolean {
   const quorum = quorumOf(clusterSize ?? Infinity);
   const own = members.filter(({ id, raft }) =>
-    raft.some(({ said }) => entriesIn(said).some(({ member }) => member === id)),
+    raft.some(({ parsed }) => entriesIn(parsed).some(({ member }) => member === id)),
   );
   return own.length > 1 && own.length >= quorum;
 }

@@ -98,8 +98,8 @@ function contextOf(outage: Outage, scene: Scene): Context {
     ...outage,
     scene,
     electionMs,
-    raft: near.filter((moment): moment is RaftMoment => "said" in moment.line),
-    server: near.filter((moment): moment is ServerMoment => "event" in moment.line),
+    raft: near.filter((moment): moment is RaftMoment => moment.line.source === "raft"),
+    server: near.filter((moment): moment is ServerMoment => moment.line.source === "server"),
     facts: scene.story.facts.filter(({ moment }) => isNear(moment)),
   };
 }
@@ -114,14 +114,15 @@ const viewIn = ({ scene }: Context, id: string | null): MemberSummary | undefine
  */
 function handedOver(context: Context): FoundCause | null {
   const transfers = context.raft.filter(
-    ({ line: { said } }) =>
-      said.kind === "startedElectionForTransfer" || said.kind === "transferStarted",
+    ({ line: { parsed } }) =>
+      parsed.kind === "startedElectionForTransfer" || parsed.kind === "transferStarted",
   );
   const moves = context.server.filter(({ line }) => line.event.kind === "transferStarted");
   const [first] = transfers;
   if (first !== undefined) {
-    const { said } = first.line;
-    const from = said.kind === "startedElectionForTransfer" ? said.fields.from : first.member.id;
+    const { parsed } = first.line;
+    const from =
+      parsed.kind === "startedElectionForTransfer" ? parsed.fields.from : first.member.id;
     return found("plannedTransfer", [from], [...transfers, ...moves]);
   }
   if (moves[0] !== undefined) return found("plannedTransfer", [moves[0].member.id], moves);
@@ -196,9 +197,9 @@ function cameBack({ raft, facts }: Context): FoundCause | null {
   const campaigned = new Set(
     filterByKind("campaign", facts).map(({ member, term }) => `${member} ${term}`),
   );
-  const lines = raft.filter(({ line: { said } }) => {
-    if (said.kind !== "lowerTerm" || !isLeaderMessageType(said.fields.type)) return false;
-    const { node, term, messageTerm } = said.fields;
+  const lines = raft.filter(({ line: { parsed } }) => {
+    if (parsed.kind !== "lowerTerm" || !isLeaderMessageType(parsed.fields.type)) return false;
+    const { node, term, messageTerm } = parsed.fields;
     return term > messageTerm + 1 && campaigned.has(`${node} ${term}`);
   });
   return lines[0] === undefined
@@ -215,8 +216,8 @@ function rejoined(context: Context): FoundCause | null {
   );
 }
 
-const isFirstStart = ({ line: { said } }: RaftMoment): boolean =>
-  said.kind === "newRaft" && said.fields.term === 0 && said.fields.lastIndex === 0;
+const isFirstStart = ({ line: { parsed } }: RaftMoment): boolean =>
+  parsed.kind === "newRaft" && parsed.fields.term === 0 && parsed.fields.lastIndex === 0;
 
 /** Starts of members that had run before. */
 function startsIn({ raft, server }: Context): readonly HistoryEvent[] {
@@ -225,7 +226,7 @@ function startsIn({ raft, server }: Context): readonly HistoryEvent[] {
   );
   return [
     ...server.filter(({ line: { event } }) => event.kind === "started" && event.how !== "new"),
-    ...raft.filter(({ line }) => line.said.kind === "newRaft"),
+    ...raft.filter(({ line }) => line.parsed.kind === "newRaft"),
   ].filter(
     ({ member, line }) =>
       member.processes[line.process]?.begins === true && !first.has(`${member.id} ${line.process}`),
@@ -339,12 +340,13 @@ function splitVote({ raft }: Context): FoundCause | null {
   };
   const won = new Set<number>();
   for (const moment of raft) {
-    const { said } = moment.line;
-    if (said.kind === "becameCandidate") add(said.fields.term, said.fields.node);
-    if (said.kind === "becameLeader" || said.kind === "electedLeader") won.add(said.fields.term);
-    if (said.kind !== "rejectedVote" || said.fields.type !== "MsgVote") continue;
-    if (said.fields.vote !== said.fields.node) continue;
-    add(said.fields.term, said.fields.node, said.fields.from);
+    const { parsed } = moment.line;
+    if (parsed.kind === "becameCandidate") add(parsed.fields.term, parsed.fields.node);
+    if (parsed.kind === "becameLeader" || parsed.kind === "electedLeader")
+      won.add(parsed.fields.term);
+    if (parsed.kind !== "rejectedVote" || parsed.fields.type !== "MsgVote") continue;
+    if (parsed.fields.vote !== parsed.fields.node) continue;
+    add(parsed.fields.term, parsed.fields.node, parsed.fields.from);
     lines.push(moment);
   }
   const split = [...candidates].filter(([term, members]) => members.size > 1 && !won.has(term));
@@ -366,11 +368,11 @@ function firstStart(context: Context): FoundCause | null {
   const announced = server.filter(
     ({ line: { event } }) => event.kind === "started" && event.how === "new",
   );
-  const empty = raft.some(({ line }) => line.said.kind === "newRaft")
+  const empty = raft.some(({ line }) => line.parsed.kind === "newRaft")
     ? raft.filter(isFirstStart)
     : announced;
   const isEarly = gaps.every(({ termBefore, termAfter }) => termBefore <= 1 && termAfter <= 2);
-  const isElected = next !== null || raft.some(({ line }) => line.said.kind === "becameLeader");
+  const isElected = next !== null || raft.some(({ line }) => line.parsed.kind === "becameLeader");
   const isWaiting = gaps.every(
     (gap) => gap.campaigns.length === 0 && lengthOf(gap, views) < 2 * electionMs,
   );
@@ -381,10 +383,10 @@ function firstStart(context: Context): FoundCause | null {
       : null;
   // The first leader has term 2. A member that joins later hears of a higher one, or of any before its own.
   const joined = raft.filter(
-    ({ line: { said } }) =>
-      said.kind === "higherTerm" &&
-      said.fields.term < 2 &&
-      said.fields.messageTerm > 2 * said.fields.term,
+    ({ line: { parsed } }) =>
+      parsed.kind === "higherTerm" &&
+      parsed.fields.term < 2 &&
+      parsed.fields.messageTerm > 2 * parsed.fields.term,
   );
   const isJoined = gaps.every(({ member }) => joined.some((moment) => moment.member.id === member));
   return found("bootstrap", [], empty, { error: isJoined ? "joined" : null });
@@ -401,9 +403,11 @@ const isInitialized = (gaps: Outage["gaps"]): boolean =>
 
 /** It starts again with a term far above that of its last entry: it has campaigned in vain, and long. */
 function campaignedBefore({ raft }: Context): FoundCause | null {
-  const lines = raft.filter(({ line: { said } }) => {
-    if (said.kind !== "newRaft") return false;
-    return said.fields.lastIndex > 0 && said.fields.term - said.fields.lastTerm > vainTermsMin;
+  const lines = raft.filter(({ line: { parsed } }) => {
+    if (parsed.kind !== "newRaft") return false;
+    return (
+      parsed.fields.lastIndex > 0 && parsed.fields.term - parsed.fields.lastTerm > vainTermsMin
+    );
   });
   return lines.length === 0
     ? null
@@ -439,8 +443,8 @@ function restartFound(starts: readonly HistoryEvent[]): FoundCause {
 /** A cluster of one elects itself at every start. */
 function electedAlone({ raft, lost, scene: { history } }: Context): readonly HistoryEvent[] {
   const hasAsked = history.clusterSize !== 1 && history.absent.length + history.members.length > 1;
-  const own = raft.filter(({ line }) => line.said.kind === "becameLeader");
-  const isCandidate = raft.some(({ line }) => line.said.kind === "becameCandidate");
+  const own = raft.filter(({ line }) => line.parsed.kind === "becameLeader");
+  const isCandidate = raft.some(({ line }) => line.parsed.kind === "becameCandidate");
   return lost === null && !hasAsked && isCandidate ? own : [];
 }
 

@@ -104,7 +104,7 @@ const kindOfFailure: Readonly<Record<FatalErrorKind, Kind>> = {
   logLost: "logLost",
   removed: "memberRemoved",
   replaced: "memberRemoved",
-  stranger: "memberRemoved",
+  unknownPeer: "memberRemoved",
   changeRefused: "unknown",
   initialCluster: "wrongInitialCluster",
   noSpace: "outOfSpace",
@@ -138,7 +138,7 @@ function failuresIn(views: readonly MemberSummary[]): readonly Trouble[] {
       const { position } = end.moment;
       const healed = gaps.find(({ to, next }) => next !== null && (to?.position ?? 0) > position);
       // Strangers call this member, which may go on or have trouble of its own.
-      const isPast = worst.event.of === "stranger";
+      const isPast = worst.event.of === "unknownPeer";
       const to = kind === "outOfSpace" ? null : isPast ? end.moment : (healed?.to ?? null);
       const causes = [found(kind, [culprit], lines, { error: worst.event.why })] as const;
       return [{ causes, outage: null, from: worst.moment, to }];
@@ -159,13 +159,13 @@ function stopsIn(views: readonly MemberSummary[]): readonly Trouble[] {
 /** Members of different clusters, as they log it about themselves and each other. */
 function otherClusters({ moments, history }: LogAnalysis): readonly Trouble[] {
   const lines = moments.all.filter(
-    ({ line }) => "event" in line && line.event.kind === "clusterIdMismatch",
+    ({ line }) => line.source === "server" && line.event.kind === "clusterIdMismatch",
   );
   const [first] = lines;
   if (first === undefined) return [];
   const clusters = clustersIn(history);
   const peers = lines.flatMap(({ line }) =>
-    "event" in line && line.event.kind === "clusterIdMismatch" ? [line.event.peer] : [],
+    line.source === "server" && line.event.kind === "clusterIdMismatch" ? [line.event.peer] : [],
   );
   const named = [...lines.map(({ member }) => member.id), ...(clusters.size > 1 ? [] : peers)];
   const ids = new Set([...clusters.keys(), ...named.filter((id) => id !== null)]);
@@ -183,9 +183,9 @@ function otherClusters({ moments, history }: LogAnalysis): readonly Trouble[] {
  */
 function unheardIn({ moments }: LogAnalysis, electionMs: number): readonly Trouble[] {
   const ignored = moments.all.flatMap((moment) => {
-    const said = "said" in moment.line ? moment.line.said : null;
-    return said?.kind === "leaseNotExpired"
-      ? [{ moment, key: `${said.fields.node} ${said.fields.from}` }]
+    const parsed = moment.line.source === "raft" ? moment.line.parsed : null;
+    return parsed?.kind === "leaseNotExpired"
+      ? [{ moment, key: `${parsed.fields.node} ${parsed.fields.from}` }]
       : [];
   });
   return [...groupToMap(ignored, ({ key }) => key)].flatMap(([key, all]): readonly Trouble[] => {

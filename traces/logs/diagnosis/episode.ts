@@ -66,7 +66,7 @@ export function episodesOf(
         member: name,
         message: beginnings[what](name),
         ...moment.line.place,
-        timestamp: formatTimestamp(moment.line.stamp),
+        timestamp: formatTimestamp(moment.line.timestamp),
       },
       ...factsOf(episode, situation),
       stable:
@@ -245,7 +245,7 @@ function timesOf({ facts, began }: Episode, isStable: boolean, story: LogAnalysi
   if (isStable && last === undefined) return { timeToStableMs: 0, timeToStableUncertaintyMs: 0 };
   if (!isStable || last?.ms == null || first.ms === null)
     return { timeToStableMs: null, timeToStableUncertaintyMs: null };
-  const halfOf = ({ stamp }: HistoryLine): number => (stamp?.resolutionMs ?? 0) / 2;
+  const halfOf = ({ timestamp }: HistoryLine): number => (timestamp?.resolutionMs ?? 0) / 2;
   const isStart = what === "start" || what === "return";
   const stampsMs = halfOf(first.line) + halfOf(last.line) + clocksApart(first, last, story);
   return {
@@ -267,11 +267,11 @@ function timelineOf({ began, moments }: Episode, story: LogAnalysis): readonly T
   const startMs = began.moment.ms;
   return buildLoggedRun(story, moments).steps.flatMap(({ member, atMs, facts, lines: [first] }) => {
     if (facts.length === 0 || first === undefined) return [];
-    const { file, line, stamp } = first.place;
+    const { file, line, timestamp } = first.place;
     return [
       {
         atMs: atMs === null || startMs === null ? null : round(atMs - startMs),
-        timestamp: stamp,
+        timestamp: timestamp,
         member,
         file,
         line,

@@ -25,31 +25,31 @@ interface Known {
 export function leaderNews(given: readonly MemberAlias[]): LeaderNews {
   const members = new Map<string, Known>();
   const { nameOf, learnFrom } = naming(given);
-  const lose = (id: string, stamp: Timestamp | null): void => {
+  const lose = (id: string, timestamp: Timestamp | null): void => {
     const { term = 0, lostAt = null } = members.get(id) ?? {};
-    members.set(id, { lead: null, term, lostAt: lostAt ?? stamp });
+    members.set(id, { lead: null, term, lostAt: lostAt ?? timestamp });
   };
-  const take = ({ said, stamp }: LogRecord): string | null => {
-    switch (said?.kind) {
+  const take = ({ parsed, timestamp }: LogRecord): string | null => {
+    switch (parsed?.kind) {
       case "electedLeader":
       case "changedLeader": {
-        const { node, lead, term } = said.fields;
-        const later = timeBetween(members.get(node)?.lostAt ?? null, stamp);
+        const { node, lead, term } = parsed.fields;
+        const later = timeBetween(members.get(node)?.lostAt ?? null, timestamp);
         members.set(node, { lead, term, lostAt: null });
         const what = lead === node ? "leads" : `follows ${nameOf(lead)}`;
         return `${nameOf(node)} ${what} (term ${term})${later === null ? "" : `, ${later} later`}.`;
       }
       case "lostLeader":
       case "forgotLeader": {
-        const { node, lead } = said.fields;
-        lose(node, stamp);
+        const { node, lead } = parsed.fields;
+        lose(node, timestamp);
         return lead === node
           ? `${nameOf(node)} no longer leads.`
           : `${nameOf(node)} has lost its leader, ${nameOf(lead)}.`;
       }
       case "newRaft":
-        lose(said.fields.node, stamp);
-        return `${nameOf(said.fields.node)} has started, and has no leader yet.`;
+        lose(parsed.fields.node, timestamp);
+        return `${nameOf(parsed.fields.node)} has started, and has no leader yet.`;
       default:
         return null;
     }
@@ -58,7 +58,7 @@ export function leaderNews(given: readonly MemberAlias[]): LeaderNews {
     take: (line, before) => {
       learnFrom(before);
       const message = take(line);
-      const time = formatTimeOfDay(line.stamp);
+      const time = formatTimeOfDay(line.timestamp);
       return message === null || time === null ? message : `${time}  ${message}`;
     },
     now: () => {

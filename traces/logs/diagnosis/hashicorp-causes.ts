@@ -22,9 +22,9 @@ export const hashicorpTroubles = (scene: Scene): readonly Trouble[] =>
 /** Voters refuse the candidate again and again, as its log is behind. They may say nothing else. */
 function refusedIn({ story: { moments } }: Scene): readonly Trouble[] {
   const refused = moments.all.flatMap((moment) => {
-    const said = "said" in moment.line ? moment.line.said : null;
-    return said?.kind === "rejectedVote" && isCandidateLogStale(said.fields)
-      ? [{ moment, from: said.fields.from }]
+    const parsed = moment.line.source === "raft" ? moment.line.parsed : null;
+    return parsed?.kind === "rejectedVote" && isCandidateLogStale(parsed.fields)
+      ? [{ moment, from: parsed.fields.from }]
       : [];
   });
   return [...groupToMap(refused, ({ from }) => from)].flatMap(([from, all]): readonly Trouble[] => {
@@ -49,7 +49,7 @@ export interface ServerStart {
 /** A member's starts with the servers that it knew then. */
 export const startsOf = ({ story }: Scene, { member }: MemberSummary): readonly ServerStart[] =>
   (story.moments.own.get(member.id) ?? []).flatMap((moment) =>
-    "event" in moment.line && moment.line.event.kind === "configured"
+    moment.line.source === "server" && moment.line.event.kind === "configured"
       ? [{ moment, event: moment.line.event }]
       : [],
   );
@@ -118,7 +118,7 @@ function sealedIn(scene: Scene): readonly Trouble[] {
   const all = scene.views.flatMap((view) => {
     const moment = lastOf(scene, view, ["sealed", "unsealed"]);
     const isSealed =
-      moment !== null && "event" in moment.line && moment.line.event.kind === "sealed";
+      moment !== null && moment.line.source === "server" && moment.line.event.kind === "sealed";
     return isSealed && !view.hasEnded ? [{ view, moment }] : [];
   });
   return all.length === 0 ? [] : [troubleOf("sealed", all)];
@@ -131,4 +131,4 @@ const lastOf = (
 ): HistoryEvent | null =>
   story.moments.own
     .get(member.id)
-    ?.findLast(({ line }) => "event" in line && kinds.includes(line.event.kind)) ?? null;
+    ?.findLast(({ line }) => line.source === "server" && kinds.includes(line.event.kind)) ?? null;

@@ -16,9 +16,9 @@ export function leaderOf(views: readonly MemberSummary[], history: History): Lea
     .toSorted((one, other) => (other.term ?? 0) - (one.term ?? 0))[0];
   if (led?.lead != null) return { state: "leads", member: led.lead, term: led.term || null };
   // Only a member that has a leader logs a lease.
-  const said = views.find(({ lead }) => lead === undefined)?.member.raft.at(-1)?.said;
-  if (said?.kind === "leaseNotExpired")
-    return { state: "leads", member: null, term: said.fields.term };
+  const parsed = views.find(({ lead }) => lead === undefined)?.member.raft.at(-1)?.parsed;
+  if (parsed?.kind === "leaseNotExpired")
+    return { state: "leads", member: null, term: parsed.fields.term };
   if (views.some((view) => view.lead === undefined && isHealthy(view)))
     return { state: "leads", member: null, term: null };
   return {

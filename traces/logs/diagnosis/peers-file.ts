@@ -79,7 +79,7 @@ function findCurrentConfiguration({ server, raft }: MemberHistory): Configuratio
   const start = server.findLast(({ event }) => event.kind === "configured");
   if (start?.event.kind !== "configured") return null;
   const hadLeader = raft.some(
-    ({ order, said }) => order > start.order && leaderLines.has(said.kind),
+    ({ order, parsed }) => order > start.order && leaderLines.has(parsed.kind),
   );
   return hadLeader ? null : start.event;
 }

@@ -18,10 +18,13 @@ export function causeOf(diagnosis: Diagnosis, leader: Leader): FoundCause {
   } = diagnosis;
   const failed = worst === null || leader.state !== "leads" ? [] : failedAfter(worst, moments.all);
   if (failed.length > 0) return found("unknown", [], failed);
-  const complaint = complaintsAmong(moments.all).at(-1);
+  const unclassifiedError = complaintsAmong(moments.all).at(-1);
   // systemd knows only that the process has ended.
-  if (complaint !== undefined && /^(?:code=|the unit failed)/.test(worst?.causes[0].error ?? ""))
-    return complaint;
+  if (
+    unclassifiedError !== undefined &&
+    /^(?:code=|the unit failed)/.test(worst?.causes[0].error ?? "")
+  )
+    return unclassifiedError;
   const known = history.product === undefined ? null : knownComplaint(worst, diagnosis);
   if (known !== null) return known;
   const refused = refusedIn(moments.all);
@@ -63,9 +66,10 @@ function withoutTrouble({ history, story: { moments } }: Diagnosis, leader: Lead
       [],
       { error: "signal" },
     );
-  const complaint = leader.state === "leads" ? undefined : complaintsAmong(moments.all).at(-1);
+  const unclassifiedError =
+    leader.state === "leads" ? undefined : complaintsAmong(moments.all).at(-1);
   const drifted = events.flatMap((event) => (event.kind === "clockDrift" ? [event.peer] : []));
-  return complaint ?? found("none", drifted, [], { tookMs });
+  return unclassifiedError ?? found("none", drifted, [], { tookMs });
 }
 
 /** These say that there is no leader, rather than why. */
@@ -104,8 +108,8 @@ function knownComplaint(worst: Trouble | null, { history, story }: Diagnosis): F
 const complaintsAmong = (all: readonly HistoryEvent[]): readonly FoundCause[] =>
   all.flatMap((moment) => {
     const { member, line } = moment;
-    if (!("event" in line) || line.event.kind !== "complaint") return [];
-    return [found("unknown", [member.id], [moment], { error: line.event.says })];
+    if (!(line.source === "server") || line.event.kind !== "unclassifiedError") return [];
+    return [found("unknown", [member.id], [moment], { error: line.event.message })];
   });
 
 /** Its lines end at the terminal's width, before the words that matter. */
@@ -132,7 +136,7 @@ function failedAfter(
 export const requestMs = 10_000;
 
 export const hasFailed = ({ line }: HistoryEvent): boolean =>
-  "event" in line && line.event.kind === "requestFailed";
+  line.source === "server" && line.event.kind === "requestFailed";
 
 export const haveRequestsFailed = ({ members }: History): boolean =>
   members.some(({ server }) => server.some(({ event }) => event.kind === "requestFailed"));

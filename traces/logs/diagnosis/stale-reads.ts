@@ -35,7 +35,7 @@ export function oldReadsOf({ members }: History): OldReads | null {
     const lines = mended === null ? null : repeatedBeforeChange(member);
     return lines === null ? [] : [{ member, mended, ...lines }];
   });
-  const msOf = ({ changed }: RepeatedRead): number => changed.stamp?.ms ?? 0;
+  const msOf = ({ changed }: RepeatedRead): number => changed.timestamp?.ms ?? 0;
   const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
   if (first === undefined) return null;
   const { member, mended, repeated, changed } = first;
@@ -44,7 +44,7 @@ export function oldReadsOf({ members }: History): OldReads | null {
     member: member.name,
     ...place,
   });
-  const time = formatTimeOfDay(changed.stamp);
+  const time = formatTimeOfDay(changed.timestamp);
   const at = time === null ? "" : ` at ${time}`;
   const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
   return {
@@ -78,15 +78,15 @@ function repeatedBeforeChange({ id, raft, server }: MemberHistory): RepeatedRead
   return null;
 }
 
-const leaderIn = ({ said }: RaftLine): string | null =>
-  said.kind === "electedLeader" || said.kind === "changedLeader" ? said.fields.lead : null;
+const leaderIn = ({ parsed }: RaftLine): string | null =>
+  parsed.kind === "electedLeader" || parsed.kind === "changedLeader" ? parsed.fields.lead : null;
 
 function isSoonAfter(one: HistoryLine, other: HistoryLine): boolean {
   const isSame = one.process === other.process && one.order < other.order;
   return (
     isSame &&
-    one.stamp !== null &&
-    other.stamp !== null &&
-    other.stamp.ms - one.stamp.ms <= patienceMs
+    one.timestamp !== null &&
+    other.timestamp !== null &&
+    other.timestamp.ms - one.timestamp.ms <= patienceMs
   );
 }

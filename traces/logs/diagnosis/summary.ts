@@ -122,9 +122,9 @@ const oneLine = (text: string): string =>
 /* The answer in words: short, with names and durations, and nothing that the logs do not support. */
 
 /** The time of day as the log has it, `laterMs` later; null: the line has no time. */
-function clock({ line: { stamp } }: HistoryEvent, laterMs = 0): string | null {
-  if (stamp === null || stamp.basis === "uptime") return null;
-  return new Date(stamp.ms + stamp.aheadMs + laterMs).toISOString().slice(11, 19);
+function clock({ line: { timestamp } }: HistoryEvent, laterMs = 0): string | null {
+  if (timestamp === null || timestamp.basis === "uptime") return null;
+  return new Date(timestamp.ms + timestamp.aheadMs + laterMs).toISOString().slice(11, 19);
 }
 
 /**
@@ -264,7 +264,8 @@ export function leaderlessIn(
   const hasWaited =
     !isTold && !isAlone && gaps[0].campaigns[0] === gaps[0].from && from === noticed;
   const isSeen =
-    ms >= Math.max(1, from.line.stamp?.resolutionMs ?? 0) || (hasWaited && outage.lost !== null);
+    ms >= Math.max(1, from.line.timestamp?.resolutionMs ?? 0) ||
+    (hasWaited && outage.lost !== null);
   if (isShort || !isSeen) return null;
   const leaders = new Set(gaps.flatMap(({ next }) => (next === null ? [] : [next]))).size;
   const [begin, stop] = [clock(from), clock(from, ms)];
@@ -296,7 +297,7 @@ function aloneMs(
   const within = own?.member.raft.filter(
     ({ order }) => order >= from.line.order && order <= (to?.line.order ?? order),
   );
-  const raised = (within ?? []).map(({ said: { kind, fields } }) => {
+  const raised = (within ?? []).map(({ parsed: { kind, fields } }) => {
     if (kind === "sentVoteRequest") return fields.term - fields.logTerm;
     return kind === "lowerTerm" && isLeaderMessageType(fields.type)
       ? fields.term - fields.messageTerm
@@ -393,7 +394,7 @@ const slow =
     if (error === "silent")
       return `${who} stood still for ${long}: it logged nothing, and did not answer.`;
     const isOfEntries = lines.every(
-      ({ line }) => "event" in line && line.event.kind === "applySlow",
+      ({ line }) => line.source === "server" && line.event.kind === "applySlow",
     );
     if (isOfEntries) return `${who} took ${long} to apply an entry: it is overloaded.`;
     const what =

@@ -372,8 +372,8 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
   const found = matchLineTemplates(text)[0] ?? matchLineTemplates(text, parsedOnly)[0];
   if (found !== undefined) return found;
   const older = olderWords.find(([words]) => words.test(text));
-  const [said] = older === undefined ? [] : matchLineTemplates(text.replace(...older));
-  return said === undefined ? null : { ...said, wordings: [] };
+  const [parsed] = older === undefined ? [] : matchLineTemplates(text.replace(...older));
+  return parsed === undefined ? null : { ...parsed, wordings: [] };
 }
 
 /** Cheap, and never wrong if it says no: most lines of a log are about other things. */

@@ -266,7 +266,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     pattern`^(?<why>reject message from removed member ${id})`,
   ],
   [
-    ({ peer, why = "" }) => failure("stranger")({ peer: peer ?? "", why }),
+    ({ peer, why = "" }) => failure("unknownPeer")({ peer: peer ?? "", why }),
     "failed to find remote peer in cluster",
     pattern`^(?<why>failed to find member ${id} in cluster)`,
   ],

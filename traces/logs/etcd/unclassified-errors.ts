@@ -11,12 +11,12 @@ export const etcdCallerPattern =
 const caller = new RegExp(`^${etcdCallerPattern}`);
 
 const ofPackage = String.raw`(?:etcd|raft|wal|mvcc|embed|snap|auth|pkg|discovery|compactor|lease)[\w/]*: `;
-const stamp = String.raw`\d{4}/\d\d/\d\d? [\d:]{8} `;
+const timestamp = String.raw`\d{4}/\d\d/\d\d? [\d:]{8} `;
 
 /** Lines with etcd's packages, or in the journal of a process called etcd. */
 const own = new RegExp(
-  String.raw`^(?<before>(?=etcd\w*: )|.{0,200}?(?:(?:[CEW] \| |${stamp})(?=${ofPackage})|\betcd2?\[\d+\]: (?:${stamp})?))` +
-    `(?:${ofPackage})?(?<says>.+)`,
+  String.raw`^(?<before>(?=etcd\w*: )|.{0,200}?(?:(?:[CEW] \| |${timestamp})(?=${ofPackage})|\betcd2?\[\d+\]: (?:${timestamp})?))` +
+    `(?:${ofPackage})?(?<message>.+)`,
 );
 
 /** In the journal and in old versions lines have no level. */
@@ -38,7 +38,7 @@ const harmless = new RegExp(
 interface Complaint {
   /** Where the message begins in the text. */
   readonly at: number;
-  readonly says: string;
+  readonly message: string;
 }
 
 /** `fields`: zap's; null: none. null: the line is no error, or not etcd's. */
@@ -49,10 +49,10 @@ export function parseUnclassifiedError(
   if (fields === null) {
     if (!bad.test(text)) return null;
     const found = own.exec(text)?.groups;
-    const says = found?.["says"] ?? "";
-    return says === "" || harmless.test(says)
+    const message = found?.["message"] ?? "";
+    return message === "" || harmless.test(message)
       ? null
-      : { at: (found?.["before"] ?? "").length, says };
+      : { at: (found?.["before"] ?? "").length, message };
   }
   const isBad = /^(?:warn|error|dpanic)/i.test(String(fields["level"] ?? fields["severity"]));
   // A single word is another field.
@@ -64,5 +64,5 @@ export function parseUnclassifiedError(
   )
     return null;
   const error = typeof fields["error"] === "string" ? fields["error"] : "";
-  return { at: 0, says: !/\w/.test(error) || text.includes(error) ? text : `${text}: ${error}` };
+  return { at: 0, message: !/\w/.test(error) || text.includes(error) ? text : `${text}: ${error}` };
 }

@@ -10,7 +10,7 @@ export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
 /** A line, and whom its ids, addresses and names mean. */
 export interface MemberLine {
-  readonly draft: HashicorpRecord;
+  readonly record: HashicorpRecord;
   readonly idOf: (text: string) => string;
 }
 
@@ -20,13 +20,15 @@ export type TermsByRecord = ReadonlyMap<LogRecord, number>;
 export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
   const terms = new Map<LogRecord, number>();
   let highest = 0;
-  const inOrder = records.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
-  for (const draft of inOrder) {
-    const { kind, values } = draft.hashicorp;
+  const inOrder = records.toSorted(
+    (one, other) => (one.timestamp?.ms ?? 0) - (other.timestamp?.ms ?? 0),
+  );
+  for (const record of inOrder) {
+    const { kind, values } = record.hashicorp;
     if (kind !== "candidate" && values.term === undefined) continue;
     const term = values.term === undefined ? highest + 1 : Number(values.term);
     highest = Math.max(highest, term);
-    terms.set(draft, term);
+    terms.set(record, term);
   }
   return terms;
 }
@@ -34,7 +36,7 @@ export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
 export interface Election {
   readonly lead: string;
   readonly term: number;
-  readonly draft: HashicorpRecord;
+  readonly record: HashicorpRecord;
   readonly ms: number;
   /** When its log shows that it led no more; Infinity: never. */
   readonly endMs: number;
@@ -46,15 +48,15 @@ export function findWonElections(
   terms: TermsByRecord,
 ): readonly Election[] {
   let term = 0;
-  return lines.flatMap(({ draft }, at): readonly Election[] => {
+  return lines.flatMap(({ record }, at): readonly Election[] => {
     term = Math.max(
       term,
-      lineKindsWithOwnTerm.has(draft.hashicorp.kind) ? (terms.get(draft) ?? 0) : 0,
+      lineKindsWithOwnTerm.has(record.hashicorp.kind) ? (terms.get(record) ?? 0) : 0,
     );
-    const ms = draft.stamp?.ms;
-    if (draft.hashicorp.kind !== "leader" || ms === undefined) return [];
+    const ms = record.timestamp?.ms;
+    if (record.hashicorp.kind !== "leader" || ms === undefined) return [];
     const end = findNextLine(endsLead, lines, at);
-    return [{ lead: id, term, draft, ms, endMs: end?.draft.stamp?.ms ?? Infinity }];
+    return [{ lead: id, term, record, ms, endMs: end?.record.timestamp?.ms ?? Infinity }];
   });
 }
 
@@ -66,7 +68,7 @@ export function findNextLine(
 ): MemberLine | undefined {
   for (let next = at + 1; ; next += 1) {
     const line = lines[next];
-    if (line === undefined || kinds.has(line.draft.hashicorp.kind)) return line;
+    if (line === undefined || kinds.has(line.record.hashicorp.kind)) return line;
   }
 }
 
@@ -98,7 +100,7 @@ export interface ContactFailures {
 }
 
 export interface ContactFailure {
-  readonly draft: HashicorpRecord;
+  readonly record: HashicorpRecord;
   readonly ms: number;
 }
 
@@ -110,17 +112,17 @@ export function findContactFailures(records: readonly HashicorpRecord[]): Contac
   const all = records.filter(({ hashicorp }) => hashicorp.kind === "uncontacted");
   const least = all.map(loggedDurationMs).reduce((one, other) => Math.min(one, other), Infinity);
   const missed = all
-    .flatMap((draft): readonly ContactFailure[] =>
-      draft.stamp === null ? [] : [{ draft, ms: draft.stamp.ms }],
+    .flatMap((record): readonly ContactFailure[] =>
+      record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
     .toSorted((one, other) => one.ms - other.ms);
   const timeout = records.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
     .values.timeout;
   const timeoutMs = timeout === undefined ? null : Number(timeout) / 1e6;
   const steps = Math.max(1, Math.floor(least / leaseStepMs));
-  const of = groupToMap(missed, ({ draft }) => draft.hashicorp.values.peer ?? "");
+  const of = groupToMap(missed, ({ record }) => record.hashicorp.values.peer ?? "");
   const places = new Map(
-    [...of.values()].flatMap((own) => own.map(({ draft }, at) => [draft, at] as const)),
+    [...of.values()].flatMap((own) => own.map(({ record }, at) => [record, at] as const)),
   );
   return { of, places, timeoutMs, leaseMs: steps <= multiplierMax ? steps * leaseStepMs : 0 };
 }

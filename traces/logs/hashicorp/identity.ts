@@ -113,12 +113,12 @@ function bindingsIn(stream: ServerLogLines): readonly Binding[] {
   });
   // Most lines repeat the one before them.
   const latest = new Map<string, string>();
-  const news = shown.filter(({ address, who }) => {
+  const stateDelta = shown.filter(({ address, who }) => {
     const before = latest.get(address);
     latest.set(address, who);
     return before !== who;
   });
-  return news.length > 0 ? news : onlyMissed(stream);
+  return stateDelta.length > 0 ? stateDelta : onlyMissed(stream);
 }
 
 /** A leader misses a peer by its id, and fails to reach it by its address. One of each are the same. */

@@ -36,7 +36,7 @@ const keysOf = {
   peers: ["peers"],
   needed: ["votesNeeded", "needed"],
   /** The message with its error, without the module. */
-  says: [],
+  message: [],
   ip: [],
   version: [],
   timeout: [],
@@ -95,7 +95,7 @@ const table = {
     "rejecting pre-vote request since our last index is greater",
     /^Rejecting vote (?:request )?from (?<from>\S+) since our last index is .*\((?<ours>\d+), (?<theirs>\d+)/,
   ],
-  stranger: [
+  unknownPeer: [
     "rejecting vote request since node is not in configuration",
     "rejecting pre-vote request since node is not in configuration",
   ],
@@ -204,7 +204,7 @@ const repeated: ReadonlySet<HashicorpLineKind> = new Set([
   "requestFailed",
   "joined",
   "failed",
-  "stranger",
+  "unknownPeer",
   "replicating",
   "leadersError",
   "receiving",
@@ -265,8 +265,8 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   // Any server may listen on all addresses of its host.
   const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(words)?.[1];
   const told = isObject ? valuesIn((key) => asText(fields[key])) : valuesIn(pairsIn(words));
-  const says = isObject && told.error !== undefined ? `${words}: ${told.error}` : words;
-  const values = { ...told, ...found.values, says, ...(own === undefined ? {} : { own }) };
+  const message = isObject && told.error !== undefined ? `${words}: ${told.error}` : words;
+  const values = { ...told, ...found.values, message, ...(own === undefined ? {} : { own }) };
   // A part of the list would pass for a smaller cluster.
   if (/^\[(?!\]|.*\}\])/.test(values.servers ?? "")) delete values.servers;
   const product = productOf(`${String(fields?.["@module"] ?? "")}: ${named}${words.slice(0, 40)}`);

@@ -68,22 +68,24 @@ export function translateMemberLog(
     unanswered: new Set(),
     unheard: "",
     tries: new Map(),
-    address: lines.map(({ draft }) => draft.hashicorp.values.own ?? "").find(isAddress),
+    address: lines.map(({ record }) => record.hashicorp.values.own ?? "").find(isAddress),
   };
   return lines.flatMap((line, at) => {
-    const { draft } = line;
-    const { kind } = draft.hashicorp;
+    const { record } = line;
+    const { kind } = record.hashicorp;
     if (lineKindsWithOwnTerm.has(kind))
-      walk.term = Math.max(walk.term, context.terms.get(draft) ?? 0);
+      walk.term = Math.max(walk.term, context.terms.get(record) ?? 0);
     const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
     const begins = kind === "configuration" && beginsProcess(lines) && !isAfterJoin(lines[at - 1]);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): LogRecord => ({
-      ...draft,
+      ...record,
       owner: id,
       stage: place === 0 ? stage : null,
-      ...("fields" in meaning ? { said: meaning, event: null } : { said: null, event: meaning }),
+      ...("fields" in meaning
+        ? { parsed: meaning, event: null }
+        : { parsed: null, event: meaning }),
     }));
     return [...own, ...followedAfter(line, at, walk)];
   });
@@ -91,7 +93,7 @@ export function translateMemberLog(
 
 const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
   new Set(
-    lines.flatMap(({ draft: { hashicorp }, idOf }) => {
+    lines.flatMap(({ record: { hashicorp }, idOf }) => {
       const name =
         hashicorp.kind === "server" ? parseServerNameAndAddress(hashicorp)?.id : undefined;
       return name === undefined ? [] : [idOf(name)];
@@ -104,12 +106,12 @@ const startStage = 3;
 /** Vault makes a new raft whenever it is unsealed, in the same process. */
 const beginsProcess = (lines: readonly MemberLine[]): boolean =>
   !lines.some(
-    ({ draft: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
+    ({ record: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
   );
 
 /** A new Vault makes its first raft long after its start. */
 const isAfterJoin = (before: MemberLine | undefined): boolean =>
-  /join raft cluster/.test(before?.draft.text ?? "");
+  /join raft cluster/.test(before?.record.text ?? "");
 
 /** Lines of the same kind as the one before would not change what it means. */
 const ofRoles: ReadonlySet<HashicorpLineKind> = new Set([
@@ -127,7 +129,7 @@ const ofRoles: ReadonlySet<HashicorpLineKind> = new Set([
   "leftRaft",
 ]);
 
-const says = (
+const raftLine = (
   kind: ParsedRaftLine["kind"],
   fields: Readonly<Record<string, unknown>>,
 ): ParsedRaftLine =>
@@ -135,7 +137,7 @@ const says = (
 
 /** A log that begins while its writer leads has no line of its election, but some that only leaders write. */
 function leadAlready(
-  { draft: { hashicorp }, idOf }: MemberLine,
+  { record: { hashicorp }, idOf }: MemberLine,
   walk: TranslationState,
 ): readonly Meaning[] {
   const { id: node, before, role, tries } = walk;
@@ -147,7 +149,7 @@ function leadAlready(
   if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
   if (!ofLeaders.has(hashicorp.kind) && (tries.get(peer) ?? 0) < 3) return [];
   Object.assign(walk, { role: "leader", lead: node, hasRun: true });
-  return [says("decreasedProgress", { node, peer })];
+  return [raftLine("decreasedProgress", { node, peer })];
 }
 
 const ofLeaders: ReadonlySet<HashicorpLineKind> = new Set([
@@ -161,7 +163,7 @@ const ofLeaders: ReadonlySet<HashicorpLineKind> = new Set([
 
 function meaningsOf(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
   const { id: node, term } = walk;
-  const { kind, values } = line.draft.hashicorp;
+  const { kind, values } = line.record.hashicorp;
   switch (kind) {
     case "configuration":
       return started(line, at, walk);
@@ -170,23 +172,23 @@ function meaningsOf(line: MemberLine, at: number, walk: TranslationState): reado
     case "timedOut":
     case "retried":
       walk.unheard = values.leaderId ?? values.leader ?? "";
-      return [says("startingElection", { node, term })];
+      return [raftLine("startingElection", { node, term })];
     case "candidate":
       return becameCandidate(line, walk);
     case "preVoteWon":
-      return [...tally(line, walk), says("becameCandidate", { node, term })];
+      return [...tally(line, walk), raftLine("becameCandidate", { node, term })];
     case "preVoteLost":
     case "needed":
       return tally(line, walk);
     case "leader":
       Object.assign(walk, { role: "leader", lead: node, hasRun: true });
-      return [says("becameLeader", { node, term })];
+      return [raftLine("becameLeader", { node, term })];
     case "granted": {
       const from = line.idOf(values.from ?? "");
-      return [says("receivedVote", { node, type: "MsgVoteResp", from, term })];
+      return [raftLine("receivedVote", { node, type: "MsgVoteResp", from, term })];
     }
     case "lostQuorum":
-      return [says("quorumNotActive", { node })];
+      return [raftLine("quorumNotActive", { node })];
     case "newerTerm":
       // It follows from this that it steps down, even if the log ends here.
       return [
@@ -203,7 +205,7 @@ function meaningsOf(line: MemberLine, at: number, walk: TranslationState): reado
       return follow(walk, line.idOf(values.name ?? ""));
     case "bootstraps": {
       const voters = (values.peers ?? "").split(/[\s,]+/).map(line.idOf);
-      return [says("switchedConfiguration", { node, voters, learners: [] })];
+      return [raftLine("switchedConfiguration", { node, voters, learners: [] })];
     }
     case "changed":
       return changed(line, node);
@@ -213,28 +215,28 @@ function meaningsOf(line: MemberLine, at: number, walk: TranslationState): reado
 }
 
 function changed(line: MemberLine, node: string): readonly Meaning[] {
-  const { values } = line.draft.hashicorp;
+  const { values } = line.record.hashicorp;
   const servers = parseServerList(values.servers ?? "").map((one) => ({
     ...one,
     id: line.idOf(one.id),
   }));
   const of = (isVoter: boolean): readonly string[] =>
     servers.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
-  return [says("switchedConfiguration", { node, voters: of(true), learners: of(false) })];
+  return [raftLine("switchedConfiguration", { node, voters: of(true), learners: of(false) })];
 }
 
 /** How many voters there are: often no other line of a log tells. */
 function tally(
-  { draft: { hashicorp } }: MemberLine,
+  { record: { hashicorp } }: MemberLine,
   { id: node }: TranslationState,
 ): readonly Meaning[] {
   const quorum = Number(hashicorp.values.needed ?? 0);
   const none = { granted: 0, rejected: 0, type: "MsgVoteResp" };
-  return quorum === 0 ? [] : [says("tally", { node, quorum, ...none })];
+  return quorum === 0 ? [] : [raftLine("tally", { node, quorum, ...none })];
 }
 
 function started(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
-  const { index = "0", servers: list = "" } = line.draft.hashicorp.values;
+  const { index = "0", servers: list = "" } = line.record.hashicorp.values;
   const servers = parseServerList(list).map((one) => ({
     ...one,
     raftId: one.id,
@@ -243,9 +245,9 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const { id: node, term, hasRun, lines } = walk;
   const isEmptied = hasRun && peers.length === 0 && index === "0";
-  const isNew = lines.slice(0, at).some(({ draft }) => draft.hashicorp.kind === "isNew");
-  const next = lines.slice(at + 1).find(({ draft }) => draft.hashicorp.values.own !== undefined);
-  const own = next?.draft.hashicorp.values.own ?? null;
+  const isNew = lines.slice(0, at).some(({ record }) => record.hashicorp.kind === "isNew");
+  const next = lines.slice(at + 1).find(({ record }) => record.hashicorp.values.own !== undefined);
+  const own = next?.record.hashicorp.values.own ?? null;
   Object.assign(walk, { role: "follower", lead: null, hasRun: hasRun || peers.length > 0 });
   walk.unanswered.clear();
   walk.failed.clear();
@@ -256,7 +258,7 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   const why = "starts with an empty data directory";
   const lastIndex = isNew && !hasRun ? 0 : Number(index);
   return [
-    says("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
+    raftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
     { kind: "configured", index: Number(index), servers, own },
     ...misnamed.map(
       ({ id, address }) =>
@@ -268,14 +270,14 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
         }) as const,
     ),
     ...(isUnlisted
-      ? [{ kind: "complaint", says: "not part of stable configuration" } as const]
+      ? [{ kind: "unclassifiedError", message: "not part of stable configuration" } as const]
       : []),
     ...(isEmptied ? [{ kind: "failure", of: "logLost", why, member: null } as const] : []),
   ];
 }
 
 function becameFollower(line: MemberLine, walk: TranslationState): readonly Meaning[] {
-  const { leader = "", leaderId = leader } = line.draft.hashicorp.values;
+  const { leader = "", leaderId = leader } = line.record.hashicorp.values;
   const { id: node, term, lead, role, unanswered, failed } = walk;
   const next = leaderId === "" ? null : line.idOf(leaderId);
   Object.assign(walk, { role: "follower", lead: null });
@@ -284,8 +286,8 @@ function becameFollower(line: MemberLine, walk: TranslationState): readonly Mean
   const notAsked = [...unanswered].filter((peer) => isLed && !failed.has(peer));
   if (isLed) unanswered.clear();
   return [
-    says("becameFollower", { node, term }),
-    ...(role === "leader" && lead !== null ? [says("lostLeader", { node, lead, term })] : []),
+    raftLine("becameFollower", { node, term }),
+    ...(role === "leader" && lead !== null ? [raftLine("lostLeader", { node, lead, term })] : []),
     ...(next === null ? [] : follow(walk, next)),
     ...notAsked.map((peer) => ({ kind: "peerRemoved", peer }) as const),
   ];
@@ -293,52 +295,52 @@ function becameFollower(line: MemberLine, walk: TranslationState): readonly Mean
 
 /** News only where the log lacks raft's own lines about roles. */
 function lostLead(line: MemberLine, walk: TranslationState): readonly Meaning[] {
-  if (walk.lines.some(({ draft }) => ofRoles.has(draft.hashicorp.kind))) return [];
+  if (walk.lines.some(({ record }) => ofRoles.has(record.hashicorp.kind))) return [];
   Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
   return becameFollower(line, walk);
 }
 
 /** Does it campaign again before a leader can have reached it? */
 function timesOutSoon(line: MemberLine, { lines }: TranslationState): boolean {
-  const next = findNextLine(ofRoles, lines, lines.indexOf(line))?.draft;
-  const afterMs = (next?.stamp?.ms ?? Infinity) - (line.draft.stamp?.ms ?? 0);
+  const next = findNextLine(ofRoles, lines, lines.indexOf(line))?.record;
+  const afterMs = (next?.timestamp?.ms ?? Infinity) - (line.record.timestamp?.ms ?? 0);
   return next?.hashicorp.kind === "timedOut" && afterMs <= longestTimeoutMs;
 }
 const longestTimeoutMs = 15_000;
 
 /** A candidate waits for a timeout, unless its leader told it to campaign. */
-function becameCandidate({ idOf, draft }: MemberLine, walk: TranslationState): readonly Meaning[] {
+function becameCandidate({ idOf, record }: MemberLine, walk: TranslationState): readonly Meaning[] {
   const { id: node, term, before, unheard } = walk;
   const lost = before !== "timedOut" ? null : unheard === "" ? walk.lead : idOf(unheard);
   const isTold = before !== null && before !== "timedOut" && before !== "retried";
-  const from = isTold ? (walk.lead ?? latestOf(walk, draft)?.lead ?? null) : null;
+  const from = isTold ? (walk.lead ?? latestOf(walk, record)?.lead ?? null) : null;
   Object.assign(walk, { role: "candidate", lead: null, missed: lost ?? walk.missed });
   return [
-    ...(from !== null ? [says("startedElectionForTransfer", { node, term, from })] : []),
+    ...(from !== null ? [raftLine("startedElectionForTransfer", { node, term, from })] : []),
     walk.hasPreVote && !isTold
-      ? says("becamePreCandidate", { node, term: term - 1 })
-      : says("becameCandidate", { node, term }),
-    ...(lost === null ? [] : [says("lostLeader", { node, lead: lost, term })]),
+      ? raftLine("becamePreCandidate", { node, term: term - 1 })
+      : raftLine("becameCandidate", { node, term }),
+    ...(lost === null ? [] : [raftLine("lostLeader", { node, lead: lost, term })]),
   ];
 }
 
 /** With pre-vote a candidate asks for the same term again and again. */
 function hasPreVote(lines: readonly MemberLine[], terms: TermsByRecord): boolean {
-  const asked = lines.flatMap(({ draft }) =>
-    draft.hashicorp.kind === "candidate" ? [terms.get(draft)] : [],
+  const asked = lines.flatMap(({ record }) =>
+    record.hashicorp.kind === "candidate" ? [terms.get(record)] : [],
   );
   return (
     new Set(asked).size < asked.length ||
-    lines.some(({ draft: { text } }) => text.includes("pre-vot"))
+    lines.some(({ record: { text } }) => text.includes("pre-vot"))
   );
 }
 
 const latestOf = (
   { elections, id }: TranslationState,
-  { stamp }: LogRecord,
+  { timestamp }: LogRecord,
 ): Election | undefined =>
   elections
-    .filter(({ ms, lead }) => lead !== id && ms <= (stamp?.ms ?? 0))
+    .filter(({ ms, lead }) => lead !== id && ms <= (timestamp?.ms ?? 0))
     .toSorted((one, other) => one.ms - other.ms)
     .at(-1);
 
@@ -350,30 +352,30 @@ function follow(walk: TranslationState, lead: string, elected?: Election): reado
   Object.assign(walk, { lead, role: "follower", missed: null, hasRun: true });
   return [
     from === null || from === node
-      ? says("electedLeader", { node, lead, term: walk.term })
-      : says("changedLeader", { node, from, lead, term: walk.term }),
+      ? raftLine("electedLeader", { node, lead, term: walk.term })
+      : raftLine("changedLeader", { node, from, lead, term: walk.term }),
   ];
 }
 
 /** The peer's term is not in the line; its own log may have it. */
 function higherTerm(line: MemberLine, { id: node, term, terms }: TranslationState): Meaning {
-  const { peer = "" } = line.draft.hashicorp.values;
+  const { peer = "" } = line.record.hashicorp.values;
   const from = line.idOf(parseServerList(peer)[0]?.id ?? peer);
   const known = [...terms.values()].filter((one) => one > term);
   const messageTerm = known[0] ?? term + 1;
-  return says("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
+  return raftLine("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
 }
 
-function refusedVote({ draft, idOf }: MemberLine, walk: TranslationState): readonly Meaning[] {
-  const { kind, values } = draft.hashicorp;
+function refusedVote({ record, idOf }: MemberLine, walk: TranslationState): readonly Meaning[] {
+  const { kind, values } = record.hashicorp;
   const { from = "", leader = "", leaderId = leader, ours = "0", theirs = "0" } = values;
   const { id: node, term } = walk;
-  const type = draft.text.includes("pre-vote") ? "MsgPreVote" : "MsgVote";
+  const type = record.text.includes("pre-vote") ? "MsgPreVote" : "MsgVote";
   const about = { node, vote: "0", type, from: idOf(from), term };
   if (kind === "hasLeader") {
     const lease = { logTerm: 0, index: 0, messageLogTerm: 0, messageIndex: 0, remaining: 0 };
     const lead = leaderId === "" ? [] : follow(walk, idOf(leaderId));
-    return [...lead, says("leaseNotExpired", { ...about, ...lease })];
+    return [...lead, raftLine("leaseNotExpired", { ...about, ...lease })];
   }
   // A voter adopts the term of a request before it looks at the log.
   if (type === "MsgVote") walk.term += 1;
@@ -382,7 +384,7 @@ function refusedVote({ draft, idOf }: MemberLine, walk: TranslationState): reado
     kind === "olderTerm"
       ? { logTerm: own, index: 0, messageLogTerm: asked, messageIndex: 0 }
       : { logTerm: 0, index: own, messageLogTerm: 0, messageIndex: asked };
-  return [says("rejectedVote", { ...about, ...logs, term: walk.term })];
+  return [raftLine("rejectedVote", { ...about, ...logs, term: walk.term })];
 }
 
 /**
@@ -390,16 +392,16 @@ function refusedVote({ draft, idOf }: MemberLine, walk: TranslationState): reado
  * campaign; and then it names the leader that it has lost.
  */
 function followedAfter(
-  { draft }: MemberLine,
+  { record }: MemberLine,
   at: number,
   walk: TranslationState,
 ): readonly LogRecord[] {
-  if (walk.role !== "follower" || !ofRoles.has(draft.hashicorp.kind)) return [];
-  const isSettled = draft.hashicorp.kind === "follower";
+  if (walk.role !== "follower" || !ofRoles.has(record.hashicorp.kind)) return [];
+  const isSettled = record.hashicorp.kind === "follower";
   const next = findNextLine(ofRoles, walk.lines, at);
-  const [from, to] = [draft.stamp?.ms, next?.draft.stamp?.ms ?? Infinity];
+  const [from, to] = [record.timestamp?.ms, next?.record.timestamp?.ms ?? Infinity];
   if (from === undefined) return [];
-  const { values = {}, kind } = next?.draft.hashicorp ?? {};
+  const { values = {}, kind } = next?.record.hashicorp ?? {};
   const named = kind === "timedOut" ? (values.leaderId ?? values.leader ?? "") : null;
   const lost = named === null || named === "" ? named : (next?.idOf(named) ?? null);
   // Whoever is elected from then on, or led already when it started or gave up.
@@ -410,11 +412,11 @@ function followedAfter(
     .toSorted((one, other) => one.ms - other.ms)
     .flatMap((election): readonly LogRecord[] => {
       const isLater = election.ms > from;
-      const before = isLater ? (lineBefore(election.ms, walk) ?? draft) : draft;
-      const stamp = isLater ? election.draft.stamp : draft.stamp;
-      const own = { ...before, owner: walk.id, stage: null, stamp };
+      const before = isLater ? (lineBefore(election.ms, walk) ?? record) : record;
+      const timestamp = isLater ? election.record.timestamp : record.timestamp;
+      const own = { ...before, owner: walk.id, stage: null, timestamp };
       return follow(walk, election.lead, election).flatMap((meaning) =>
-        "fields" in meaning ? [{ ...own, said: meaning, event: null }] : [],
+        "fields" in meaning ? [{ ...own, parsed: meaning, event: null }] : [],
       );
     });
 }
@@ -423,4 +425,5 @@ function followedAfter(
 const apartMs = 1000;
 
 const lineBefore = (until: number, { lines }: TranslationState): LogRecord | undefined =>
-  lines.findLast(({ draft: { stamp } }) => stamp !== null && stamp.ms <= until)?.draft;
+  lines.findLast(({ record: { timestamp } }) => timestamp !== null && timestamp.ms <= until)
+    ?.record;

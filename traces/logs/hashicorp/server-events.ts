@@ -9,15 +9,15 @@ import { parseServerList } from "./lines.ts";
 import type { TranslationState } from "./raft-events.ts";
 
 export function toServerEvents(
-  { draft, idOf }: MemberLine,
+  { record, idOf }: MemberLine,
   at: number,
   walk: TranslationState,
 ): readonly ServerEvent[] {
-  const { kind, values } = draft.hashicorp;
+  const { kind, values } = record.hashicorp;
   const { error = null } = values;
-  const peer = idOf(peerIn(draft));
+  const peer = idOf(peerIn(record));
   const isPeer = peer !== walk.id;
-  const misnamed = misnamedPeer(draft, walk);
+  const misnamed = misnamedPeer(record, walk);
   if (misnamed !== null)
     return [{ kind: "failure", of: "initialCluster", why: misnamed, member: peer }];
   switch (kind) {
@@ -25,7 +25,7 @@ export function toServerEvents(
       walk.before = null;
       return [
         { kind: "started", how: isNewVault(walk.lines.slice(at + 1)) ? "new" : "began" },
-        ...(draft.hashicorp.product === "Vault" ? [{ kind: "sealed" } as const] : []),
+        ...(record.hashicorp.product === "Vault" ? [{ kind: "sealed" } as const] : []),
       ];
     case "sealed":
     case "unsealed":
@@ -40,7 +40,7 @@ export function toServerEvents(
     case "unreached":
       return [{ kind: "peerInactive", peer, error }];
     case "uncontacted":
-      return uncontacted(draft, peer, walk);
+      return uncontacted(record, peer, walk);
     case "replicates":
       return [{ kind: "peerActive", peer }];
     case "failed":
@@ -50,56 +50,58 @@ export function toServerEvents(
       walk.failed.delete(peer);
       return isPeer && walk.servers.has(peer) ? [{ kind: "peerActive", peer }] : [];
     case "left":
-      return isPeer && walk.servers.has(peer) ? [hasLeft(draft, peer)] : [];
+      return isPeer && walk.servers.has(peer) ? [hasLeft(record, peer)] : [];
     case "leaves":
-      return [hasLeft(draft, null)];
+      return [hasLeft(record, null)];
     case "noPeers":
-      return isNeverElected(draft, walk) ? [{ kind: "notBootstrapped" }] : [];
+      return isNeverElected(record, walk) ? [{ kind: "notBootstrapped" }] : [];
     case "stops":
       return [{ kind: "stopping" }];
     case "requestFailed":
       return [{ kind: "requestFailed" }];
     default:
-      return ofOtherLines({ draft, idOf }, at, walk);
+      return ofOtherLines({ record, idOf }, at, walk);
   }
 }
 
 function ofOtherLines(
-  { draft, idOf }: MemberLine,
+  { record, idOf }: MemberLine,
   at: number,
   walk: TranslationState,
 ): readonly ServerEvent[] {
   const {
     kind,
-    values: { says = "", from = "" },
-  } = draft.hashicorp;
+    values: { message = "", from = "" },
+  } = record.hashicorp;
   switch (kind) {
-    case "stranger":
+    case "unknownPeer":
       // Autopilot removes whom the leader misses: then that came first.
       return walk.misses.of.size > 0
         ? []
-        : [{ kind: "failure", of: "stranger", why: says, member: idOf(from) }];
+        : [{ kind: "failure", of: "unknownPeer", why: message, member: idOf(from) }];
     case "acquired":
     case "replicating":
       return [{ kind: "leading" }];
     case "leadersError":
-      return [{ kind: "leading" }, { kind: "complaint", says }];
+      return [{ kind: "leading" }, { kind: "unclassifiedError", message }];
     case "receiving":
       return [{ kind: "healthy" }];
     case "commitFailed":
     case "error": {
-      const of = classifyFatalError(says);
+      const of = classifyFatalError(message);
       const isOfData = of === "noSpace" || of === "corrupt";
       return [
-        isOfData ? { kind: "failure", of, why: says, member: null } : { kind: "complaint", says },
+        isOfData
+          ? { kind: "failure", of, why: message, member: null }
+          : { kind: "unclassifiedError", message },
       ];
     }
     case "notVoter":
-      return [{ kind: "complaint", says }];
+      return [{ kind: "unclassifiedError", message }];
     case "isNew":
       // Every new Vault says so, until it has data.
       return at === walk.lines.length - 1 && walk.before === null
-        ? [{ kind: "complaint", says }]
+        ? [{ kind: "unclassifiedError", message }]
         : [];
     case "other":
       // A log with nothing else is still that of a server.
@@ -134,12 +136,12 @@ function peerIn({ hashicorp: { kind, values } }: HashicorpRecord): string {
 function isNewVault(later: readonly MemberLine[]): boolean {
   const next = later.find(
     ({
-      draft: {
+      record: {
         hashicorp: { kind },
       },
     }) => kind === "isNew" || kind === "booted",
   );
-  return next?.draft.hashicorp.kind === "isNew";
+  return next?.record.hashicorp.kind === "isNew";
 }
 
 const hasLeft = ({ text }: LogRecord, member: string | null): ServerEvent => ({
@@ -151,14 +153,14 @@ const hasLeft = ({ text }: LogRecord, member: string | null): ServerEvent => ({
 
 /** A server says so once; it may be only too early. */
 const isNeverElected = (
-  { stamp }: LogRecord,
+  { timestamp }: LogRecord,
   { elections, lines, hasRun }: TranslationState,
 ): boolean =>
   !hasRun &&
-  !elections.some(({ ms }) => ms >= (stamp?.ms ?? 0)) &&
+  !elections.some(({ ms }) => ms >= (timestamp?.ms ?? 0)) &&
   !lines.some(
-    ({ draft: one }) =>
-      one.hashicorp.kind === "follows" && (one.stamp?.ms ?? 0) >= (stamp?.ms ?? 0),
+    ({ record: one }) =>
+      one.hashicorp.kind === "follows" && (one.timestamp?.ms ?? 0) >= (timestamp?.ms ?? 0),
   );
 
 /**
@@ -166,20 +168,20 @@ const isNeverElected = (
  * stood still itself. A peer that stays away is missed again within a lease; one that is back is not.
  */
 function uncontacted(
-  draft: HashicorpRecord,
+  record: HashicorpRecord,
   peer: string,
   { misses }: TranslationState,
 ): readonly ServerEvent[] {
   const { leaseMs, of, timeoutMs } = misses;
   if (leaseMs === 0) return [{ kind: "peerInactive", peer, error: null }];
-  const { peer: named = "" } = draft.hashicorp.values;
+  const { peer: named = "" } = record.hashicorp.values;
   const all = of.get(named) ?? [];
-  const at = misses.places.get(draft) ?? -1;
-  const ms = draft.stamp?.ms ?? 0;
+  const at = misses.places.get(record) ?? -1;
+  const ms = record.timestamp?.ms ?? 0;
   // Usually a heartbeat timeout is two leases.
   const electionMs = timeoutMs ?? 2 * leaseMs;
   const timeout = { kind: "setting", settings: { electionMs } } as const;
-  const byMs = loggedDurationMs(draft) - leaseMs;
+  const byMs = loggedDurationMs(record) - leaseMs;
   const isFirst = isNew(all, at, leaseMs);
   const isThen = (one: ContactFailure): boolean => Math.abs(one.ms - ms) <= leaseMs;
   const missesOthers = (): boolean =>

@@ -13,7 +13,7 @@ import type { Product } from "./lines.ts";
 import { translateMemberLog } from "./raft-events.ts";
 import { resolveServerIdentities } from "./identity.ts";
 
-const isOwn = (draft: LogRecord): draft is HashicorpRecord => draft.hashicorp !== null;
+const isOwn = (record: LogRecord): record is HashicorpRecord => record.hashicorp !== null;
 
 /** The program that wrote most lines; null: etcd did. */
 export function detectProduct(logs: readonly ParsedLogFile[]): Product | null {
@@ -44,8 +44,8 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
   const terms = inferTerms(records);
   const elections = members.flatMap(({ id, lines }) => findWonElections(id, lines, terms));
   const context = { terms, elections, misses: findContactFailures(records) };
-  const said = members.flatMap(({ id, lines }) => translateMemberLog(id, lines, context));
-  return logs.map((log) => withDrafts(log, said, names));
+  const parsed = members.flatMap(({ id, lines }) => translateMemberLog(id, lines, context));
+  return logs.map((log) => withDrafts(log, parsed, names));
 }
 
 const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
@@ -53,10 +53,10 @@ const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
 
 /** The first lines of a process have no time: they are as old as the next one that has. */
 function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpRecord[] {
-  let next: LogRecord["stamp"] = null;
-  const stamped = records.toReversed().map((draft) => {
-    next = draft.stamp ?? next;
-    return draft.stamp === next ? draft : { ...draft, stamp: next };
+  let next: LogRecord["timestamp"] = null;
+  const stamped = records.toReversed().map((record) => {
+    next = record.timestamp ?? next;
+    return record.timestamp === next ? record : { ...record, timestamp: next };
   });
   return stamped.toReversed();
 }
@@ -88,8 +88,8 @@ function membersIn(records: readonly HashicorpRecord[]): {
   const members = [...byWriter].map(([id, all]) => {
     const inOrder = all.toSorted((one, other) => startOf(one.own) - startOf(other.own));
     const lines = inOrder.flatMap(({ own, stream }) =>
-      own.map((draft, at): MemberLine => ({
-        draft,
+      own.map((record, at): MemberLine => ({
+        record,
         idOf: (text) => servers.idOf(stream, at, text),
       })),
     );
@@ -98,7 +98,7 @@ function membersIn(records: readonly HashicorpRecord[]): {
   return { members, names: [...servers.names].map(([id, name]) => ({ id, name })) };
 }
 
-const startOf = ([first]: readonly LogRecord[]): number => first?.stamp?.ms ?? 0;
+const startOf = ([first]: readonly LogRecord[]): number => first?.timestamp?.ms ?? 0;
 
 /** Logs of several servers in one file: time goes back where the next one begins. */
 function splitAtOthers(
@@ -106,11 +106,11 @@ function splitAtOthers(
 ): readonly (readonly HashicorpRecord[])[] {
   const runs: HashicorpRecord[][] = [[]];
   let lastMs = -Infinity;
-  for (const draft of records) {
-    const ms = draft.stamp?.ms ?? lastMs;
-    const begins = draft.hashicorp.kind === "booted" || draft.hashicorp.values.own !== undefined;
+  for (const record of records) {
+    const ms = record.timestamp?.ms ?? lastMs;
+    const begins = record.hashicorp.kind === "booted" || record.hashicorp.values.own !== undefined;
     if (begins && ms < lastMs - backMs) runs.push([]);
-    runs.at(-1)?.push(draft);
+    runs.at(-1)?.push(record);
     lastMs = ms;
   }
   return runs;
@@ -134,11 +134,11 @@ function withDrafts(
   const others = log.records.filter(({ event }) => anyPrograms.has(event?.kind ?? ""));
   const known: LogRecord = {
     ...first,
-    said: null,
+    parsed: null,
     event: { kind: "memberMap", names },
     stage: null,
   };
-  const inOrder = [...own, ...others.map((draft) => ({ ...draft, owner: first.owner })), known];
+  const inOrder = [...own, ...others.map((record) => ({ ...record, owner: first.owner })), known];
   const way = isNewestFirst(log.records) ? -1 : 1;
   return {
     ...log,

@@ -15,7 +15,7 @@ import type {
 export interface HistoryEvent {
   readonly member: MemberHistory;
   readonly line: RaftLine | ServerLine;
-  /** On the reference's clock; null: no stamp shows it. */
+  /** On the reference's clock; null: no timestamp shows it. */
   readonly ms: number | null;
   /** Its position in the order. */
   readonly position: number;
@@ -26,7 +26,7 @@ export interface RaftHistoryEvent extends HistoryEvent {
 }
 
 export const isRaftEvent = (moment: HistoryEvent): moment is RaftHistoryEvent =>
-  "said" in moment.line;
+  moment.line.source === "raft";
 
 export interface CausalOrder {
   readonly all: readonly HistoryEvent[];
@@ -38,7 +38,7 @@ export interface CausalOrder {
 }
 
 /**
- * Where messages leave the order open, the earlier stamp comes first; without stamps, lines of one file
+ * Where messages leave the order open, the earlier timestamp comes first; without timestamps, lines of one file
  * keep their order. Stamps never overrule a message.
  */
 export function computeCausalOrder(history: History): CausalOrder {
@@ -59,10 +59,11 @@ function senderOf(
   { from, to, sent, received }: MessageEdge,
   clocks: ClockSkewEstimate,
 ): readonly (readonly [RaftLine, RaftLine])[] {
-  const arrivedMs = clocks.msOf(to, received.stamp) ?? Number.NaN;
-  const halfOf = ({ stamp }: RaftLine): number => (stamp?.resolutionMs ?? 0) / 2;
+  const arrivedMs = clocks.msOf(to, received.timestamp) ?? Number.NaN;
+  const halfOf = ({ timestamp }: RaftLine): number => (timestamp?.resolutionMs ?? 0) / 2;
   const isInTime = (line: RaftLine): boolean =>
-    (clocks.msOf(from, line.stamp) ?? Number.NaN) <= arrivedMs + halfOf(line) + halfOf(received);
+    (clocks.msOf(from, line.timestamp) ?? Number.NaN) <=
+    arrivedMs + halfOf(line) + halfOf(received);
   const line = sent.findLast(isInTime) ?? sent[0];
   return line === undefined ? [] : [[received, line]];
 }
@@ -78,7 +79,7 @@ function queueOf(member: MemberHistory, clocks: ClockSkewEstimate): readonly Que
   );
   let rank = -Infinity;
   return lines.map((line) => {
-    const ms = clocks.msOf(member.id, line.stamp);
+    const ms = clocks.msOf(member.id, line.timestamp);
     rank = ms === null ? rank : Math.max(rank, ms);
     return { member, line, ms, rank };
   });
@@ -145,7 +146,7 @@ export function findMessageEdges({ members }: History): readonly MessageEdge[] {
       const receipt = receiptOf(member.id, received);
       const sent = receipt === null ? undefined : sendings.get(receipt.from)?.get(receipt.key);
       if (receipt === null || sent === undefined || receipt.from === member.id) return [];
-      const isCertain = received.said.kind !== "leaseNotExpired";
+      const isCertain = received.parsed.kind !== "leaseNotExpired";
       return [{ from: receipt.from, sent, to: member.id, received, isCertain }];
     }),
   );
@@ -164,24 +165,24 @@ function sendingsOf({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftL
     }
   };
   for (const line of raft) {
-    const { said } = line;
-    switch (said.kind) {
+    const { parsed } = line;
+    switch (parsed.kind) {
       case "sentVoteRequest": {
-        const { type, to, term, logTerm, index } = said.fields;
+        const { type, to, term, logTerm, index } = parsed.fields;
         add(line, `ask ${type} ${to} ${term}`, `ask ${type} ${to} ${logTerm}/${index}`);
         break;
       }
       case "castVote":
       case "rejectedVote":
-        add(line, `answer ${said.fields.type} ${said.fields.from} ${said.fields.term}`);
+        add(line, `answer ${parsed.fields.type} ${parsed.fields.from} ${parsed.fields.term}`);
         break;
       case "becameLeader":
-        add(line, `lead ${said.fields.term}`, `term ${said.fields.term}`);
+        add(line, `lead ${parsed.fields.term}`, `term ${parsed.fields.term}`);
         break;
       case "becameCandidate":
       case "becameFollower":
       case "newRaft":
-        add(line, `term ${said.fields.term}`);
+        add(line, `term ${parsed.fields.term}`);
         break;
       default:
     }
@@ -195,34 +196,34 @@ interface Receipt {
 }
 
 /** The message that a line is about: its sender and key; null: none. */
-function receiptOf(own: string, { said }: RaftLine): Receipt | null {
-  switch (said.kind) {
+function receiptOf(own: string, { parsed }: RaftLine): Receipt | null {
+  switch (parsed.kind) {
     case "higherTerm":
     case "lowerTerm": {
-      const { type, from, messageTerm: term } = said.fields;
+      const { type, from, messageTerm: term } = parsed.fields;
       if (type === "MsgVote") return { from, key: `ask MsgVote ${own} ${term}` };
       if (type === "MsgPreVote") return { from, key: `ask MsgPreVote ${own} ${term - 1}` };
       return { from, key: `${isLeaderMessageType(type) ? "lead" : "term"} ${term}` };
     }
     case "leaseNotExpired": {
       // A member that ignores a request prints its own term, not the request's.
-      const { type, from, messageLogTerm, messageIndex } = said.fields;
+      const { type, from, messageLogTerm, messageIndex } = parsed.fields;
       return { from, key: `ask ${type} ${own} ${messageLogTerm}/${messageIndex}` };
     }
     case "castVote":
     case "rejectedVote": {
       // A pre-vote is answered at the voter's own term, whatever the request's.
-      const { type, from, term } = said.fields;
+      const { type, from, term } = parsed.fields;
       return type === "MsgVote" ? { from, key: `ask MsgVote ${own} ${term}` } : null;
     }
     case "receivedVote":
     case "receivedVoteRejection": {
-      const { type, from, term } = said.fields;
+      const { type, from, term } = parsed.fields;
       return type === "MsgVoteResp" ? { from, key: `answer MsgVote ${own} ${term}` } : null;
     }
     case "electedLeader":
     case "changedLeader":
-      return { from: said.fields.lead, key: `lead ${said.fields.term}` };
+      return { from: parsed.fields.lead, key: `lead ${parsed.fields.term}` };
     default:
       return null;
   }
@@ -233,7 +234,7 @@ export const isLeaderMessageType = (type: string): boolean =>
   type === "MsgApp" || type === "MsgHeartbeat" || type === "MsgSnap" || type === "MsgTimeoutNow";
 
 /** Lines about what a peer has of the leader's log, and about a transfer. */
-export const leaderOnlyLineKinds: ReadonlySet<RaftLine["said"]["kind"]> = new Set([
+export const leaderOnlyLineKinds: ReadonlySet<RaftLine["parsed"]["kind"]> = new Set([
   "transferStarted",
   "sentSnapshot",
   "snapshotFailed",
@@ -250,11 +251,11 @@ export const leaderOnlyLineKinds: ReadonlySet<RaftLine["said"]["kind"]> = new Se
 export interface ClockOffset {
   readonly member: string;
   readonly reference: string;
-  /** To be added to the member's stamps; null: unknown, and the stamps are of two kinds. */
+  /** To be added to the member's timestamps; null: unknown, and the timestamps are of two kinds. */
   readonly aheadMs: number | null;
   /** Half the width of the possible range; null: unbounded. */
   readonly uncertaintyMs: number | null;
-  /** Does no single difference fit all messages? Then a clock was set, or stamps are wrong. */
+  /** Does no single difference fit all messages? Then a clock was set, or timestamps are wrong. */
   readonly isContradictory: boolean;
   /** Do messages rule out a difference of 0? */
   readonly shown: "apart" | "none shown" | "unknown";
@@ -262,8 +263,8 @@ export interface ClockOffset {
 
 export interface ClockSkewEstimate {
   readonly differences: readonly ClockOffset[];
-  /** When a stamp was written, on the reference's clock: the middle of its uncertainty. */
-  readonly msOf: (member: string, stamp: Timestamp | null) => number | null;
+  /** When a timestamp was written, on the reference's clock: the middle of its uncertainty. */
+  readonly msOf: (member: string, timestamp: Timestamp | null) => number | null;
 }
 
 export function estimateClockSkew(
@@ -291,25 +292,25 @@ export function estimateClockSkew(
   const ahead = new Map(differences.map(({ member, aheadMs }) => [member, aheadMs]));
   return {
     differences,
-    msOf: (member, stamp) => {
-      if (stamp === null || stamp.basis !== bases.get(member)) return null;
-      const middle = stamp.ms + stamp.resolutionMs / 2;
+    msOf: (member, timestamp) => {
+      if (timestamp === null || timestamp.basis !== bases.get(member)) return null;
+      const middle = timestamp.ms + timestamp.resolutionMs / 2;
       const ms = member === reference ? 0 : (ahead.get(member) ?? null);
       return ms === null ? null : middle + ms;
     },
   };
 }
 
-/** The kind of stamp that most of a member's raft lines have; others cannot be compared with it. */
+/** The kind of timestamp that most of a member's raft lines have; others cannot be compared with it. */
 function basisOf({ raft, server }: MemberHistory): TimestampBasis | null {
   const counts = new Map<TimestampBasis, number>();
-  for (const { stamp } of raft.length > 0 ? raft : server) {
-    if (stamp !== null) counts.set(stamp.basis, (counts.get(stamp.basis) ?? 0) + 1);
+  for (const { timestamp } of raft.length > 0 ? raft : server) {
+    if (timestamp !== null) counts.set(timestamp.basis, (counts.get(timestamp.basis) ?? 0) + 1);
   }
   return [...counts].toSorted(([, one], [, other]) => other - one)[0]?.[0] ?? null;
 }
 
-/** By its stamps a message took less than this; in truth it took some time. */
+/** By its timestamps a message took less than this; in truth it took some time. */
 interface Delay {
   readonly from: string;
   readonly to: string;
@@ -320,7 +321,7 @@ function delayOf(
   { from, to, sent: [first], received, isCertain }: MessageEdge,
   bases: ReadonlyMap<string, TimestampBasis | null>,
 ): readonly Delay[] {
-  const [sent, arrived] = [first?.stamp ?? null, received.stamp];
+  const [sent, arrived] = [first?.timestamp ?? null, received.timestamp];
   if (!isCertain || sent === null || arrived === null) return [];
   if (sent.basis !== bases.get(from) || arrived.basis !== bases.get(to)) return [];
   return [{ from, to, ms: arrived.ms + arrived.resolutionMs - sent.ms }];
@@ -348,7 +349,7 @@ function differenceWithin(
   [atLeast, atMost]: readonly [atLeast: number, atMost: number],
   isSameKind: boolean,
 ): Omit<ClockOffset, "member" | "reference"> {
-  // A stamp is before its end, and a message takes time, so the bounds themselves are impossible.
+  // A timestamp is before its end, and a message takes time, so the bounds themselves are impossible.
   const mayBeZero = atLeast < 0 && atMost > 0;
   const isBounded = Number.isFinite(atLeast) && Number.isFinite(atMost);
   const middle = isBounded ? (atLeast + atMost) / 2 : Number.isFinite(atMost) ? atMost : atLeast;

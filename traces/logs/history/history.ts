@@ -73,7 +73,7 @@ export interface SourceLocation {
 /** The fields of every kept line. */
 export interface HistoryLine {
   readonly place: SourceLocation;
-  readonly stamp: Timestamp | null;
+  readonly timestamp: Timestamp | null;
   /** The number of the member's process that wrote it. */
   readonly process: number;
   /** Its position among all kept lines of the member, of raft and server together. */
@@ -83,15 +83,17 @@ export interface HistoryLine {
 }
 
 export interface RaftLine extends HistoryLine {
-  readonly said: ParsedRaftLine;
+  readonly source: "raft";
+  readonly parsed: ParsedRaftLine;
 }
 
 export interface ServerLine extends HistoryLine {
+  readonly source: "server";
   readonly event: ServerEvent;
 }
 
 /**
- * When a line was written: within [ms, ms + resolutionMs). Two stamps can be compared if they belong to one
+ * When a line was written: within [ms, ms + resolutionMs). Two timestamps can be compared if they belong to one
  * member and have the same `basis`.
  */
 export interface Timestamp {
@@ -103,7 +105,7 @@ export interface Timestamp {
   readonly basis: TimestampBasis;
 }
 
-/** What the stamp leaves open: nothing, the zone, also the year, or also the date. */
+/** What the timestamp leaves open: nothing, the zone, also the year, or also the date. */
 export type TimestampBasis = "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
 /** Lines outside raft about peers, disk, heartbeats, or the process itself. */
@@ -136,7 +138,7 @@ export type ServerEvent =
   /** A line that shows only that its writer runs. */
   | { readonly kind: "running" }
   /** Any other error, in etcd's words. */
-  | { readonly kind: "complaint"; readonly says: string }
+  | { readonly kind: "unclassifiedError"; readonly message: string }
   /** A request failed as it does without a leader. */
   | { readonly kind: "requestFailed" }
   /** The ids of both clusters, if the line has them. */
@@ -181,7 +183,7 @@ export type ServerEvent =
 
 /**
  * `logLost`: entries or a data directory are gone that others know of. `replaced`: peers know its address
- * under another id. `stranger`: it calls, and is no member. `changeRefused`: no member is added or removed,
+ * under another id. `unknownPeer`: it calls, and is no member. `changeRefused`: no member is added or removed,
  * as others are down. `stopped`: the process ends for a reason outside its code. `crash`: in its own code.
  */
 export type FatalErrorKind =
@@ -189,7 +191,7 @@ export type FatalErrorKind =
   | "logLost"
   | "removed"
   | "replaced"
-  | "stranger"
+  | "unknownPeer"
   | "changeRefused"
   | "initialCluster"
   | "noSpace"

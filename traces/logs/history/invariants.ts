@@ -129,22 +129,22 @@ const goesBack = (
     return before === undefined || one.value >= before.value ? [] : [[before, one]];
   });
 
-const leadIn = ({ said }: RaftLine): Choice | null =>
-  said.kind === "becameLeader" && said.fields.term > 0
-    ? { term: said.fields.term, who: said.fields.node }
+const leadIn = ({ parsed }: RaftLine): Choice | null =>
+  parsed.kind === "becameLeader" && parsed.fields.term > 0
+    ? { term: parsed.fields.term, who: parsed.fields.node }
     : null;
 
-const commitIn = ({ said }: RaftLine): number | null =>
-  said.kind === "newRaft" ? said.fields.commit : null;
+const commitIn = ({ parsed }: RaftLine): number | null =>
+  parsed.kind === "newRaft" ? parsed.fields.commit : null;
 
 /** The member's term from this line on, if the line has it. */
-function ownTermOf({ said }: RaftLine): number | null {
-  switch (said.kind) {
+function ownTermOf({ parsed }: RaftLine): number | null {
+  switch (parsed.kind) {
     case "becameFollower":
     case "becameCandidate":
     case "becameLeader":
     case "newRaft":
-      return said.fields.term;
+      return parsed.fields.term;
     default:
       return null;
   }
@@ -168,10 +168,11 @@ const twoVotes = (
   });
 
 /** A candidate votes for itself. */
-function voteIn({ said }: RaftLine): Choice | null {
-  if (said.kind === "becameCandidate") return { term: said.fields.term, who: said.fields.node };
-  if (said.kind !== "castVote" || said.fields.type !== "MsgVote") return null;
-  return { term: said.fields.term, who: said.fields.from };
+function voteIn({ parsed }: RaftLine): Choice | null {
+  if (parsed.kind === "becameCandidate")
+    return { term: parsed.fields.term, who: parsed.fields.node };
+  if (parsed.kind !== "castVote" || parsed.fields.type !== "MsgVote") return null;
+  return { term: parsed.fields.term, who: parsed.fields.from };
 }
 
 /** What a single line shows. */
@@ -180,16 +181,16 @@ function ofOneLine(
   line: RaftLine,
   nameOf: NameOf,
 ): readonly HistoryViolation[] {
-  const { said } = line;
+  const { parsed } = line;
   const { name } = member;
-  if (said.kind === "commitOutOfRange") {
+  if (parsed.kind === "commitOutOfRange") {
     const message = `${name} was told of committed entries that its log has lost`;
     return [breach("LogLost", message, { member, line })];
   }
-  if (said.kind !== "castVote") return [];
-  const { from, term } = said.fields;
+  if (parsed.kind !== "castVote") return [];
+  const { from, term } = parsed.fields;
   const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
-  return isCandidateLogStale(said.fields)
+  return isCandidateLogStale(parsed.fields)
     ? [breach("VoteForStaleLog", message, { member, line })]
     : [];
 }
@@ -226,8 +227,8 @@ function unsavedIn(member: MemberHistory, { members }: History): ReadonlySet<Raf
 /** The highest term of the member's messages to others; 0: none was seen. */
 function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): number {
   let highest = 0;
-  for (const { said } of members.flatMap((other) => (other === member ? [] : other.raft))) {
-    const fields = said.fields as Readonly<Record<string, unknown>>;
+  for (const { parsed } of members.flatMap((other) => (other === member ? [] : other.raft))) {
+    const fields = parsed.fields as Readonly<Record<string, unknown>>;
     const term = fields["messageTerm"] ?? fields["term"];
     if (fields["from"] === member.id && typeof term === "number") highest = Math.max(highest, term);
   }
@@ -236,12 +237,15 @@ function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): nu
 
 /** Lines that a step prints before anything of it is saved. */
 function isOneUnsavedStep([first, ...rest]: readonly RaftLine[]): boolean {
-  if (first?.said.kind !== "becameCandidate" && first?.said.kind !== "becameFollower") return false;
+  if (first?.parsed.kind !== "becameCandidate" && first?.parsed.kind !== "becameFollower")
+    return false;
   return rest.every((line) => {
-    const { said } = line;
-    if (said.kind === "receivedVote") return said.fields.from === said.fields.node;
+    const { parsed } = line;
+    if (parsed.kind === "receivedVote") return parsed.fields.from === parsed.fields.node;
     const isOfStep =
-      said.kind === "sentVoteRequest" || said.kind === "castVote" || said.kind === "rejectedVote";
-    return ownTermOf(line) === null && (isOfStep || said.kind === "lostLeader");
+      parsed.kind === "sentVoteRequest" ||
+      parsed.kind === "castVote" ||
+      parsed.kind === "rejectedVote";
+    return ownTermOf(line) === null && (isOfStep || parsed.kind === "lostLeader");
   });
 }

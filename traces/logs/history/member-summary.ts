@@ -106,8 +106,8 @@ export function analyzeHistory(history: History): LogAnalysis {
   const moments = computeCausalOrder(history);
   const led = new Set(
     history.members.flatMap(({ id, raft }) =>
-      raft.flatMap(({ said }) =>
-        said.kind === "becameLeader" ? [`${said.fields.term} ${id}`] : [],
+      raft.flatMap(({ parsed }) =>
+        parsed.kind === "becameLeader" ? [`${parsed.fields.term} ${id}`] : [],
       ),
     ),
   );
@@ -138,7 +138,7 @@ function eachElectionOnce(facts: readonly LoggedElectionEvent[]): readonly Logge
 interface MemberSoFar {
   readonly id: string;
   /** Its lines of raft, and how many of them are read. */
-  readonly lines: readonly RaftLine["said"][];
+  readonly lines: readonly RaftLine["parsed"][];
   at: number;
   /** Leaders by their own logs, like "152 1a2b3c" for a term. */
   readonly led: ReadonlySet<string>;
@@ -175,7 +175,7 @@ function viewOf(
   const own = moments.own.get(member.id) ?? [];
   const walk: MemberSoFar = {
     id: member.id,
-    lines: own.filter(isRaftEvent).map(({ line }) => line.said),
+    lines: own.filter(isRaftEvent).map(({ line }) => line.parsed),
     at: 0,
     led,
     readings,
@@ -196,8 +196,8 @@ function viewOf(
   for (const moment of own) {
     const { line } = moment;
     if (line.process !== walk.process) begin(walk, member, moment);
-    if ("said" in line) {
-      hear(walk, moment, line.said);
+    if (line.source === "raft") {
+      hear(walk, moment, line.parsed);
       walk.heard = moment;
     } else note(walk, moment, line.event);
   }
@@ -357,25 +357,25 @@ function follow(
   hearOf(walk, moment, lead);
 }
 
-function hear(walk: MemberSoFar, moment: HistoryEvent, said: RaftLine["said"]): void {
+function hear(walk: MemberSoFar, moment: HistoryEvent, parsed: RaftLine["parsed"]): void {
   const { id, lines, led } = walk;
-  const fields = said.fields as Readonly<Record<string, unknown>>;
+  const fields = parsed.fields as Readonly<Record<string, unknown>>;
   const from = fields["from"];
-  if (typeof from === "string" && said.kind !== "changedLeader") hearOf(walk, moment, from);
-  if (leaderOnlyLineKinds.has(said.kind)) leads(walk);
-  if (said.kind === "startingElection" && walk.heard !== null) forgetSilent(walk, moment);
+  if (typeof from === "string" && parsed.kind !== "changedLeader") hearOf(walk, moment, from);
+  if (leaderOnlyLineKinds.has(parsed.kind)) leads(walk);
+  if (parsed.kind === "startingElection" && walk.heard !== null) forgetSilent(walk, moment);
   const was = walk.is;
   const reading = interpretRaftLine({ member: id, lines, at: walk.at++, was, led });
   walk.readings.set(moment.line, { ...reading, was });
-  const { fact, news } = reading;
+  const { fact, stateDelta } = reading;
   if (fact !== null) record(walk, moment, fact);
-  const lost = inferStateBeforeLine(said, id).lead ?? null;
-  if (news.lead === null || fact?.kind === "falseLead")
-    lose(walk, moment, lost, said.kind === "newRaft");
-  else if (news.lead !== undefined)
-    follow(walk, moment, news.lead, news.term ?? was.term ?? 0, lost);
-  walk.is = { ...was, ...news };
-  switch (said.kind) {
+  const lost = inferStateBeforeLine(parsed, id).lead ?? null;
+  if (stateDelta.lead === null || fact?.kind === "falseLead")
+    lose(walk, moment, lost, parsed.kind === "newRaft");
+  else if (stateDelta.lead !== undefined)
+    follow(walk, moment, stateDelta.lead, stateDelta.term ?? was.term ?? 0, lost);
+  walk.is = { ...was, ...stateDelta };
+  switch (parsed.kind) {
     case "startingElection":
       walk.isJoining = false;
       openGap(walk)?.campaigns.push(moment);
@@ -385,13 +385,13 @@ function hear(walk: MemberSoFar, moment: HistoryEvent, said: RaftLine["said"]): 
       if (walk.heard === null) openGap(walk)?.campaigns.push(moment);
       break;
     case "newRaft":
-      walk.startTerm = said.fields.term;
+      walk.startTerm = parsed.fields.term;
       break;
     case "switchedConfiguration":
-      configure(walk, moment, said.fields);
+      configure(walk, moment, parsed.fields);
       break;
     case "snapshotFailed":
-      miss(walk, moment, said.fields.peer, null);
+      miss(walk, moment, parsed.fields.peer, null);
       break;
     case "commitOutOfRange":
       walk.failures.push({
@@ -420,7 +420,7 @@ function record(walk: MemberSoFar, moment: HistoryEvent, fact: ElectionEvent): v
 }
 
 type Configuration = Extract<
-  RaftLine["said"],
+  RaftLine["parsed"],
   { readonly kind: "switchedConfiguration" }
 >["fields"];
 
@@ -512,7 +512,7 @@ function noteOwn(walk: MemberSoFar, moment: HistoryEvent, event: ServerEvent): v
     case "failure":
     case "panic":
       // While it applies old changes of membership again, it does not find itself.
-      if (event.kind === "failure" && event.of === "stranger" && event.member === walk.id) break;
+      if (event.kind === "failure" && event.of === "unknownPeer" && event.member === walk.id) break;
       walk.failures.push({ event, moment });
       if (event.kind === "panic" || (event.of === "removed" && event.member === null))
         walk.hasEnded = true;

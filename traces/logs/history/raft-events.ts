@@ -54,7 +54,7 @@ export interface LineInterpretation {
   /** null: nothing that matters for an election. */
   readonly fact: ElectionEvent | null;
   /** What it changes in the member's state. */
-  readonly news: PartialMemberState;
+  readonly stateDelta: PartialMemberState;
 }
 
 /** A member's lines of raft, in order, and what is known before one of them. */
@@ -76,8 +76,8 @@ export const named = <Value>(value: Value, nameOf: (id: string) => string): Valu
 /** Of line `at`. */
 export function interpretRaftLine(context: LineContext): LineInterpretation {
   const line = context.lines[context.at];
-  if (line === undefined) return { fact: null, news: {} };
-  return { fact: factOf(line, context), news: newsOf(line, context) };
+  if (line === undefined) return { fact: null, stateDelta: {} };
+  return { fact: factOf(line, context), stateDelta: newsOf(line, context) };
 }
 
 function newsOf(line: ParsedRaftLine, { member, lines, at, was }: LineContext): PartialMemberState {

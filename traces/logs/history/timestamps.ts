@@ -2,7 +2,7 @@
 
 import type { Timestamp } from "./history.ts";
 
-/** For a stamp without a year: 1972 has every possible day. */
+/** For a timestamp without a year: 1972 has every possible day. */
 const anyYear = 1972;
 
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
@@ -22,28 +22,30 @@ const layouts: readonly RegExp[] = [
   String.raw`(?<![\w.-])(?<epoch>1\d{9}(?:\.\d+|\d{3}|\d{6}|\d{9})?)(?![\w.-])`,
 ].map((source) => new RegExp(source, "iu"));
 
-/** The stamps in the text before a message, in order, and the text without them. */
+/** The timestamps in the text before a message, in order, and the text without them. */
 export function extractTimestamps(text: string): {
   readonly stamps: readonly Timestamp[];
   readonly rest: string;
 } {
-  const found: { readonly at: number; readonly stamp: Timestamp }[] = [];
+  const found: { readonly at: number; readonly timestamp: Timestamp }[] = [];
   let rest = text;
   for (const layout of layouts) {
     for (let tries = 0; tries < stampsMax; tries += 1) {
       const match = /\d/.test(rest) ? layout.exec(rest) : null;
       if (match === null) break;
-      const stamp = stampOf(match.groups ?? {});
-      if (stamp !== null && isTime(stamp)) found.push({ at: match.index, stamp });
+      const timestamp = stampOf(match.groups ?? {});
+      if (timestamp !== null && isTime(timestamp)) found.push({ at: match.index, timestamp });
       const end = match.index + match[0].length;
       rest = rest.slice(0, match.index) + " ".repeat(match[0].length) + rest.slice(end);
     }
   }
-  const stamps = found.toSorted((one, other) => one.at - other.at).map(({ stamp }) => stamp);
+  const stamps = found
+    .toSorted((one, other) => one.at - other.at)
+    .map(({ timestamp }) => timestamp);
   return { stamps, rest };
 }
 
-/** No line has more stamps than this. */
+/** No line has more timestamps than this. */
 const stampsMax = 3;
 
 /** The time in an object's field: text in any layout, or a number since 1970; null: neither. */
@@ -170,15 +172,15 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 
 /** The time of day where the line was written, in whole seconds; null: it has none. */
-export const formatTimeOfDay = (stamp: Timestamp | null): string | null =>
-  stamp === null || stamp.basis === "uptime"
+export const formatTimeOfDay = (timestamp: Timestamp | null): string | null =>
+  timestamp === null || timestamp.basis === "uptime"
     ? null
-    : new Date(stamp.ms + stamp.aheadMs).toISOString().slice(11, 19);
+    : new Date(timestamp.ms + timestamp.aheadMs).toISOString().slice(11, 19);
 
 /** As precisely as the log has it. */
-export function formatTimestamp(stamp: Timestamp | null): string | null {
-  if (stamp === null) return null;
-  const { ms, basis, resolutionMs } = stamp;
+export function formatTimestamp(timestamp: Timestamp | null): string | null {
+  if (timestamp === null) return null;
+  const { ms, basis, resolutionMs } = timestamp;
   if (basis === "uptime") return `${(ms / 1000).toFixed(resolutionMs < 1000 ? 6 : 0)} s`;
   const micros = Math.round(ms * 1000);
   const iso = new Date(Math.floor(micros / 1000)).toISOString();

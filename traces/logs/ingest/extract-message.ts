@@ -21,8 +21,8 @@ export interface ExtractedMessage {
   /** The message alone. */
   readonly text: string;
   /** null: not a line of raft, or in an unknown form. */
-  readonly said: ParsedRaftLine | null;
-  /** The server's events. Without these and `said`, it is a line of raft in an unknown form. */
+  readonly parsed: ParsedRaftLine | null;
+  /** The server's events. Without these and `parsed`, it is a line of raft in an unknown form. */
   readonly events: readonly ServerEvent[];
   /** Fields that some databases add after it: `channel=system node=1`. */
   readonly after: string;
@@ -31,11 +31,11 @@ export interface ExtractedMessage {
 }
 
 /** Was it understood? If not, it is a line of raft in an unknown form. */
-export const isRecognizedMessage = ({ said, events, hashicorp }: ExtractedMessage): boolean =>
-  said !== null || events.length > 0 || hashicorp !== null;
+export const isRecognizedMessage = ({ parsed, events, hashicorp }: ExtractedMessage): boolean =>
+  parsed !== null || events.length > 0 || hashicorp !== null;
 /** An error in unknown words may be the first half of a known line. */
 export const isClassifiedMessage = (message: ExtractedMessage): boolean =>
-  isRecognizedMessage(message) && message.events[0]?.kind !== "complaint";
+  isRecognizedMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
 /** Objects in strings in objects: no shipper nests more deeply. */
 const depthMax = 12;
@@ -124,7 +124,7 @@ function searchWords(text: string, around: MessageWrappers, found: ExtractedMess
   const own = parseHashicorpLine(text, fields);
   const raft = raftIn(text);
   if (own !== null && raft === null) {
-    const words = { text: own.text, said: null, events: [], after: "", hashicorp: own.line };
+    const words = { text: own.text, parsed: null, events: [], after: "", hashicorp: own.line };
     found.push({ ...words, around: [...around, text.slice(0, own.at)] });
     return true;
   }
@@ -134,7 +134,7 @@ function searchWords(text: string, around: MessageWrappers, found: ExtractedMess
     found.push({ ...words, around: [...around, prefix], events: [], hashicorp: null });
     return true;
   };
-  if (raft?.said != null) return raftMessage();
+  if (raft?.parsed != null) return raftMessage();
   return (
     eventsIn(text, around, fields, found) ||
     raftMessage() ||
@@ -159,7 +159,14 @@ function eventsIn(
     const events = parseServerEvents(words, fields, isFatal);
     if (events.length === 0 || (fields === null && isForeign(text, events))) continue;
     const before = [...around, text.slice(0, at)];
-    const message = { around: before, text: words, said: null, events, after: "", hashicorp: null };
+    const message = {
+      around: before,
+      text: words,
+      parsed: null,
+      events,
+      after: "",
+      hashicorp: null,
+    };
     if (isVague(message)) vague ??= message;
     else {
       found.push(message);
@@ -177,11 +184,11 @@ function complaining(
   fields: StructuredLogFields | null,
   found: ExtractedMessage[],
 ): boolean {
-  const complaint = parseUnclassifiedError(text, fields);
-  if (complaint === null) return false;
-  const { at, says } = complaint;
-  const events = [{ kind: "complaint", says }] as const;
-  const words = { text: text.slice(at), said: null, events, after: "", hashicorp: null };
+  const unclassifiedError = parseUnclassifiedError(text, fields);
+  if (unclassifiedError === null) return false;
+  const { at, message } = unclassifiedError;
+  const events = [{ kind: "unclassifiedError", message }] as const;
+  const words = { text: text.slice(at), parsed: null, events, after: "", hashicorp: null };
   found.push({ ...words, around: [...around, text.slice(0, at)] });
   return true;
 }
@@ -204,7 +211,7 @@ const raftWords = new RegExp(
     String.raw`cannot campaign |ignoring |forgetting |decreased progress|\(leader|A tick missed))`,
 );
 
-type RaftFound = Pick<ExtractedMessage, "text" | "said" | "after"> & { readonly prefix: string };
+type RaftFound = Pick<ExtractedMessage, "text" | "parsed" | "after"> & { readonly prefix: string };
 
 /** null: not a line of raft. */
 function raftIn(text: string): RaftFound | null {
@@ -212,11 +219,11 @@ function raftIn(text: string): RaftFound | null {
   if (at === -1) return null;
   const prefix = text.slice(0, at);
   const whole = text.slice(at).trimEnd();
-  const said = parseRaftLine(whole);
-  if (said !== null) return { prefix, text: whole, said, after: "" };
+  const parsed = parseRaftLine(whole);
+  if (parsed !== null) return { prefix, text: whole, parsed, after: "" };
   const end = whole.search(trailer);
   const words = end === -1 ? whole : whole.slice(0, end);
-  return { prefix, text: words, said: parseRaftLine(words), after: whole.slice(words.length) };
+  return { prefix, text: words, parsed: parseRaftLine(words), after: whole.slice(words.length) };
 }
 
 /** What tables, quotes and some databases add after a message; raft's messages contain none of it. */
@@ -289,10 +296,10 @@ export function parseJsonObjectAt(text: string, at: number): Found | null {
     const value = parseJsonObjectAt(unquoted(text.slice(at), spelled), 0)?.value;
     return value === undefined ? null : { value, end: text.length };
   }
-  const whole = text.endsWith("}") ? parsed(text.slice(at)) : null;
+  const whole = text.endsWith("}") ? parseJsonObject(text.slice(at)) : null;
   if (whole !== null) return { value: whole, end: text.length };
   const end = scanToClosingBrace({ depth: 0, isQuoted: false, isEscaped: false }, text, at);
-  const value = end === -1 ? null : parsed(text.slice(at, end));
+  const value = end === -1 ? null : parseJsonObject(text.slice(at, end));
   return value === null ? null : { value, end };
 }
 
@@ -311,7 +318,7 @@ function unquoted(text: string, spelled: string): string {
   }
 }
 
-function parsed(text: string): StructuredLogFields | null {
+function parseJsonObject(text: string): StructuredLogFields | null {
   try {
     return JSON.parse(text) as StructuredLogFields;
   } catch {

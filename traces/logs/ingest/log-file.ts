@@ -28,11 +28,11 @@ import type { LineSink } from "./archives.ts";
 /** A kept line, before its member and process are known. */
 export interface LogRecord {
   readonly place: SourceLocation;
-  readonly stamp: Timestamp | null;
-  /** The outer stamp, if the line has two. */
+  readonly timestamp: Timestamp | null;
+  /** The outer timestamp, if the line has two. */
   readonly outer: Timestamp | null;
   readonly text: string;
-  readonly said: ParsedRaftLine | null;
+  readonly parsed: ParsedRaftLine | null;
   readonly event: ServerEvent | null;
   /** null: the line is etcd's. */
   readonly hashicorp: HashicorpLine | null;
@@ -96,15 +96,15 @@ export function createLogFileParser(
     formats: { JSON: 0, text: 0 },
     count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, cut: 0, etcds: 0, tooMany: 0 },
   };
-  const sample = sampling((draft) => {
+  const sample = sampling((record) => {
     if (room.left === 0) forgetOldest(log, room);
     if (room.left === 0) {
       log.count.tooMany += 1;
       return;
     }
-    room.onLine?.(draft, log.records);
+    room.onLine?.(record, log.records);
     room.left -= 1;
-    log.records.push(draft);
+    log.records.push(record);
   });
   const joiner = createMultilineJoiner((text, line, messages) =>
     takeLine(log, sample, text, { file, line }, messages),
@@ -137,7 +137,7 @@ function forgetOldest({ records, count }: Growing, room: RecordBudget): void {
     .filter(({ event }) => event !== null && lasting.has(event.kind))
     .slice(0, lastingMax);
   // Without its other lines a start would look like one that has just happened.
-  records.unshift(...kept.map((draft) => ({ ...draft, stage: null })));
+  records.unshift(...kept.map((record) => ({ ...record, stage: null })));
   room.left += oldest.length - kept.length;
   count.tooMany += oldest.length - kept.length;
 }
@@ -156,7 +156,7 @@ function takeLine(
   for (const message of messages) {
     log.formats[message.around.some((part) => typeof part !== "string") ? "JSON" : "text"] += 1;
     if (isRecognizedMessage(message)) {
-      const isOfRaft = message.said !== null || (message.hashicorp?.isOfRaft ?? false);
+      const isOfRaft = message.parsed !== null || (message.hashicorp?.isOfRaft ?? false);
       count[isOfRaft ? "raft" : "server"] += 1;
       sample.take(message, () => draftsOf(message, place, log.heading));
       continue;
@@ -169,8 +169,8 @@ function takeLine(
 }
 
 /** Clients repeat some of etcd's errors, and other programs fail in the same words, but not in these. */
-const isOfEtcd = ({ said, events }: ExtractedMessage): boolean =>
-  said !== null ||
+const isOfEtcd = ({ parsed, events }: ExtractedMessage): boolean =>
+  parsed !== null ||
   events.some((event) =>
     "of" in event
       ? ofEtcd.has(event.of) || ofUnit.has(event.why) || inOwnWords.test(event.why)
@@ -178,7 +178,7 @@ const isOfEtcd = ({ said, events }: ExtractedMessage): boolean =>
         ("peer" in event && /^[0-9a-f]{12,16}$/.test(event.peer ?? "")),
   );
 const ownEvents: ReadonlySet<string> = new Set([
-  "complaint",
+  "unclassifiedError",
   "diskSlow",
   "heartbeatLate",
   "clusterIdMismatch",
@@ -260,36 +260,36 @@ function draftsOf(
   place: SourceLocation,
   heading: string | null,
 ): readonly LogRecord[] {
-  const { text, said, events, after, around, hashicorp } = message;
+  const { text, parsed, events, after, around, hashicorp } = message;
   const { name, ...origin } = parseLineOrigin(around);
   const fields = around.findLast((part) => typeof part !== "string") ?? null;
   const start =
-    said?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
-  const draft = {
+    parsed?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
+  const record = {
     ...origin,
     place,
     text,
-    said,
+    parsed,
     event: null,
     hashicorp,
     origin: name ?? heading,
     owner:
-      said === null
+      parsed === null
         ? parseLocalMemberId(text, typeof fields === "string" ? null : fields)
-        : authorIdOf(said),
+        : authorIdOf(parsed),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(after)?.[1] ?? null,
     stage: start === -1 ? null : start,
   };
-  if (said !== null || hashicorp !== null) return [draft];
-  return events.map((event, at) => ({ ...draft, event, stage: at === 0 ? draft.stage : null }));
+  if (parsed !== null || hashicorp !== null) return [record];
+  return events.map((event, at) => ({ ...record, event, stage: at === 0 ? record.stage : null }));
 }
 
 function warningsOf(
   count: { readonly joined: number; readonly cut: number; readonly tooMany: number },
   odd: readonly string[],
 ): readonly string[] {
-  const warning = (times: number, says: string): readonly string[] =>
-    times > 0 ? [`${times} ${says}`] : [];
+  const warning = (times: number, message: string): readonly string[] =>
+    times > 0 ? [`${times} ${message}`] : [];
   return [
     ...odd,
     ...warning(count.joined, "wrapped lines, joined again"),
@@ -350,19 +350,19 @@ interface Sampling {
 }
 
 /** Memory stays bounded, however long such lines go on. */
-function sampling(keep: (draft: LogRecord) => void): Sampling {
+function sampling(keep: (record: LogRecord) => void): Sampling {
   const runs = new Map<string, Held[]>();
   let order = 0;
   const end = (): void => {
     const held = [...runs.values()].flat().toSorted((one, other) => one.order - other.order);
     runs.clear();
-    for (const { make } of held) for (const draft of make()) keep(draft);
+    for (const { make } of held) for (const record of make()) keep(record);
   };
   const take: Sampling["take"] = (message, make) => {
     const kind = repeatedIn(message);
     if (kind === null) {
       if (runs.size > 0) end();
-      for (const draft of make()) keep(draft);
+      for (const record of make()) keep(record);
     } else {
       const run = runs.get(kind) ?? [];
       if (run.length === 0) runs.set(kind, run);
@@ -376,9 +376,9 @@ function sampling(keep: (draft: LogRecord) => void): Sampling {
 }
 
 /** The kind of a line that may be repeated without end; null: it is rare. */
-function repeatedIn({ said, events: [event], hashicorp }: ExtractedMessage): string | null {
+function repeatedIn({ parsed, events: [event], hashicorp }: ExtractedMessage): string | null {
   if (hashicorp !== null) return isRepetitiveLine(hashicorp) ? hashicorp.kind : null;
-  return said !== null || event === undefined || rare.has(event.kind) ? null : event.kind;
+  return parsed !== null || event === undefined || rare.has(event.kind) ? null : event.kind;
 }
 
 /** The worst line stands for those left out. */

@@ -29,13 +29,13 @@ export function splitByMember(
   const shares = new Map<string, MemberLog>();
   const orphans: LogRecord[] = [];
   const membersAt = new Map<string, Set<string>>();
-  const give = (id: string, draft: LogRecord): void => {
-    const { file } = draft.place;
+  const give = (id: string, record: LogRecord): void => {
+    const { file } = record.place;
     const share = shares.get(`${id} ${file}`) ?? { file, id, records: [] };
-    share.records.push(draft);
+    share.records.push(record);
     if (share.records.length > 1) return;
     shares.set(`${id} ${file}`, share);
-    for (const place of [file, ...placesOf(draft)])
+    for (const place of [file, ...placesOf(record)])
       membersAt.set(place, (membersAt.get(place) ?? new Set()).add(id));
   };
   const streams = logs.flatMap(({ records, etcds }) => {
@@ -44,10 +44,10 @@ export function splitByMember(
   });
   for (const { own } of streams) {
     const owners = ownersIn(own);
-    for (const [at, draft] of own.entries()) {
+    for (const [at, record] of own.entries()) {
       const owner = owners[at];
-      if (owner != null) give(owner, draft);
-      else if (owners.length > 0) orphans.push(draft);
+      if (owner != null) give(owner, record);
+      else if (owners.length > 0) orphans.push(record);
     }
   }
   // Lines that name no host come last: they belong to the file's only member.
@@ -62,7 +62,7 @@ export function splitByMember(
     const isOfServer = isEtcds && own.some(({ event }) => event?.kind !== "memberMap");
     const [id = null] = known ?? (isOfServer ? [nameIn(own)] : []);
     if (id === null || (known?.size ?? 1) > 1) orphans.push(...own);
-    else for (const draft of own) give(id, draft);
+    else for (const record of own) give(id, record);
   }
   for (const { records } of shares.values())
     records.sort((one, other) => one.place.line - other.place.line);

@@ -5,9 +5,9 @@ import type { MessageWrappers, StructuredLogFields } from "./extract-message.ts"
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 export interface LineOrigin {
-  /** The innermost stamp: an outer one says when the line arrived somewhere. */
-  readonly stamp: Timestamp | null;
-  /** The outer stamp, if there are two. */
+  /** The innermost timestamp: an outer one says when the line arrived somewhere. */
+  readonly timestamp: Timestamp | null;
+  /** The outer timestamp, if there are two. */
   readonly outer: Timestamp | null;
   /** Of etcd itself, not of podman or docker. */
   readonly pid: number | null;
@@ -33,15 +33,15 @@ export function parseLineOrigin(around: MessageWrappers): LineOrigin {
       family = familyOf(part) ?? family;
     } else {
       const key = Object.keys(part).find((name) => stampKey.test(name));
-      const stamp = key === undefined ? null : parseTimestampField(part[key]);
-      if (stamp !== null) stamps.push(stamp);
+      const timestamp = key === undefined ? null : parseTimestampField(part[key]);
+      if (timestamp !== null) stamps.push(timestamp);
       names.push(nameAmong(part));
       pid = pidAmong(part) ?? pid;
       family = familyOf(String(part["caller"])) ?? family;
     }
   }
-  const [stamp = null, outer = null] = stamps.toReversed();
-  return { stamp, outer, pid, name: names.find((name) => name !== null) ?? null, family };
+  const [timestamp = null, outer = null] = stamps.toReversed();
+  return { timestamp, outer, pid, name: names.find((name) => name !== null) ?? null, family };
 }
 
 /** For a container, journald names the program that runs it, not etcd. */

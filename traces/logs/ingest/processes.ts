@@ -27,7 +27,7 @@ export function mergeMemberLogs(shares: readonly MemberLog[]): MergedMemberLog {
   return { ...numbered(sorted.flatMap((share) => share.records)), warnings };
 }
 
-/** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer stamps is kept. */
+/** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer timestamps is kept. */
 function withoutCopies(shares: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
   const finestFirst = shares.toSorted((one, other) => resolutionOf(one) - resolutionOf(other));
   const kept: MemberLog[] = [];
@@ -40,16 +40,16 @@ function withoutCopies(shares: readonly MemberLog[], warnings: string[]): readon
 }
 
 const resolutionOf = ({ records }: MemberLog): number =>
-  records.find(({ said, stamp }) => said !== null && stamp !== null)?.stamp?.resolutionMs ??
-  Infinity;
+  records.find(({ parsed, timestamp }) => parsed !== null && timestamp !== null)?.timestamp
+    ?.resolutionMs ?? Infinity;
 
 /** Does the first list contain every raft line of the second, in order? */
 function holds(first: MemberLog, second: MemberLog): boolean {
-  const wanted = second.records.filter(({ said }) => said !== null);
+  const wanted = second.records.filter(({ parsed }) => parsed !== null);
   if (wanted.length < copyMin) return false;
   let at = 0;
-  for (const { text, said } of first.records) {
-    if (said !== null && text === wanted[at]?.text) at += 1;
+  for (const { text, parsed } of first.records) {
+    if (parsed !== null && text === wanted[at]?.text) at += 1;
   }
   return at === wanted.length;
 }
@@ -59,7 +59,7 @@ const copyMin = 4;
 
 /**
  * The file's order is the member's, unless terms decrease in it and never do once its lines are sorted by
- * fine stamps: then the lines were pasted in another order.
+ * fine timestamps: then the lines were pasted in another order.
  */
 function inOrder(share: MemberLog, warnings: string[]): MemberLog {
   const { file, records } = share;
@@ -67,21 +67,23 @@ function inOrder(share: MemberLog, warnings: string[]): MemberLog {
   if (!isReverse && (termsGoBack(records) === 0 || !hasFineStamps(records))) return share;
   const sorted = isReverse
     ? records.toReversed()
-    : records.toSorted((one, other) => (one.stamp?.ms ?? 0) - (other.stamp?.ms ?? 0));
+    : records.toSorted((one, other) => (one.timestamp?.ms ?? 0) - (other.timestamp?.ms ?? 0));
   if (!isReverse && termsGoBack(sorted) >= termsGoBack(records)) return share;
   warnings.push(`${file}: its lines are not in the order of their stamps; they were put in order`);
   return { ...share, records: sorted };
 }
 
-const termOf = ({ said }: LogRecord): number | null =>
-  said !== null && /^became/.test(said.kind) && "term" in said.fields ? said.fields.term : null;
+const termOf = ({ parsed }: LogRecord): number | null =>
+  parsed !== null && /^became/.test(parsed.kind) && "term" in parsed.fields
+    ? parsed.fields.term
+    : null;
 
 /** How often the term decreases; it never should, as a member keeps its term over a restart. */
 function termsGoBack(records: readonly LogRecord[]): number {
   let last = 0;
   let times = 0;
-  for (const draft of records) {
-    const term = termOf(draft);
+  for (const record of records) {
+    const term = termOf(record);
     if (term === null) continue;
     if (term < last) times += 1;
     last = term;
@@ -89,28 +91,32 @@ function termsGoBack(records: readonly LogRecord[]): number {
   return times;
 }
 
-/** Log stores show the newest line first: no stamp is later than the one before it. */
+/** Log stores show the newest line first: no timestamp is later than the one before it. */
 export function isNewestFirst(records: readonly LogRecord[]): boolean {
-  const [first, last] = [records[0]?.stamp, records.at(-1)?.stamp];
+  const [first, last] = [records[0]?.timestamp, records.at(-1)?.timestamp];
   if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
-  return records.every(({ stamp }, at) => {
-    const before = records[at - 1]?.stamp ?? stamp;
+  return records.every(({ timestamp }, at) => {
+    const before = records[at - 1]?.timestamp ?? timestamp;
     return (
-      stamp !== null && before !== null && stamp.ms < before.ms + Math.max(1, before.resolutionMs)
+      timestamp !== null &&
+      before !== null &&
+      timestamp.ms < before.ms + Math.max(1, before.resolutionMs)
     );
   });
 }
 
 const hasFineStamps = (records: readonly LogRecord[]): boolean =>
   records.every(
-    ({ stamp }) =>
-      stamp !== null && stamp.resolutionMs < 1000 && stamp.basis === records[0]?.stamp?.basis,
+    ({ timestamp }) =>
+      timestamp !== null &&
+      timestamp.resolutionMs < 1000 &&
+      timestamp.basis === records[0]?.timestamp?.basis,
   );
 
-/** Files of one member are ordered by their first stamps, if those can be compared. */
+/** Files of one member are ordered by their first timestamps, if those can be compared. */
 function byStart(...shares: readonly [MemberLog, MemberLog]): number {
   const [first, second] = shares.map(
-    ({ records }) => records.find(({ stamp }) => stamp !== null)?.stamp ?? null,
+    ({ records }) => records.find(({ timestamp }) => timestamp !== null)?.timestamp ?? null,
   );
   return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
 }
@@ -128,7 +134,7 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
   const raft: RaftLine[] = [];
   const server: ServerLine[] = [];
   const beginnings = beginningsIn(records);
-  for (const [order, { place, stamp, text, said, event, pid }] of records.entries()) {
+  for (const [order, { place, timestamp, text, parsed, event, pid }] of records.entries()) {
     const current = processes.at(-1);
     const begins = beginnings.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -144,9 +150,9 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
     if (event?.kind === "outOfMemory") process.end = "memory";
-    const line = { place, stamp, process: process.number, order, text };
-    if (said !== null) raft.push({ ...line, said });
-    else if (event !== null) server.push({ ...line, event });
+    const line = { place, timestamp, process: process.number, order, text };
+    if (parsed !== null) raft.push({ ...line, source: "raft", parsed });
+    else if (event !== null) server.push({ ...line, source: "server", event });
   }
   return { raft, server, processes };
 }
@@ -157,15 +163,15 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
  */
 function beginningsIn(records: readonly LogRecord[]): ReadonlySet<number> {
   const found = new Set<number>();
-  const first = records.findIndex((draft) => !isBeforeStages(draft));
+  const first = records.findIndex((record) => !isBeforeStages(record));
   let reached = Infinity;
-  for (const [at, { stage, said, event }] of records.entries()) {
+  for (const [at, { stage, parsed, event }] of records.entries()) {
     if (stage !== null) {
       if (at === first) found.add(0);
       else if (stage <= reached)
-        found.add(said?.kind === "newRaft" ? firstOfStart(records, at) : at);
+        found.add(parsed?.kind === "newRaft" ? firstOfStart(records, at) : at);
       reached = stage;
-    } else if ((said !== null && !startKinds.has(said.kind)) || event?.kind === "peerActive") {
+    } else if ((parsed !== null && !startKinds.has(parsed.kind)) || event?.kind === "peerActive") {
       reached = Infinity;
     }
   }
@@ -186,7 +192,7 @@ const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherCon
  * Before newRaft, raft logs its term and one configuration; further ones are changes in the process before.
  */
 function firstOfStart(records: readonly LogRecord[], newRaft: number): number {
-  const kindAt = (at: number): string | undefined => records[at]?.said?.kind;
+  const kindAt = (at: number): string | undefined => records[at]?.parsed?.kind;
   let at = newRaft;
   if (kindAt(at - 1) === "becameFollower") at -= 1;
   if (kindAt(at - 1) === "switchedConfiguration") at -= 1;
@@ -194,24 +200,26 @@ function firstOfStart(records: readonly LogRecord[], newRaft: number): number {
 }
 
 /**
- * With 3.4 and capnslog under systemd, raft's lines have a stamp inside the journal's, and the server's
+ * With 3.4 and capnslog under systemd, raft's lines have a timestamp inside the journal's, and the server's
  * have only the journal's. Lines with both show the difference: whole minutes, from the zone and year that
  * the journal leaves out.
  */
 function onOneClock(records: readonly LogRecord[]): readonly LogRecord[] {
   const shifts = new Map<TimestampBasis, { readonly basis: TimestampBasis; readonly ms: number }>();
-  for (const { stamp, outer } of records) {
-    if (stamp === null || outer === null || stamp.basis === outer.basis) continue;
-    const ms = Math.round((stamp.ms - outer.ms) / minuteMs) * minuteMs;
-    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: stamp.basis, ms });
+  for (const { timestamp, outer } of records) {
+    if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
+    const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;
+    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
   }
   if (shifts.size === 0) return records;
-  const shifted = (stamp: Timestamp): Timestamp => {
-    const shift = shifts.get(stamp.basis);
-    return shift === undefined ? stamp : { ...stamp, ms: stamp.ms + shift.ms, basis: shift.basis };
+  const shifted = (timestamp: Timestamp): Timestamp => {
+    const shift = shifts.get(timestamp.basis);
+    return shift === undefined
+      ? timestamp
+      : { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
   };
-  return records.map((draft) =>
-    draft.stamp === null ? draft : { ...draft, stamp: shifted(draft.stamp) },
+  return records.map((record) =>
+    record.timestamp === null ? record : { ...record, timestamp: shifted(record.timestamp) },
   );
 }
 

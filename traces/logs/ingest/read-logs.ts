@@ -92,7 +92,7 @@ function ofOneLibrary(logs: readonly ParsedLogFile[]): {
 } {
   const all = logs.flatMap(({ records }) => records);
   const ofEtcd = all.filter(
-    ({ said, event }) => said !== null || (event !== null && "peer" in event),
+    ({ parsed, event }) => parsed !== null || (event !== null && "peer" in event),
   ).length;
   if (ofEtcd === 0 || all.every(({ hashicorp }) => hashicorp === null))
     return { own: logs, leftOut: null };
@@ -117,11 +117,11 @@ function ofOneGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
     .toSorted(([, one], [, other]) => other - one)
     .map(([name]) => name);
   const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
-  const says = `told is the raft group ${largest}; for another (${names}) give its lines alone`;
+  const message = `told is the raft group ${largest}; for another (${names}) give its lines alone`;
   return logs.map((log) => ({
     ...log,
     records: log.records.filter(({ group }) => group === null || group === largest),
-    report: { ...log.report, warnings: [...log.report.warnings, says] },
+    report: { ...log.report, warnings: [...log.report.warnings, message] },
   }));
 }
 
@@ -129,8 +129,8 @@ function ofOneGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
 function refusalOf(logs: readonly ParsedLogFile[], odd: ReadonlyMap<string, string>): string {
   const [broken] = odd;
   const [first] = logs;
-  const about = (says: string): string =>
-    `${logs.length === 1 ? (first?.report.file ?? "") : `${logs.length} files`}: ${says}`;
+  const about = (message: string): string =>
+    `${logs.length === 1 ? (first?.report.file ?? "") : `${logs.length} files`}: ${message}`;
   if (first === undefined && broken === undefined) return "no file is here. Give the logs of etcd.";
   const programs = new Map<string, number>();
   for (const [name, times] of logs.flatMap(({ foreign }) => [...foreign]))
@@ -177,9 +177,9 @@ function historyOf(
   const members = [...ids].map((id) => {
     const own = shares.filter((share) => share.id === id);
     const { raft, server, processes, warnings: about } = mergeMemberLogs(own);
-    for (const says of about) {
+    for (const message of about) {
       const file = own[0]?.file ?? "";
-      warnings.set(file, [...(warnings.get(file) ?? []), says]);
+      warnings.set(file, [...(warnings.get(file) ?? []), message]);
     }
     return { ...identityOf(id, own, names, options, orphans), processes, raft, server };
   });
@@ -275,7 +275,7 @@ function clustersOf(
     all.reduce((sum, { raft }) => sum + raft.length, 0);
   // Two pairs may well be of one cluster, unless each has its leader.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
-    raft.some(({ said }) => /^(?:elected|changed)Leader/.test(said.kind));
+    raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
   const parts = clusters.filter(
     (cluster) =>
       cluster.ids.size < 3 && sizeOf(cluster.members) === null && !cluster.members.some(hasLeader),
@@ -292,8 +292,8 @@ type IsMember = (peer: string) => boolean;
 /** The ids in a member's lines, its own included. */
 function namedBy({ id, raft, server }: MemberHistory, isMember: IsMember): ReadonlySet<string> {
   const named = new Set([id]);
-  for (const { said } of raft) {
-    const fields = said.fields as Readonly<Record<string, unknown>>;
+  for (const { parsed } of raft) {
+    const fields = parsed.fields as Readonly<Record<string, unknown>>;
     for (const key of ["from", "to", "lead", "vote"]) {
       const other = fields[key];
       if (typeof other === "string" && other !== "0") named.add(other);
@@ -328,20 +328,20 @@ function sizeOf(members: readonly MemberHistory[]): number | null {
   let configured = 0;
   let growing = 0;
   let quorum = 0;
-  for (const { said } of members.flatMap(({ raft }) => raft)) {
+  for (const { parsed } of members.flatMap(({ raft }) => raft)) {
     // At a start, members are added one after another, and the log may end before the last one.
-    if (said.kind === "switchedConfiguration" || said.kind === "otherConfiguration") {
-      growing = said.fields.voters.filter((id) => id !== "0").length;
-    } else if (growing > 0 && said.kind !== "becameFollower") {
+    if (parsed.kind === "switchedConfiguration" || parsed.kind === "otherConfiguration") {
+      growing = parsed.fields.voters.filter((id) => id !== "0").length;
+    } else if (growing > 0 && parsed.kind !== "becameFollower") {
       configured = growing;
       growing = 0;
     }
-    if (said.kind === "newRaft") {
-      const peers = said.fields.peers.filter((id) => id !== "");
+    if (parsed.kind === "newRaft") {
+      const peers = parsed.fields.peers.filter((id) => id !== "");
       if (peers.length > 0) configured = peers.length;
     }
-    if (said.kind === "tally" && "quorum" in said.fields)
-      quorum = Math.max(quorum, said.fields.quorum);
+    if (parsed.kind === "tally" && "quorum" in parsed.fields)
+      quorum = Math.max(quorum, parsed.fields.quorum);
   }
   if (configured > 0) return configured;
   const asked = Math.max(0, ...members.map(votersAsked));
@@ -355,10 +355,12 @@ function sizeOf(members: readonly MemberHistory[]): number | null {
  */
 function largestSize(members: readonly MemberHistory[]): number | null {
   const sizes = members.flatMap(({ raft }) =>
-    raft.map(({ said }) => {
-      if (said.kind === "newRaft") return said.fields.peers.length;
-      if (said.kind === "switchedConfiguration") return said.fields.voters.length;
-      return said.kind === "tally" && "quorum" in said.fields ? said.fields.quorum * 2 - 1 : 0;
+    raft.map(({ parsed }) => {
+      if (parsed.kind === "newRaft") return parsed.fields.peers.length;
+      if (parsed.kind === "switchedConfiguration") return parsed.fields.voters.length;
+      return parsed.kind === "tally" && "quorum" in parsed.fields
+        ? parsed.fields.quorum * 2 - 1
+        : 0;
     }),
   );
   return sizes.reduce((most, size) => Math.max(most, size), 0) || null;
@@ -372,18 +374,18 @@ function votersAsked({ raft }: MemberHistory): number {
   let size = 0;
   let asked = new Set<string>();
   let hasOwnVote = false;
-  for (const { said } of raft) {
-    if (said.kind === "sentVoteRequest") {
-      if (asked.size > 0) asked.add(said.fields.to);
-    } else if (said.kind === "receivedVote" && said.fields.from === said.fields.node) {
+  for (const { parsed } of raft) {
+    if (parsed.kind === "sentVoteRequest") {
+      if (asked.size > 0) asked.add(parsed.fields.to);
+    } else if (parsed.kind === "receivedVote" && parsed.fields.from === parsed.fields.node) {
       hasOwnVote = true;
-      asked.add(said.fields.node);
+      asked.add(parsed.fields.node);
     } else {
       // A candidate that wins by its own vote and asks nobody is alone.
-      const isAlone = hasOwnVote && asked.size === 1 && said.kind === "becameLeader";
+      const isAlone = hasOwnVote && asked.size === 1 && parsed.kind === "becameLeader";
       if (asked.size > 1 || isAlone) size = asked.size;
-      const begins = said.kind === "becameCandidate" || said.kind === "becamePreCandidate";
-      asked = new Set(begins ? [said.fields.node] : []);
+      const begins = parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
+      asked = new Set(begins ? [parsed.fields.node] : []);
       hasOwnVote = false;
     }
   }

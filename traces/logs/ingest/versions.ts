@@ -10,11 +10,11 @@ export interface DetectedVersion {
 
 /** The last one in any line: a member may have been upgraded. */
 export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
-  let said: string | null = null;
+  let parsed: string | null = null;
   for (const { event } of records) {
-    if (event?.kind === "version" && event.version !== "") said = event.version;
+    if (event?.kind === "version" && event.version !== "") parsed = event.version;
   }
-  if (said !== null) return { version: said, from: "line" };
+  if (parsed !== null) return { version: parsed, from: "line" };
   if (records.some(({ hashicorp }) => hashicorp !== null)) return { version: null, from: null };
   const family = familyOf(records);
   return { version: family, from: family === null ? null : "wording" };
@@ -22,25 +22,26 @@ export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
 
 /** The versions whose words these are. */
 function familyOf(records: readonly LogRecord[]): string | null {
-  if (records.some(({ said }) => said?.wordings.length === 0)) return "2.x-3.0";
-  const form = records.find((draft) => draft.family !== null)?.family;
+  if (records.some(({ parsed }) => parsed?.wordings.length === 0)) return "2.x-3.0";
+  const form = records.find((record) => record.family !== null)?.family;
   if (form != null) return form;
-  const has = (test: (draft: LogRecord) => boolean): boolean => records.some(test);
-  if (has(({ said }) => said?.kind === "forgotLeader")) return "3.6";
+  const has = (test: (record: LogRecord) => boolean): boolean => records.some(test);
+  if (has(({ parsed }) => parsed?.kind === "forgotLeader")) return "3.6";
   const isNew = has(
-    ({ said }) =>
-      said?.kind === "switchedConfiguration" ||
-      (said?.kind === "tally" && !said.wordings.includes("3.1")),
+    ({ parsed }) =>
+      parsed?.kind === "switchedConfiguration" ||
+      (parsed?.kind === "tally" && !parsed.wordings.includes("3.1")),
   );
   if (isNew) return "3.4-3.6";
   if (has(namesFalseLead)) return "3.1-3.2";
-  if (has(({ said }) => said?.kind === "tally" && !said.wordings.includes("3.4"))) return "3.1-3.3";
+  if (has(({ parsed }) => parsed?.kind === "tally" && !parsed.wordings.includes("3.4")))
+    return "3.1-3.3";
   return null;
 }
 
 /** Before 3.3 raft.node names the sender of any message except a vote request as the leader. */
-const namesFalseLead = ({ said }: LogRecord): boolean =>
-  said?.kind === "changedLeader" && said.fields.from === said.fields.node;
+const namesFalseLead = ({ parsed }: LogRecord): boolean =>
+  parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
 
 /** From options in lines, and from campaigns: a member that asks for pre-votes has pre-vote on. */
 export function detectSettings(records: readonly LogRecord[]): LoggedSettings {
@@ -50,10 +51,10 @@ export function detectSettings(records: readonly LogRecord[]): LoggedSettings {
     preVote: null,
     tickAdvance: null,
   };
-  for (const { event, said } of records) {
+  for (const { event, parsed } of records) {
     if (event?.kind === "setting") found = merged(found, event.settings);
     if (event?.kind === "tickAdvance") found = { ...found, tickAdvance: !event.skipped };
-    if (said?.kind === "becamePreCandidate") found = { ...found, preVote: true };
+    if (parsed?.kind === "becamePreCandidate") found = { ...found, preVote: true };
   }
   return found;
 }
@@ -77,7 +78,9 @@ export const listRemainingLeaseTicks = (
 ): readonly number[] =>
   members
     .flatMap(({ raft }) =>
-      raft.flatMap(({ said }) => (said.kind === "leaseNotExpired" ? [said.fields.remaining] : [])),
+      raft.flatMap(({ parsed }) =>
+        parsed.kind === "leaseNotExpired" ? [parsed.fields.remaining] : [],
+      ),
     )
     .filter((ticks) => ticks <= electionMsMax);
 
