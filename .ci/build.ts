@@ -3,6 +3,7 @@
  * other package, scripts of pages, types, schemas, and the licences of what is bundled.
  */
 
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -91,15 +92,18 @@ function writeLicences({ inputs }: Metafile): void {
   writeFileSync(join(dist, "LICENCES"), texts.join(`\n${"-".repeat(80)}\n\n`));
 }
 
-/** The types take as long as all the rest: a test may do without. */
-export async function buildPackage(withTypes: boolean): Promise<void> {
+/** Rebuilds `dist/` from the sources. */
+export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicences(await bundle(dist));
   await writeBundles(dist);
   writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(example()));
   // `quorate incident` reads it.
   writeFileSync(join(dist, example().name), example().text);
-  if (withTypes) (await import("./types.ts")).writeTypes(root, join(dist, "types"));
+  execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
+    cwd: root,
+    stdio: "inherit",
+  });
   mkdirSync(join(dist, "schema"));
   for (const schema of Object.values(schemasByFormat)) {
     const { $id } = schema as { readonly $id: string };
@@ -107,4 +111,4 @@ export async function buildPackage(withTypes: boolean): Promise<void> {
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildPackage(true);
+if (process.argv[1] === fileURLToPath(import.meta.url)) await buildPackage();

@@ -1,60 +1,65 @@
 /**
- * Runs all test files in a few processes: starting one costs more than most files do. Each process takes the
- * next file that no other has taken. Arguments are passed on to Node's test runner.
+ * Runs a test suite: `run.ts fast|slow|integration [--verbose] [PATH_SUBSTRING…]`.
+ *
+ * Loading the sources takes longer than most test files, so the fast suite shares one process per
+ * core between its files. The other suites use one process per file.
  */
 
-import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
-import test from "node:test";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { run } from "node:test";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 
-const here = fileURLToPath(new URL(".", import.meta.url));
+import { printResults } from "./support/reporter.ts";
 
-/** These take longest, so they come first: at the end the others would wait for them. */
-const first = ["package.test.ts", "traces/viewer/page.test.ts"];
+const testFolder = fileURLToPath(new URL(".", import.meta.url));
 
-function main(): void {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-tests-"));
-  // One more than there are cores, as some tests wait.
-  const processes = Array.from({ length: availableParallelism() + 1 }, (_, number) => {
-    const path = join(folder, `${number + 1}.mjs`);
-    const self = JSON.stringify(import.meta.url);
-    writeFileSync(
-      path,
-      `import { takeTurns } from ${self};\nawait takeTurns(${JSON.stringify(folder)});\n`,
-    );
-    return path;
-  });
-  const args = [
-    "--test",
-    `--test-concurrency=${processes.length}`,
-    ...process.argv.slice(2),
-    ...processes,
-  ];
-  const { status } = spawnSync(process.execPath, [...process.execArgv, ...args], {
-    stdio: "inherit",
-  });
+/** Returns the suites that run a test file, given its path relative to this folder. */
+function listSuites(file: string): readonly string[] {
+  if (file.startsWith("integration")) return ["integration"];
+  if (file.endsWith(".slow.test.ts")) return ["slow"];
+  const hasSlowCases = readFileSync(join(testFolder, file), "utf8").includes("support/suite.ts");
+  return hasSlowCases ? ["fast", "slow"] : ["fast"];
+}
+
+/** Writes the entry point of one test process and returns its path. */
+function writeShard(folder: string, index: number, files: readonly string[]): string {
+  const path = join(folder, `shard-${index}.mjs`);
+  const runner = JSON.stringify(new URL("./support/shard.ts", import.meta.url));
+  const call = `runUnclaimedFiles(${JSON.stringify(files)}, ${JSON.stringify(folder)})`;
+  writeFileSync(path, `import { runUnclaimedFiles } from ${runner};\nawait ${call};\n`);
+  return path;
+}
+
+const {
+  values: { verbose },
+  positionals: [suite = "fast", ...filters],
+} = parseArgs({
+  allowPositionals: true,
+  options: { verbose: { type: "boolean", default: false } },
+});
+
+const files = readdirSync(testFolder, { recursive: true, encoding: "utf8" })
+  .filter((file) => file.endsWith(".test.ts") && listSuites(file).includes(suite))
+  .filter((file) => filters.length === 0 || filters.some((text) => `test/${file}`.includes(text)))
+  .sort();
+if (files.length === 0) {
+  console.error(`No test file of the ${suite} suite matches "${filters.join(" ")}".`);
+  process.exit(2);
+}
+
+process.env["QUORATE_SUITE"] = suite;
+// Real servers miss heartbeats when they compete for the processor.
+const concurrency = suite === "integration" ? 1 : Math.min(availableParallelism(), files.length, 8);
+const groups =
+  suite === "fast" ? Array.from({ length: concurrency }, () => files) : files.map((file) => [file]);
+const folder = mkdtempSync(join(tmpdir(), "quorate-tests-"));
+try {
+  const shards = groups.map((group, i) => writeShard(folder, i, group));
+  const hasPassed = await printResults(run({ files: shards, concurrency }), files, verbose);
+  process.exitCode = hasPassed ? 0 : 1;
+} finally {
   rmSync(folder, { recursive: true });
-  process.exitCode = status ?? 1;
 }
-
-/** A folder named for the file, in `taken`, says that a process has it. */
-export async function takeTurns(taken: string): Promise<void> {
-  const files = readdirSync(here, { recursive: true, encoding: "utf8" }).filter((name) =>
-    name.endsWith(".test.ts"),
-  );
-  for (const name of new Set([...first, ...files.sort()])) {
-    try {
-      mkdirSync(join(taken, name.replaceAll("/", "-")));
-    } catch {
-      continue;
-    }
-    await import(pathToFileURL(join(here, name)).href);
-    // Tests run in turn: this one ends after all of the file.
-    await test(`(all of ${name})`, () => undefined);
-  }
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url)) main();

@@ -22,7 +22,7 @@ import { root } from "../support/figures.ts";
 import { quorate } from "../checker/commands/in-process.ts";
 import { cli, quorate as ofItsOwn, running, until } from "../checker/sweep/processes.ts";
 import { lassoTrace } from "../traces/toy-traces.ts";
-import { isDeep } from "../support/deep.ts";
+import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 const quoted = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
 
@@ -74,15 +74,14 @@ test("a full disk is one clear error, and no half of a document", (context) => {
   assert.deepEqual(readdirSync(out), []);
 });
 
-test(
-  "a disk that fills up while a report is printed is one clear error",
-  { skip: noFullDevice() },
-  () => {
+// Only Linux has /dev/full.
+if (process.platform === "linux") {
+  test("a disk that fills up while a report is printed is one clear error", () => {
     const { status, stderr } = bash("$quorate list > /dev/full");
     assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
     assert.equal(status, 2);
-  },
-);
+  });
+}
 
 test("a file that takes only the first half of a page is one clear error", (context) => {
   const page = join(folder(context), "page.html");
@@ -93,10 +92,6 @@ test("a file that takes only the first half of a page is one clear error", (cont
   assert.match(half.stderr, /^quorate: standard output: cannot be written \(EFBIG[^\n]+\n$/);
   assert.equal(half.status, 2);
 });
-
-function noFullDevice(): string | false {
-  return process.platform === "linux" ? false : "there is no /dev/full";
-}
 
 test("a reader that leaves is no error, and does not change the verdict", () => {
   const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
@@ -113,7 +108,7 @@ test("a pipe gets plain text, also where CI is set", () => {
   assert.ok(!stdout.includes("\u001B"), stdout);
 });
 
-test("a folder where none can be made is refused at once", { skip: noProc() }, () => {
+test("a folder where none can be made is refused at once", () => {
   for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
     const written = writeFileAtomic(place, "x.json", "{}");
     assert.ok(!written.ok);
@@ -123,10 +118,6 @@ test("a folder where none can be made is refused at once", { skip: noProc() }, (
     );
   }
 });
-
-function noProc(): string | false {
-  return process.platform === "linux" ? false : "there is no /proc";
-}
 
 test("folders are made one below the other, and a link to nowhere is no folder", (context) => {
   const top = folder(context);
@@ -182,7 +173,7 @@ function assertWhole(out: string): void {
 }
 
 /** cli.test.ts interrupts a search as well. */
-for (const signal of isDeep ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
+for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
   test(`${signal} ends a search with what it knows: cut, and whole documents`, async (context) => {
     const out = folder(context);
     const { status, stdout, stderr } = await signalled(signal, out);
@@ -193,9 +184,7 @@ for (const signal of isDeep ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as
   });
 }
 
-const long = { skip: isDeep ? false : "long: it runs in npm run test:deep" };
-
-test("SIGKILL leaves whole documents", long, async (context) => {
+slowTest("SIGKILL leaves whole documents", async (context) => {
   const out = folder(context);
   assert.equal((await signalled("SIGKILL", out)).status, null);
   assertWhole(out);
@@ -207,7 +196,7 @@ test("a document that is written again and again is whole whenever its writer is
   const script = `import { writeWhole } from "./traces/formats/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
     for (;;) writeWhole(${JSON.stringify(out)}, "a.json", text);`;
-  for (const times of isDeep ? [0, 1, 2, 3, 4] : [1, 4]) {
+  for (const times of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
     const child = await running(script);
     child.stdin.end(text);
     await once(child.stdout, "data");

@@ -1,4 +1,4 @@
-/** A few of the hostile cases of `npm run test:hostile`, and what they have found, once each. */
+/** A few of the hostile cases of `npm run fuzz`, and what they have found, once each. */
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";

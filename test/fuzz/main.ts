@@ -1,5 +1,5 @@
 /**
- * `npm run test:hostile`: many hostile cases, in processes of their own that are ended if one hangs.
+ * `npm run fuzz`: many hostile cases, in processes of their own that are ended if one hangs.
  * `-- --cases 100000 --seed 7 --jobs 2`; one case again, its input kept: `-- --seed 7 --case 4711`.
  */
 

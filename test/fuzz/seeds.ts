@@ -1,7 +1,6 @@
 /** Real inputs that hostile ones are made from; those of the repository come first, and are enough. */
 
-import { existsSync, readFileSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { createStateMachine } from "../../checker/check/concretize.ts";
@@ -92,18 +91,7 @@ export const logs: readonly string[] = [
   `${ofServer}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
   `${ofServer}\n${ofServer}\n`,
   exportLog(walk),
-  ...sharedLogs(),
 ].map((text) => text.slice(0, charactersMax));
-
-/** More of them where they are; a case's number means the same only with the same seeds. */
-function sharedLogs(): readonly string[] {
-  const folder = fromHere("../../../shared/logs/public");
-  if (process.env["QUORATE_SHARED_LOGS"] === undefined || !existsSync(folder)) return [];
-  const paths = readdirSync(folder)
-    .toSorted()
-    .map((name) => join(folder, name, "log.txt"));
-  return paths.filter((path) => existsSync(path)).map((path) => readFileSync(path, "utf8"));
-}
 
 export const traces: readonly string[] = [lassoTrace, walk].map(serializeDocument);
 

@@ -17,7 +17,7 @@ import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../model/cluster/member.ts";
 import { exploring } from "../checker/searches/exploring.ts";
-import { isDeep, whenDeep } from "../support/deep.ts";
+import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 type State = Cluster["initial"][number];
@@ -67,10 +67,9 @@ function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly
 }
 
 for (const mutant of mutants) {
-  const skip = mutant.rules.bug === "commitsOlderTermByCounting" && whenDeep;
-  test(
+  const declareTest = mutant.rules.bug === "commitsOlderTermByCounting" ? slowTest : test;
+  declareTest(
     `${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`,
-    { skip },
     async (context) => {
       const question = questionAbout(mutant.name);
       const property = named(mutant.caughtBy);
@@ -92,7 +91,9 @@ for (const mutant of mutants) {
       const sound = await exploring(createCluster(withoutBug(question)), {
         properties: [property],
         limits: upTo(
-          isDeep ? Math.max(20_000, 2 * explored.states) : 3_000 + Math.ceil(1.2 * explored.states),
+          isSlowSuite
+            ? Math.max(20_000, 2 * explored.states)
+            : 3_000 + Math.ceil(1.2 * explored.states),
         ),
       });
       assert.deepEqual(sound.violations, [null]);
@@ -112,7 +113,7 @@ test("every planted bug has a mutant, and every property of Raft's safety catche
 });
 
 /** Single fixes and options differ little from their version. */
-const asked = isDeep
+const asked = isSlowSuite
   ? variants
   : variants.filter(({ name }) => ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name));
 
@@ -123,7 +124,7 @@ for (const variant of asked) {
       const system = createCluster(
         resolveSetup(variant.name, { scenario, budgets: {}, regime: {} }),
       );
-      const limits = upTo(isDeep ? 8_000 : 1_500);
+      const limits = upTo(isSlowSuite ? 8_000 : 1_500);
       const explored = await exploring(system, { properties: safetyProperties, limits });
       safetyProperties.forEach(({ name }, at) => {
         assert.equal(explored.violations[at], null, `${scenario}: ${name}`);

@@ -9,7 +9,7 @@ import { resolveSetup } from "../../checker/check/setup.ts";
 import { compareReads } from "../../checker/commands/compare-reads.ts";
 import { UsageError } from "../../checker/usage-error.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import { isDeep, whenDeep } from "../support/deep.ts";
+import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 const asked = (
   variant: ModelConfig["variant"],
@@ -38,47 +38,42 @@ test("a new leader of 3.1.1 answers with old data (etcd#7331), one of 3.1.2 does
   assert.equal(verdictOf(await asked("etcd-3.1.2", one)), "holds");
 });
 
-test("a repeated request may keep its id while there is one read", { skip: whenDeep }, async () => {
+slowTest("a repeated request may keep its id while there is one read", async () => {
   assert.equal(verdictOf(await asked("etcd-3.4.41", { reads: 1 })), "holds");
   assert.equal(verdictOf(await asked("etcd-3.4.42", { reads: 1 })), "holds");
 });
 
-test(
+slowTest(
   "an old answer to a repeated request confirms a later read of 3.4.41 (etcd#20418)",
-  { skip: whenDeep },
   async () => {
     assert.equal(verdictOf(await asked("etcd-3.4.41")), "violated 14");
     assert.equal(verdictOf(await asked("etcd-3.4.42")), "holds");
   },
 );
 
-test(
-  "a comparison says which way to read is safe in which network",
-  { skip: whenDeep },
-  async () => {
-    const lines: string[] = [];
-    const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
-    const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
-    assert.equal(exit, 1);
-    const rows = lines.join("\n").split("\n").slice(2);
-    assert.deepEqual(rows, [
-      "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
-      "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
-    ]);
-    await assert.rejects(
-      compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined),
-      UsageError,
-    );
-    await assert.rejects(
-      compareReads([], { ...options, ...{ members: 5 } }, () => undefined),
-      UsageError,
-    );
-  },
-);
+slowTest("a comparison says which way to read is safe in which network", async () => {
+  const lines: string[] = [];
+  const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
+  const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));
+  assert.equal(exit, 1);
+  const rows = lines.join("\n").split("\n").slice(2);
+  assert.deepEqual(rows, [
+    "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
+    "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
+  ]);
+  await assert.rejects(
+    compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined),
+    UsageError,
+  );
+  await assert.rejects(
+    compareReads([], { ...options, ...{ members: 5 } }, () => undefined),
+    UsageError,
+  );
+});
 
 test("lease reads are fresh while clocks stay less than half an election timeout apart", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", budgets: { reads: 1, readRetries: 0 } };
-  for (const electionTick of isDeep ? [3, 4, 5, 10] : [3]) {
+  for (const electionTick of isSlowSuite ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [
       [half - 1, /^holds/],

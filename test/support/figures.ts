@@ -4,7 +4,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { incidentVariants } from "../../checker/commands/compare.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import type { Comparison } from "../../traces/schema/documents.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
@@ -15,7 +14,7 @@ export const root = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
 const golden = (name: string): string => join(root, "test", "golden", `${name}.json`);
 
 /** All but the options of 3.5 and 3.6, whose answers are those of the same options in 3.4. */
-const promptVariants = variants
+const comparedVariants = variants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));
 
@@ -26,55 +25,7 @@ export interface Figure {
 }
 
 export const figures: readonly Figure[] = [
-  { name: "prompt", args: [...promptVariants, "--network", "sync"] },
-  {
-    name: "incident",
-    args: [...incidentVariants, "--network", "sync", "--delay", "0", "--max-states", "80000000"],
-  },
-  {
-    name: "regimes",
-    args: [
-      ...incidentVariants,
-      "--delay",
-      "0,1,2",
-      "--order",
-      "fifo,any",
-      "--loss",
-      "0,1,2",
-      "--max-states",
-      "4000000",
-    ],
-  },
-  {
-    name: "partition",
-    args: [
-      ...incidentVariants,
-      "--scenario",
-      "partition",
-      "--network",
-      "sync",
-      "--delay",
-      "0",
-      "--max-states",
-      "6000000",
-    ],
-  },
-  {
-    name: "partition-prevote",
-    args: [
-      "etcd-3.4+prevote",
-      "--scenario",
-      "partition",
-      "--delay",
-      "0,1,2",
-      "--order",
-      "fifo,any",
-      "--loss",
-      "0,1,2",
-      "--max-states",
-      "4000000",
-    ],
-  },
+  { name: "variants", args: [...comparedVariants, "--network", "sync"] },
   {
     name: "election-ticks",
     args: ["etcd-3.1.4", "etcd-3.4+prevote", "--network", "sync", "--election-tick", "3..10"],

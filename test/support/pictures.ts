@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 
 import { root } from "./figures.ts";
-import { closeBrowser, opened } from "../traces/viewer/browser.ts";
+import { closeBrowser, opened } from "../integration/viewer/browser.ts";
 import { generateIncidentReport } from "../traces/viewer/report.ts";
 
 const report = generateIncidentReport();

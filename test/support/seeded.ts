@@ -1,13 +1,16 @@
-/** A random test's seed, which it prints. */
+/** Seeds for random tests. */
 
 import type { TestContext } from "node:test";
 
-/** For fast-check: so many runs, of a new seed. */
+/**
+ * Returns fast-check's run options and prints the seed. The seed is fixed, so that a commit always
+ * gets the same result; set QUORATE_SEED to try other cases.
+ */
 export function seededRunOptions(
   context: TestContext,
   numRuns: number,
 ): { seed: number; numRuns: number } {
-  const seed = Math.floor(Math.random() * 2 ** 31);
+  const seed = Number(process.env["QUORATE_SEED"] ?? 1);
   context.diagnostic(`seed ${seed}`);
   return { seed, numRuns };
 }

@@ -16,7 +16,7 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { machineOf } from "./cluster-machine.ts";
 import { matchesGolden } from "./golden.ts";
-import { isDeep } from "../support/deep.ts";
+import { isSlowSuite } from "../support/suite.ts";
 
 type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
@@ -88,7 +88,7 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
       assert.ok(exportMarkdown(read.value).startsWith("# Execution of "));
     }),
-    { numRuns: isDeep ? 40 : 12 },
+    { numRuns: isSlowSuite ? 40 : 12 },
   );
 });
 

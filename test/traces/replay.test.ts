@@ -10,7 +10,7 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
 import { lassoHeader, lassoPath, lassoTrace, walk, walkTrace } from "./toy-traces.ts";
-import { isDeep } from "../support/deep.ts";
+import { isSlowSuite } from "../support/suite.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 type Path = readonly (string | number)[];
@@ -82,7 +82,7 @@ test("a lasso edited in any field that a replay computes is refused", () => {
   const whole = copyOf(lassoTrace);
   const all = pathsIn(whole).filter(isRecomputed);
   assert.ok(all.length > 500);
-  const paths = all.filter((_, at) => isDeep || at % 5 === 0);
+  const paths = all.filter((_, at) => isSlowSuite || at % 5 === 0);
   assert.equal(refusal(JSON.stringify(whole)), null);
   for (const path of paths) {
     const changed = JSON.stringify(edited(whole, path, another));

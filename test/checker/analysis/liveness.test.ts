@@ -28,7 +28,7 @@ import {
   reachability,
   time,
 } from "./toys.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 const marks = { time, faults: fault };
 
@@ -209,7 +209,7 @@ test("good states stay possible, or not, as brute force finds, also in a partial
 });
 
 test("very many states in a row or in a ring are judged without a deep stack", () => {
-  const states = isDeep ? 1_000_000 : 200_000;
+  const states = isSlowSuite ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
   const row = checkAlwaysEventually(
     chain(states, () => time),

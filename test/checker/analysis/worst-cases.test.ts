@@ -32,7 +32,7 @@ import {
 import type { EdgeVisitor } from "../../../checker/analysis/paths.ts";
 import { weightsForEdgeLabels, findWorstCase } from "../../../checker/analysis/worst-case.ts";
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 test("two cycles and what joins them are numbered from the last to the first", () => {
   const graph = graphOf(5, [
@@ -447,8 +447,8 @@ test("no shorter path than the witness counts as much", () => {
 });
 
 test("very many states in a row, in a ring or in a grid are counted without a deep stack", () => {
-  const states = isDeep ? 1_000_000 : 200_000;
-  const side = isDeep ? 1000 : 500;
+  const states = isSlowSuite ? 1_000_000 : 200_000;
+  const side = isSlowSuite ? 1000 : 500;
   const row = findWorstCase(
     chain(states, (at) => (at % (states / 1000) === 0 ? time : 0)),
     counting(time),

@@ -9,7 +9,7 @@ import {
 } from "../../../checker/commands/bugs.ts";
 import { knownBugs } from "../../../checker/known-bugs/catalog.ts";
 import { resolveVariant } from "../../../checker/check/setup.ts";
-import { whenDeep as skip } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const run = createSilentContext(resolveLimits({ maxStates: 500_000 }));
 
@@ -26,20 +26,16 @@ const long = [
 ];
 
 for (const exhibit of knownBugs) {
-  const isLeftOut = long.includes(exhibit.name) && skip !== false;
-  test(
-    `${exhibit.title}: the bug shows, and the fix is one`,
-    { skip: isLeftOut && skip },
-    async () => {
-      const found = [];
-      for (const variant of buildBuggyAndFixedVariants(exhibit)) {
-        const { result, trace } = await checkKnownBug(exhibit, variant, run);
-        found.push(result.verdict);
-        if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
-      }
-      assert.deepEqual(found, exhibit.fix === null ? ["violated"] : ["violated", "holds"]);
-    },
-  );
+  const declareTest = long.includes(exhibit.name) ? slowTest : test;
+  declareTest(`${exhibit.title}: the bug shows, and the fix is one`, async () => {
+    const found = [];
+    for (const variant of buildBuggyAndFixedVariants(exhibit)) {
+      const { result, trace } = await checkKnownBug(exhibit, variant, run);
+      found.push(result.verdict);
+      if (result.verdict === "violated") assert.ok(trace !== null && trace.steps.length > 0);
+    }
+    assert.deepEqual(found, exhibit.fix === null ? ["violated"] : ["violated", "holds"]);
+  });
 }
 
 test("half a vote loses a committed entry, but elects no two leaders in one term", async () => {
@@ -58,7 +54,7 @@ test("half a vote loses a committed entry, but elects no two leaders in one term
   assert.equal(await verdictOn("ElectionSafety"), "holds");
 });
 
-test("etcd 3.6 has only the bugs that no Raft has a fix for", { skip }, async () => {
+slowTest("etcd 3.6 has only the bugs that no Raft has a fix for", async () => {
   const shared = [];
   for (const exhibit of knownBugs) {
     const { result } = await checkKnownBug(exhibit, resolveVariant("etcd-3.6"), run);

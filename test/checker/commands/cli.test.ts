@@ -11,7 +11,7 @@ import type { CheckReport } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
 import { quorate as ofItsOwn } from "../sweep/processes.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 function folder(context: TestContext): string {
   const made = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -190,9 +190,8 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   );
 });
 
-test(
+slowTest(
   "progress is judged with its worst case, and lassos are written as traces",
-  { skip: whenDeep },
   async (context) => {
     const out = folder(context);
     const properties = [

@@ -12,7 +12,7 @@ import { noLimits } from "../../../checker/explore/explore.ts";
 import type { SearchProgress } from "../../../checker/explore/explore.ts";
 import { exploring } from "../searches/exploring.ts";
 import { counters } from "../searches/toys/formulas.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const wide = counters(3, 40);
 const states = 41 ** 3;
@@ -116,7 +116,7 @@ test("the searches of one question share its time, and each has some", async () 
     assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
 });
 
-test("a search that fills the heap is cut, and the process goes on", { skip: whenDeep }, () => {
+slowTest("a search that fills the heap is cut, and the process goes on", () => {
   const asked = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
   const { status, stdout } = spawnSync(
     process.execPath,

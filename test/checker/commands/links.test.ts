@@ -11,7 +11,7 @@ import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { LinksRow } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
-import { isDeep, whenDeep } from "../../support/deep.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 /** mn-0, mn-1 and the leader sn-2 are well; timeouts are short, and nobody ticks before all is delivered. */
 const healthy: ScenarioFile = {
@@ -59,9 +59,8 @@ test("a follower that a lease locks out never follows, and deposes nobody", asyn
   });
 });
 
-test(
+slowTest(
   "the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases",
-  { skip: whenDeep },
   async () => {
     const change = { broken: ["mn-0--sn-2"] };
     assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
@@ -69,9 +68,8 @@ test(
   },
 );
 
-test(
+slowTest(
   "a link that comes and goes deposes the leader each time without pre-vote, and never with it",
-  { skip: whenDeep },
   async () => {
     const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
     assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
@@ -210,25 +208,19 @@ test("rules for which nothing is argued are refused, and the error asks check th
   rmSync(folder, { recursive: true });
 });
 
-test(
-  "five members settle around the only one that reaches a majority",
-  { skip: whenDeep },
-  async () => {
-    const variants = ["etcd-3.4", "etcd-3.4+prevote"];
-    if (isDeep) {
-      const rows = await linksRows(...variants, "--members", "5");
-      assert.equal(rows.length, 2 * 90);
-      assert.ok(
-        rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"),
-      );
-    }
-    const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
-    assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
-    const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
-    const [hub] = await linksRows("etcd-3.4+prevote", ...star);
-    assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
-  },
-);
+slowTest("five members settle around the only one that reaches a majority", async () => {
+  const variants = ["etcd-3.4", "etcd-3.4+prevote"];
+  if (isSlowSuite) {
+    const rows = await linksRows(...variants, "--members", "5");
+    assert.equal(rows.length, 2 * 90);
+    assert.ok(rows.every(({ variant, worst }) => variant === "etcd-3.4" || worst !== "unbounded"));
+  }
+  const [row] = await linksRows("etcd-3.4", "--members", "5", "--broken", "1--3,2--3,3--4");
+  assert.deepEqual([row?.outcome, row?.worst], ["settles", 14]);
+  const star = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,2--4,3--4"];
+  const [hub] = await linksRows("etcd-3.4+prevote", ...star);
+  assert.deepEqual([hub?.couldLead, hub?.worst], [["sn-4"], 18]);
+});
 
 test("variants without check-quorum are refused", async () => {
   const { code, err } = await quorate("links", "raft-basic");

@@ -6,12 +6,12 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 
 import { computed, figures, root, stored } from "../../support/figures.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
 
 for (const figure of figures) {
-  test(`the figure ${figure.name} is what the checker finds now`, { skip: whenDeep }, async () => {
+  slowTest(`the figure ${figure.name} is what the checker finds now`, async () => {
     const { rows, ...head } = stored(figure.name);
     const found = await computed(figure);
     assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
@@ -17,11 +17,11 @@ import type { RecordingReplayer } from "../../../checker/conformance/replay.ts";
 import { runConformCommand } from "../../../checker/commands/conform.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const fromHere = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-const oracle = fromHere("../../../../shared/oracle");
+const oracle = fromHere("./recordings/3.1-3.4");
 const samplePath = fromHere("sample.jsonl");
 const sample = readFileSync(samplePath, "utf8");
 
@@ -60,10 +60,6 @@ function edited(line: number, from: string, to: string): string {
   return lines.map((text, at) => (at === line - 1 ? before.replace(from, to) : text)).join("\n");
 }
 
-const wholeOracle = existsSync(oracle)
-  ? {}
-  : { skip: "../shared/oracle is missing: only the sample recording was held against the model" };
-
 /** Each file is one version with one set of settings. */
 async function assertFirstTraces(recordings: string): Promise<void> {
   for (const file of findRecordingFiles([recordings])) {
@@ -80,17 +76,12 @@ async function assertFirstTraces(recordings: string): Promise<void> {
   }
 }
 
-test(
-  "the model agrees with the first trace of every recording of 3.1 and 3.4",
-  wholeOracle,
-  async () => {
-    await assertFirstTraces(oracle);
-  },
-);
+test("the model agrees with the first trace of every recording of 3.1 and 3.4", async () => {
+  await assertFirstTraces(oracle);
+});
 
-test(
+slowTest(
   "the model agrees with every recorded step of the library, and the README says how many",
-  { skip: whenDeep, ...wholeOracle },
   async () => {
     const { exit, out } = await conform(oracle);
     assert.equal(exit, 0, out.join("\n"));
@@ -111,31 +102,19 @@ test("the model agrees with the sample of both versions, zipped or not", async (
   }
 });
 
-const later = fromHere("../../../../shared/oracle-later");
-const laterOracle = existsSync(later)
-  ? {}
-  : { skip: "../shared/oracle-later is missing: only a part of it was held against the model" };
+const later = fromHere("./recordings/3.5-3.6");
 
-test(
-  "the model agrees with the first trace of every recording of 3.5, 3.6 and other sizes",
-  laterOracle,
-  async () => {
-    await assertFirstTraces(later);
-  },
-);
+test("the model agrees with the first trace of every recording of 3.5, 3.6 and other sizes", async () => {
+  await assertFirstTraces(later);
+});
 
-test(
-  "the model agrees with 3.5, 3.6 and clusters of 1 to 5 members",
-  { skip: whenDeep, ...laterOracle },
-  async () => {
-    const { exit, out } = await conform(later);
-    assert.equal(exit, 0, out.join("\n"));
-  },
-);
+slowTest("the model agrees with 3.5, 3.6 and clusters of 1 to 5 members", async () => {
+  const { exit, out } = await conform(later);
+  assert.equal(exit, 0, out.join("\n"));
+});
 
-test(
+slowTest(
   "the model agrees where servers ask to read, and with no other rules for reads",
-  { skip: whenDeep },
   async () => {
     const recording = fromHere("reads.jsonl.gz");
     const { exit, out } = await conform(recording);

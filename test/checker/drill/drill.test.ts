@@ -6,8 +6,6 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import { spawn, spawnSync } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
 import { createServer, request } from "node:http";
 import type { Server } from "node:http";
 import { connect } from "node:net";
@@ -34,8 +32,6 @@ import {
   listFailedDrillChecks,
 } from "../../../checker/report/drill.ts";
 import { formatMarkdownTable } from "../../../checker/report/table.ts";
-import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
-import type { DrillMemberName, DrillNetwork } from "../../../checker/drill/network.ts";
 import { createTcpProxies } from "../../../checker/drill/proxy.ts";
 import type { BrokenLinkPredicate, TcpProxies } from "../../../checker/drill/proxy.ts";
 import type { ServerSettings } from "../../../checker/drill/servers.ts";
@@ -47,7 +43,6 @@ import type {
 } from "../../../traces/schema/sweep.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
-import { whenDeep } from "../../support/deep.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
 import { running, until } from "../sweep/processes.ts";
 
@@ -487,74 +482,14 @@ test("a prober's connection is cut once a member uses it", async (context) => {
   assert.deepEqual([await ask(null), await ask("1")], ["two", null]);
 });
 
-/* Machines of their own, where the kernel allows them. */
-
-/** On the machine of `from`, reads what `to` sends to whoever connects. */
-const readFrom = (net: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
-  const { hostname, port } = new URL(net.urlsOf(to).peer);
-  const script = `
-    const call = require("net").connect(${port}, "${hostname}", () => clearTimeout(late));
-    const late = setTimeout(() => process.exit(1), 300);
-    call.on("error", () => process.exit(1)).pipe(process.stdout);
-  `;
-  const [program = "", ...args] = net.commandOn(from, [process.execPath, "-e", script]);
-  return spawnSync(program, args, { encoding: "utf8" }).stdout;
-};
-
-test(
-  "a machine is cut off, loses one link, or reboots, and comes back as it was",
-  { skip: whenDeep },
-  async (context) => {
-    const net = await createNamespaceNetwork().catch((error: Error) =>
-      context.skip(`no namespaces here: ${error.message}`),
-    );
-    if (net === undefined) return;
-    const servers: ChildProcess[] = [];
-    context.after(() => {
-      for (const server of servers) server.kill();
-      net.close();
-    });
-    const serve = async (name: DrillMemberName): Promise<void> => {
-      const { hostname, port } = new URL(net.urlsOf(name).listen);
-      const script = `require("net").createServer((call) => call.end("${name}"))
-      .listen(${port}, "${hostname}", () => console.log("ready"))`;
-      const [program = "", ...args] = net.commandOn(name, [process.execPath, "-e", script]);
-      const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-      servers.push(server);
-      await once(server.stdout, "data");
-    };
-    await Promise.all((["mn-0", "mn-1"] as const).map(serve));
-    const heard = (): readonly string[] => [
-      readFrom(net, "sn-2", "mn-0"),
-      readFrom(net, "sn-2", "mn-1"),
-      readFrom(net, "mn-1", "mn-0"),
-    ];
-    const all = ["mn-0", "mn-1", "mn-0"];
-    assert.deepEqual(heard(), all);
-    await net.breakLinks("mn-0", null);
-    assert.deepEqual(heard(), ["", "mn-1", ""]);
-    await net.heal();
-    await net.breakLinks("mn-0", "mn-1");
-    assert.deepEqual(heard(), ["mn-0", "mn-1", ""]);
-    await net.heal();
-    assert.deepEqual(heard(), all);
-    await net.breakLinks("mn-0", null);
-    await net.reboot("mn-0");
-    await net.heal();
-    assert.deepEqual(heard(), ["", "mn-1", ""], "its server is gone");
-    await serve("mn-0");
-    assert.deepEqual(heard(), all);
-  },
-);
-
 /* However a drill ends, its servers end with it. */
 
 /** Starts a server that says its number and sleeps, and is killed before it can clean up. */
 async function killedWithServer(folder: string): Promise<number> {
   const script = `
-    import { guardedFolder, serverOf } from "./checker/drill/servers.ts";
-    guardedFolder(${JSON.stringify(folder)});
-    serverOf(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
+    import { createSelfCleaningFolder, spawnServer } from "./checker/drill/servers.ts";
+    createSelfCleaningFolder(${JSON.stringify(folder)});
+    spawnServer(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
   `;
   const drill = await running(script);
   const [said] = (await once(drill.stdout, "data")) as [Buffer];

@@ -20,7 +20,7 @@ import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/confi
 import { eagerRound, eagerStart, everyDraw, seeded } from "./eager.ts";
 import type { Draw, EagerCluster } from "./eager.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
-import { isDeep, whenDeep } from "../../support/deep.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 function clusterAt(variant: string, electionTick: number, given: ConfigOverrides): Cluster {
   const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
@@ -125,13 +125,13 @@ const longHazards = [
 
 /** Of the orders, some: one with the rejoined member first, last and between, by turns. */
 for (const [variant, electionTick, rounds, orders] of [
-  ["etcd-3.1.4", 2, isDeep ? 8 : 6, [1, 3]],
+  ["etcd-3.1.4", 2, isSlowSuite ? 8 : 6, [1, 3]],
   ["etcd-3.1.4+prevote", 2, 9, [0, 4]],
-  ...(isDeep ? longHazards : []),
+  ...(isSlowSuite ? longHazards : []),
 ] as const) {
   test(`${variant}: hazards at electionTick ${electionTick} lead where all draws lead`, () => {
     const cluster = clusterAt(variant, electionTick, { termNormalization: false });
-    for (const at of isDeep ? orders : orders.slice(0, 1)) {
+    for (const at of isSlowSuite ? orders : orders.slice(0, 1)) {
       const order = permutations([0, 1, 2])[at] ?? [];
       const expected = eagerly(cluster, order, rounds);
       for (const [round, found] of lazily(cluster, order, rounds).entries()) {
@@ -214,9 +214,8 @@ for (const [variant, count] of [
   ["etcd-3.1.4", 700],
   ["etcd-3.4", 400],
 ] as const) {
-  test(
+  slowTest(
     `${variant}: the odds are those of a simulation that draws at every reset`,
-    { skip: whenDeep },
     (context) => {
       const seed = 20170416;
       context.diagnostic(`seed ${seed}, ${count} executions`);

@@ -26,7 +26,7 @@ import { crashMember } from "../../../model/cluster/effect.ts";
 import { variants } from "../../../model/cluster/variants.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { isDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 function asked(
   variant: string,
@@ -179,11 +179,8 @@ test("quantiles and tails are those of the distribution, or null where they are 
   assert.equal(secondsToTicks(1.5, 300), 5);
 });
 
-const long = { skip: isDeep ? false : "long: it runs in npm run test:deep" };
-
-test(
+slowTest(
   "a long election timeout is scaled up from a shorter one, within the error that is told",
-  long,
   () => {
     const told = asked("etcd-3.4+prevote", "rejoin", 30);
     const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });

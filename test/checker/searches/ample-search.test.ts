@@ -17,11 +17,11 @@ import type { NodeState } from "../../../model/raft/node.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
 import { forQuestions } from "./random-questions.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
 
-const runs = isDeep ? 2000 : 20;
+const runs = isSlowSuite ? 2000 : 20;
 
 interface Step {
   readonly slot: number;

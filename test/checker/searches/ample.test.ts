@@ -17,7 +17,7 @@ import type { Cluster } from "../../../model/cluster/system.ts";
 import type { MemberTransition } from "../../../model/cluster/effect.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
 import { randomQuestion } from "./random-question.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
 
@@ -152,7 +152,7 @@ test("an ample delivery commutes with every other step", (context) => {
       });
       compared += walk({ ...asked, scenario, regime }, some);
     }),
-    seededRunOptions(context, isDeep ? 1000 : 12),
+    seededRunOptions(context, isSlowSuite ? 1000 : 12),
   );
   context.diagnostic(`${compared} pairs of steps`);
   assert.ok(compared > 0, "no delivery was ample");

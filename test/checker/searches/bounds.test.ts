@@ -10,7 +10,7 @@ import { noLimits } from "../../../checker/explore/explore.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 const shrunk: readonly ConfigOverrides[] = [
   { maxCampaigns: 0 },
@@ -28,7 +28,7 @@ for (const mutant of mutants) {
         budgets: {},
         regime: { countedStepDowns: 1, ...regime },
       });
-      const run = createSilentContext({ ...noLimits, maxStates: isDeep ? 60_000 : 8_000 });
+      const run = createSilentContext({ ...noLimits, maxStates: isSlowSuite ? 60_000 : 8_000 });
       const { evaluated, exploration } = await evaluateInvariants(question, [property], false, run);
       const told = `${JSON.stringify(regime)}: ${exploration.states} states`;
       assert.notEqual(evaluated[0]?.result.verdict, "holds", told);

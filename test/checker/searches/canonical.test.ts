@@ -17,7 +17,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
 import { randomQuestion } from "./random-question.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
 
@@ -82,7 +82,7 @@ const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" 
 test("a step from a state and one from its canonical form lead to one canonical form", (context) => {
   fc.assert(
     fc.property(question, choices, (asked, some) => walk(asked, some, assertCommutes)),
-    { ...seededRunOptions(context, isDeep ? 200 : 6), endOnFailure: true },
+    { ...seededRunOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });
 
@@ -119,6 +119,6 @@ test("a walk that begins at another term has the same canonical forms", (context
       });
       assert.deepEqual(others, forms);
     }),
-    { ...seededRunOptions(context, isDeep ? 200 : 6), endOnFailure: true },
+    { ...seededRunOptions(context, isSlowSuite ? 200 : 6), endOnFailure: true },
   );
 });

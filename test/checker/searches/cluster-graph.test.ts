@@ -10,7 +10,7 @@ import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { edgesFrom, exploring } from "./exploring.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type Options = Pick<SetupOptions, "budgets" | "regime">;
 
@@ -31,7 +31,7 @@ const settings: Readonly<Record<string, Options>> = {
 /** Compares what leaves each of the first states, in order, with its marks. */
 async function assertPlain(variant: string, scenario: string, options: Options): Promise<void> {
   const system = createCluster(resolveSetup(variant, { scenario, ...options }));
-  const limits = { ...noLimits, maxStates: isDeep ? 250 : 100 };
+  const limits = { ...noLimits, maxStates: isSlowSuite ? 250 : 100 };
   const explored = await exploring(system, { limits, keepsGraph: true });
   const { graph, states, stateAt } = explored;
   assert.ok(graph !== null && graph.states > 0);

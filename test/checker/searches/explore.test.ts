@@ -17,12 +17,12 @@ import {
 import { boundsOf, knownCounts } from "./toys/rejoin-t-counts.ts";
 import type { Parameters } from "./toys/rejoin-t-counts.ts";
 import { rejoinT } from "./toys/rejoin-t.ts";
-import { isDeep, whenDeep } from "../../support/deep.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const rejoinLines: readonly Parameters[] = ["2 3 1 1", "2 4 1 1"];
 const deepRejoinLines: readonly Parameters[] = ["2 3 1 3", "2 3 1 6"];
 
-for (const parameters of [...rejoinLines, ...(isDeep ? deepRejoinLines : [])]) {
+for (const parameters of [...rejoinLines, ...(isSlowSuite ? deepRejoinLines : [])]) {
   test(`REJOIN-T ${parameters} has the counts that other checkers find`, async () => {
     const explored = await exploring(rejoinT(boundsOf(parameters)));
     assert.deepEqual(countsOf(explored), knownCounts[parameters]);
@@ -31,7 +31,7 @@ for (const parameters of [...rejoinLines, ...(isDeep ? deepRejoinLines : [])]) {
   });
 }
 
-test("the plain search finds the counts of REJOIN-T 2 3 1 1 too", { skip: whenDeep }, async () => {
+slowTest("the plain search finds the counts of REJOIN-T 2 3 1 1 too", async () => {
   const system = rejoinT(boundsOf("2 3 1 1"));
   const plain = plainSearch(system);
   const explored = await exploring(system);

@@ -8,7 +8,7 @@ import {
   sourceHashHeader,
   generateWasmModuleSource,
 } from "../../../checker/explore/kernel/build.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const stored = readFileSync(
   new URL("../../../checker/explore/kernel/binaries.ts", import.meta.url),
@@ -19,6 +19,6 @@ test("the kernel was compiled from the sources that are here", () => {
   assert.equal(stored.split("\n")[0], sourceHashHeader(), "run: npm run kernel");
 });
 
-test("the kernel is what its AssemblyScript compiles to", { skip: whenDeep }, () => {
+slowTest("the kernel is what its AssemblyScript compiles to", () => {
   assert.equal(stored, generateWasmModuleSource(), "run: npm run kernel");
 });

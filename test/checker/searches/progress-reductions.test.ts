@@ -32,7 +32,7 @@ import { mutationNames } from "../../../model/raft/rules.ts";
 import type { MutationName } from "../../../model/raft/rules.ts";
 import { classesOf } from "./classes.ts";
 import { exploring } from "./exploring.ts";
-import { isDeep, whenDeep as skip } from "../../support/deep.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const asked = (variant: string, electionTick: number, regime: ConfigOverrides) =>
   resolveSetup(variant, { electionTick, budgets: {}, regime });
@@ -49,7 +49,7 @@ const cases: readonly Case[] = [
   ["etcd-3.6", 3, { delay: "sync" }],
   ["etcd-3.4", 3, { delay: "sync", loss: 1, maxCampaigns: 1 }],
   // Those of 3.5 are the rules of 3.4 with pre-vote.
-  ...(isDeep
+  ...(isSlowSuite
     ? ([
         ["etcd-3.5", 3, { delay: "sync" }],
         ["etcd-3.4", 3, { delay: "sync", loss: 1 }],
@@ -125,9 +125,8 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
   }
 });
 
-test(
+slowTest(
   "after a cluster is told to be settled nobody campaigns, on slow networks either",
-  { skip },
   async () => {
     for (const [variant, electionTick, regime] of [
       ["etcd-3.4", 5, { delay: 1 }],
@@ -185,9 +184,8 @@ function isLeaderless(members: readonly Member[]): boolean {
   return Math.max(0, ...leaders.map(termOf)) < Math.max(...members.map(termOf));
 }
 
-test(
+slowTest(
   "until the latest term has a leader, a search that keeps what safety reads shows all there is",
-  { skip },
   async () => {
     for (const [variant, bounds] of [
       ["etcd-3.4", { maxCampaigns: 1 }],
@@ -221,9 +219,8 @@ async function violatedWith(
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
 }
 
-test(
+slowTest(
   "what a planted bug violates is violated as well where only what safety reads is kept",
-  { skip },
   async () => {
     for (const [loss, least] of [
       [0, 5],
@@ -278,9 +275,8 @@ test("a member that is dead from the start to the end is not numbered, and no an
   assert.deepEqual(answers[1], answers[0]);
 });
 
-test(
+slowTest(
   "what never ends on the strictest network is found, replays, and never ends on a looser one",
-  { skip },
   async () => {
     const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
       (name) => findProgressProperty(name) ?? [],

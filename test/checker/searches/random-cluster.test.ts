@@ -1,6 +1,6 @@
 /**
  * Random clusters by every search and by the plain one, and with each reduction on and off. A handful
- * each time; `npm run test:deep` goes on for an hour (QUORATE_DEEP_SECONDS says otherwise).
+ * each time; `npm run test:slow` goes on for an hour (QUORATE_DEEP_SECONDS says otherwise).
  */
 
 import test from "node:test";
@@ -11,7 +11,7 @@ import fc from "fast-check";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { assertPlain, assertReductions } from "./agree.ts";
 import { randomQuestion } from "./random-question.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 const deepSeconds = Number(process.env["QUORATE_DEEP_SECONDS"] ?? 3600);
 const seedGiven = process.env["QUORATE_SEED"];
@@ -33,13 +33,13 @@ async function forRandomQuestions(
   const tally = (what: string): void => {
     counts[what] = (counts[what] ?? 0) + 1;
   };
-  const endMs = performance.now() + (isDeep ? 1000 * deepSeconds * deepShare : 0);
+  const endMs = performance.now() + (isSlowSuite ? 1000 * deepSeconds * deepShare : 0);
   let toldMs = performance.now();
   let seed = first;
   do {
     await fc.assert(
       fc.asyncProperty(randomQuestion, (question) => judge(question, tally)),
-      { seed, numRuns: runs, endOnFailure: !isDeep },
+      { seed, numRuns: runs, endOnFailure: !isSlowSuite },
     );
     seed += 1;
     if (performance.now() - toldMs < 60_000) continue;
@@ -54,9 +54,9 @@ async function forRandomQuestions(
 test("every search finds of a random cluster what the plain one finds", async (context) => {
   await forRandomQuestions(
     context,
-    { runs: isDeep ? 6 : 3, deepShare: 0.4 },
+    { runs: isSlowSuite ? 6 : 3, deepShare: 0.4 },
     async (question, tally) => {
-      tally(await assertPlain(question, isDeep ? 3000 : 1000));
+      tally(await assertPlain(question, isSlowSuite ? 3000 : 1000));
     },
   );
 });
@@ -64,9 +64,9 @@ test("every search finds of a random cluster what the plain one finds", async (c
 test("no reduction changes what is found of a random cluster", async (context) => {
   await forRandomQuestions(
     context,
-    { runs: isDeep ? 6 : 3, deepShare: 0.6 },
+    { runs: isSlowSuite ? 6 : 3, deepShare: 0.6 },
     async (question, tally) => {
-      tally(`${await assertReductions(question, isDeep ? 20_000 : 5000)} reductions`);
+      tally(`${await assertReductions(question, isSlowSuite ? 20_000 : 5000)} reductions`);
     },
   );
 });

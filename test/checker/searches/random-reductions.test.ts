@@ -17,13 +17,13 @@ import type { EnvironmentObservation } from "../../../model/cluster/environment.
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { exploring } from "./exploring.ts";
 import { forQuestions, withRegime } from "./random-questions.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 type State = Cluster["initial"][number];
 
-const times = (runs: number): number => (isDeep ? 12 * runs : runs);
-const sizeMax = isDeep ? 2000 : 300;
+const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
+const sizeMax = isSlowSuite ? 2000 : 300;
 
 function named(name: string): ClusterProperty {
   const property = findInvariant(name);

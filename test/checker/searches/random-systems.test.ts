@@ -11,13 +11,12 @@ import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { plainSearch, reducedSuccessors } from "./plain-search.ts";
 import type { PlainCounts } from "./plain-search.ts";
-import type { Property } from "../../../checker/explore/system.ts";
-import type { GlobalState } from "../../../checker/explore/system.ts";
+import type { Property, GlobalState } from "../../../checker/explore/system.ts";
 import { countsOf, edgesFrom, exploring } from "./exploring.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
 import { systemOf, tables, withDoubt, withSinglePosts } from "./toys/random-system.ts";
 import type { RandomSystem, Tables } from "./toys/random-system.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = RandomSystem["initial"][number];
 
@@ -29,7 +28,7 @@ async function forRandomTables(
 ): Promise<void> {
   await fc.assert(
     fc.asyncProperty(tables, fc.boolean(), holds),
-    seededRunOptions(context, isDeep ? 4 * runs : runs),
+    seededRunOptions(context, isSlowSuite ? 4 * runs : runs),
   );
 }
 

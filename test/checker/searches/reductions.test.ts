@@ -12,7 +12,7 @@ import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
-import { isDeep, whenDeep } from "../../support/deep.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 const asked = (electionTick: number, regime: ConfigOverrides): SetupOptions => ({
   electionTick,
@@ -43,7 +43,7 @@ const answersOf = ({ worst, liveness }: ProgressFindings): unknown => [
 /** Random questions are asked in random-reductions.test.ts; these are searched to their end. */
 const variants = [
   "etcd-3.1.4",
-  ...(isDeep ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : []),
+  ...(isSlowSuite ? ["etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"] : []),
 ];
 const off: readonly ConfigOverrides[] = [
   { termNormalization: false },
@@ -53,7 +53,7 @@ const off: readonly ConfigOverrides[] = [
 ];
 
 /** Campaigns are bounded, so that the search without the canonical form has an end too. */
-const bounded = { maxCampaigns: isDeep ? 3 : 2, delay: "sync" } as const;
+const bounded = { maxCampaigns: isSlowSuite ? 3 : 2, delay: "sync" } as const;
 
 for (const variant of variants) {
   test(`${variant} has the same bounds with and without each reduction`, async () => {
@@ -70,60 +70,52 @@ for (const variant of variants) {
   });
 }
 
-test(
-  "with free interleaving the reductions change no answer either",
-  { skip: whenDeep },
-  async () => {
-    const regime = { maxCampaigns: 1, delay: 0 } as const;
-    const reduced = await progress("etcd-3.4", asked(2, regime));
-    for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
-      const full = await progress("etcd-3.4", asked(2, { ...regime, ...unreduced }));
-      assert.deepEqual(
-        answersOf(full.progress),
-        answersOf(reduced.progress),
-        JSON.stringify(unreduced),
-      );
-    }
-  },
-);
+slowTest("with free interleaving the reductions change no answer either", async () => {
+  const regime = { maxCampaigns: 1, delay: 0 } as const;
+  const reduced = await progress("etcd-3.4", asked(2, regime));
+  for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
+    const full = await progress("etcd-3.4", asked(2, { ...regime, ...unreduced }));
+    assert.deepEqual(
+      answersOf(full.progress),
+      answersOf(reduced.progress),
+      JSON.stringify(unreduced),
+    );
+  }
+});
 
-test(
-  "a smaller bound never makes a proof of what is violated or unbounded",
-  { skip: whenDeep },
-  async () => {
-    const whole = await progress("etcd-3.1.4", asked(3, { delay: "sync" }));
-    const refuted = [
-      ...whole.progress.worst.filter(({ worst }) => worst === "unbounded"),
-      ...whole.progress.liveness.filter(({ verdict }) => verdict === "violated"),
-    ].map(({ name }) => name);
-    assert.ok(refuted.length >= 5);
-    const [campaigns, limits] = isDeep
-      ? [
-          [1, 2, 4],
-          [500, 5000, 30_000],
-        ]
-      : [[1], [500, 5000]];
-    const smaller: readonly [ConfigOverrides, number][] = [
-      ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
-      ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
-      ...limits.map((maxStates) => [{}, maxStates] as [ConfigOverrides, number]),
-    ];
-    for (const [regime, maxStates] of smaller) {
-      const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), maxStates);
-      for (const { name, worst } of cut.progress.worst) {
-        if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
-      }
-      for (const { name, verdict } of cut.progress.liveness) {
-        if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(regime));
-      }
+slowTest("a smaller bound never makes a proof of what is violated or unbounded", async () => {
+  const whole = await progress("etcd-3.1.4", asked(3, { delay: "sync" }));
+  const refuted = [
+    ...whole.progress.worst.filter(({ worst }) => worst === "unbounded"),
+    ...whole.progress.liveness.filter(({ verdict }) => verdict === "violated"),
+  ].map(({ name }) => name);
+  assert.ok(refuted.length >= 5);
+  const [campaigns, limits] = isSlowSuite
+    ? [
+        [1, 2, 4],
+        [500, 5000, 30_000],
+      ]
+    : [[1], [500, 5000]];
+  const smaller: readonly [ConfigOverrides, number][] = [
+    ...campaigns.map((most) => [{ maxCampaigns: most }, Infinity] as [ConfigOverrides, number]),
+    ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
+    ...limits.map((maxStates) => [{}, maxStates] as [ConfigOverrides, number]),
+  ];
+  for (const [regime, maxStates] of smaller) {
+    const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), maxStates);
+    for (const { name, worst } of cut.progress.worst) {
+      if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
     }
-  },
-);
+    for (const { name, verdict } of cut.progress.liveness) {
+      if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(regime));
+    }
+  }
+});
 
 reductionsQuestions.forEach((question, at) => {
   const { variant, options } = question;
   const title = `the figure of what reductions save in ${String(options.scenario)} under ${variant} is true`;
-  test(title, { skip: whenDeep }, async () => {
+  slowTest(title, async () => {
     assert.deepEqual(await countedRow(question), storedRows()[at]);
   });
 });

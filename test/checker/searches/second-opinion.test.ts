@@ -21,7 +21,7 @@ import type { Log } from "../../../model/raft/node.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
 import { randomQuestion } from "./random-question.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
 
@@ -180,7 +180,7 @@ test("each property, told twice, is broken by the same states and steps", (conte
         }
       },
     ),
-    seededRunOptions(context, isDeep ? 3000 : 25),
+    seededRunOptions(context, isSlowSuite ? 3000 : 25),
   );
 });
 

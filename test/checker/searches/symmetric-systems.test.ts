@@ -18,11 +18,11 @@ import {
   symmetricTables,
 } from "./toys/symmetric-system.ts";
 import type { SymmetricSystem, SymmetricTables } from "./toys/symmetric-system.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = SymmetricSystem["initial"][number];
 
-const runs = isDeep ? 250 : 25;
+const runs = isSlowSuite ? 250 : 25;
 /** So many that something is caught in one of them for certain: it is in each fourth. */
 const plantedRuns = 80;
 

@@ -40,12 +40,12 @@ import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replaySteps } from "../../../traces/trace/record.ts";
 import { exploring } from "./exploring.ts";
 import { forQuestions, withRegime } from "./random-questions.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 
-const times = (runs: number): number => (isDeep ? 12 * runs : runs);
+const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
 const symmetricOf = (question: ModelSetup): Cluster =>
   createCluster(withRegime(question, { symmetry: true }));
@@ -118,7 +118,7 @@ function orbitsIn(cluster: Cluster, { regime, scenario }: ModelSetup): OrbitOf {
   };
 }
 
-const sizeMax = isDeep ? 2000 : 250;
+const sizeMax = isSlowSuite ? 2000 : 250;
 
 /** Of each orbit found at the depths that a search has seen whole, the least depth. */
 async function orbitsOf(cluster: Cluster, orbitOf: OrbitOf) {
@@ -167,7 +167,7 @@ test("with symmetry a search finds each class of states, at its least depth, and
     `${classes} classes; fewer states for each depth in ${fewer} of ${times(8)} questions`,
   );
   // Of a few random questions it may be that none has less to search.
-  assert.ok(classes > 200 && (fewer > 0 || !isDeep), "too little was reduced");
+  assert.ok(classes > 200 && (fewer > 0 || !isSlowSuite), "too little was reduced");
 });
 
 const seenMember = fc.record({

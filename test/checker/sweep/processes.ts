@@ -1,6 +1,6 @@
 /** Real processes for tests: quorate itself, scripts, and a redis-server of one's own. */
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import type { ChildProcess, ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -20,12 +20,6 @@ await bundle(folder);
 
 /** The command line: from its sources each start would take ten times as long. */
 export const cli = [process.execPath, join(folder, "cli.js")] as const;
-
-/** Why a test that needs a Redis cannot run here, or null. */
-export const noRedis = (): string | null =>
-  spawnSync("redis-server", ["--version"]).status === 0
-    ? null
-    : "no redis-server is installed here";
 
 export async function freePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");

@@ -7,6 +7,7 @@ import type { Validation } from "../../../traces/schema/documents.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
+import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
 export function variantOf(name: string): Variant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
@@ -14,7 +15,7 @@ export function variantOf(name: string): Variant {
   return found;
 }
 
-export async function historyIn(...paths: readonly string[]): Promise<History> {
+export async function historyIn(...paths: readonly LogSource[]): Promise<History> {
   const read = await readHistory(paths);
   if (!read.ok) throw new Error(read.error);
   return read.value;

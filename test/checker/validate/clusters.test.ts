@@ -1,33 +1,15 @@
 /** Logs of real clusters, and of the model's own: whole, torn, with lines missing, and of mutants. */
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync } from "node:fs";
-import { dirname, join } from "node:path";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import { findHistoryViolations } from "../../../traces/logs/history/invariants.ts";
 import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
 import { asked, historyIn } from "./asking.ts";
 import { randomHistory, randomOf } from "./random-history.ts";
-import { isDeep } from "../../support/deep.ts";
-
-const shared = join(dirname(fileURLToPath(import.meta.url)), "../../../../shared/logs/clusters");
-const skip = existsSync(shared)
-  ? false
-  : "the logs of real clusters are not beside this repository";
-
-const folders = existsSync(shared)
-  ? readdirSync(shared, { withFileTypes: true }).filter((entry) => entry.isDirectory())
-  : [];
-
-/** etcd's own files, or where it wrote to the journal only, that. */
-function logsOf(folder: string): readonly string[] {
-  const names = readdirSync(join(shared, folder));
-  const ending = names.some((name) => name.endsWith(".log")) ? ".log" : ".journal";
-  return names.filter((name) => name.endsWith(ending)).map((name) => join(shared, folder, name));
-}
+import { isSlowSuite } from "../../support/suite.ts";
+import { readRecordedClusters } from "../../support/recorded-clusters.ts";
 
 type Change = (raft: readonly RaftLine[], random: () => number) => readonly RaftLine[];
 
@@ -49,31 +31,28 @@ const changedBy = (history: History, change: Change, seed: number): History => {
   return { ...history, members };
 };
 
-test(
-  "the logs of every real cluster are explained, whole, torn and with lines missing",
-  { skip },
-  async () => {
-    for (const [seed, { name }] of folders.entries()) {
-      // In a quick run every other cluster's logs are changed, each in one of the ways, by turns.
-      if (!isDeep && seed % 2 === 1) continue;
-      const history = await historyIn(...logsOf(name));
-      const each = Object.entries(changes);
-      for (const [how, change] of isDeep ? each : each.slice(seed % each.length).slice(0, 1)) {
-        const found = validateAgainstVariants(
-          changedBy(history, change, seed + 1),
-          { variant: "auto" },
-          () => false,
-        );
-        assert.equal(
-          found.verdict,
-          "explained",
-          `${name}, ${how}: ${found.firstUnexplained?.text ?? ""}`,
-        );
-        if (how === "whole") assert.equal(found.lines.missing, 0, name);
-      }
+test("the logs of every real cluster are explained, whole, torn and with lines missing", async () => {
+  for (const [seed, { name, logs }] of readRecordedClusters().entries()) {
+    // In a quick run every other cluster's logs are changed, each in one of the ways, by turns.
+    if (!isSlowSuite && seed % 2 === 1) continue;
+    const plainLogs = logs.filter((log) => log.name.endsWith(".log"));
+    const history = await historyIn(...(plainLogs.length > 0 ? plainLogs : logs));
+    const each = Object.entries(changes);
+    for (const [how, change] of isSlowSuite ? each : each.slice(seed % each.length).slice(0, 1)) {
+      const found = validateAgainstVariants(
+        changedBy(history, change, seed + 1),
+        { variant: "auto" },
+        () => false,
+      );
+      assert.equal(
+        found.verdict,
+        "explained",
+        `${name}, ${how}: ${found.firstUnexplained?.text ?? ""}`,
+      );
+      if (how === "whole") assert.equal(found.lines.missing, 0, name);
     }
-  },
-);
+  }
+});
 
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
 

@@ -1,6 +1,6 @@
 /**
  * A search for false verdicts: random questions, each answered in two ways. A difference is shrunk to its
- * smallest question, and printed with its seed. `npm test` asks a few; `npm run test:deep` goes on for
+ * smallest question, and printed with its seed. `npm test` asks a few; `npm run test:slow` goes on for
  * QUORATE_DEEP_SECONDS. QUORATE_SEED repeats a run.
  */
 
@@ -12,10 +12,10 @@ import fc from "fast-check";
 
 import { anyLinks, anyQuestion } from "./any-question.ts";
 import { kinds, linksJudge, oddsJudge, reductionsJudge } from "./judges.ts";
-import { isDeep } from "../../support/deep.ts";
+import { isSlowSuite } from "../../support/suite.ts";
 
 const deepSeconds = Number(process.env["QUORATE_DEEP_SECONDS"] ?? 2400);
-const maxStates = isDeep ? 1000 : 200;
+const maxStates = isSlowSuite ? 1000 : 200;
 const tests = 4;
 
 /** Rounds of questions, with seeds that count up, until enough are answered. `judge`: how many agree. */
@@ -25,21 +25,21 @@ async function forAny<Question>(
   judge: (question: Question) => Promise<number>,
 ): Promise<void> {
   const first = Number(
-    process.env["QUORATE_SEED"] ?? (isDeep ? Math.floor(Math.random() * 2 ** 30) : 1),
+    process.env["QUORATE_SEED"] ?? (isSlowSuite ? Math.floor(Math.random() * 2 ** 30) : 1),
   );
-  const endMs = performance.now() + (isDeep ? (1000 * deepSeconds) / tests : 0);
+  const endMs = performance.now() + (isSlowSuite ? (1000 * deepSeconds) / tests : 0);
   let [seed, answered, answers] = [first, 0, 0];
-  for (; answered < (isDeep ? 3 : 2) || performance.now() < endMs; seed += 1) {
+  for (; answered < (isSlowSuite ? 3 : 2) || performance.now() < endMs; seed += 1) {
     const agrees = fc.asyncProperty(questions, async (question) => {
       const compared = await judge(question);
       answers += compared;
       if (compared > 0) answered += 1;
     });
     // A difference is shrunk for so long at most.
-    const interruptAfterTimeLimit = isDeep ? 600_000 : 60_000;
+    const interruptAfterTimeLimit = isSlowSuite ? 600_000 : 60_000;
     await fc.assert(agrees, {
       seed,
-      numRuns: isDeep ? 6 : 3,
+      numRuns: isSlowSuite ? 6 : 3,
       includeErrorInReport: true,
       interruptAfterTimeLimit,
     });
@@ -57,7 +57,7 @@ for (const [name, kind] of Object.entries(kinds)) {
 }
 
 test("odds are those of a simulation", async (context) => {
-  await forAny(context, anyQuestion, oddsJudge(isDeep ? 400 : 60));
+  await forAny(context, anyQuestion, oddsJudge(isSlowSuite ? 400 : 60));
 });
 
 test("links says what check does, from the end of any round", async (context) => {

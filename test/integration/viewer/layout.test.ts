@@ -8,7 +8,7 @@ import type { Page } from "playwright-core";
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { closeBrowser, opened } from "../../traces/viewer/browser.ts";
+import { closeBrowser, opened } from "./browser.ts";
 import { once } from "../../traces/viewer/once.ts";
 import { generateIncidentReport } from "../../traces/viewer/report.ts";
 

@@ -1,57 +1,28 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, readdirSync } from "node:fs";
-import { dirname, join } from "node:path";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { ExplainedEpisode } from "../../../traces/schema/explanation.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
-
-/** Logs of real clusters, with what was done to them; they are not part of the project. */
-const shared = join(dirname(fileURLToPath(import.meta.url)), "../../../../shared/logs/clusters");
-const skip = existsSync(shared) ? false : "the logs of real clusters are not here (../shared/logs)";
-
-interface Meta {
-  readonly outcome: {
-    readonly time_to_stable_s: number;
-    readonly final_leader: string;
-    readonly final_term: number | null;
-    readonly campaigns: number;
-    readonly leaders_elected: readonly { readonly node: string; readonly term: number }[];
-    readonly leaders_deposed: readonly {
-      readonly node: string;
-      readonly term: number;
-      readonly new_term: number;
-      readonly cause: string;
-    }[];
-    readonly votes_ignored_by_lease: number;
-    readonly never_elected_node_taken_for_leader: number;
-  };
-}
+import { readRecordedClusters } from "../../support/recorded-clusters.ts";
+import type { RecordedCluster } from "../../support/recorded-clusters.ts";
 
 /** The machine that ran the clusters was loaded: a process took up to 100 ms to its first line. */
 const startMs = 100;
 
-test("what is found in the logs of real clusters is what was done to them", { skip }, async () => {
-  for (const folder of readdirSync(shared)) {
-    const path = join(shared, folder, "meta.json");
-    if (!existsSync(path)) continue;
-    const { outcome } = JSON.parse(readFileSync(path, "utf8")) as Meta;
-    for (const ending of ["log", "journal"]) {
-      const files = ["mn-0", "mn-1", "sn-2"].map((name) =>
-        join(shared, folder, `${name}.${ending}`),
-      );
-      if (!files.every(existsSync)) continue;
-      await compare(`${folder} ${ending}`, files, outcome);
+test("what is found in the logs of real clusters is what was done to them", async () => {
+  for (const { name, logs, outcome } of readRecordedClusters()) {
+    for (const extension of [".log", ".journal"]) {
+      const files = logs.filter((log) => log.name.endsWith(extension));
+      if (files.length === 3) await compare(`${name} ${extension}`, files, outcome);
     }
   }
 });
 
 async function compare(
   name: string,
-  files: readonly string[],
-  outcome: Meta["outcome"],
+  files: RecordedCluster["logs"],
+  outcome: RecordedCluster["outcome"],
 ): Promise<void> {
   const read = await readHistory(files);
   assert.ok(read.ok, name);
@@ -82,7 +53,7 @@ const foundIn = (episode: ExplainedEpisode) => ({
   falseLeads: episode.falseLeads.length,
 });
 
-const toldBy = (outcome: Meta["outcome"]) => ({
+const toldBy = (outcome: RecordedCluster["outcome"]) => ({
   campaigns: outcome.campaigns,
   elections: outcome.leaders_elected.map(({ node, term }) => `${node} ${term}`),
   stepDowns: outcome.leaders_deposed.map(

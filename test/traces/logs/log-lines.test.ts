@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import test from "node:test";
 
 import fc from "fast-check";
@@ -174,10 +174,9 @@ test("lines of the incident read as what they say", () => {
   );
 });
 
-const incidentFile = new URL("../../../../shared/incident/etcd-3.1.4-rejoin.txt", import.meta.url);
-const wholeIncident = existsSync(incidentFile) ? {} : { skip: "../../shared/incident is missing" };
+const incidentFile = new URL("./samples/incident.txt", import.meta.url);
 
-test("every raft line of the incident's analysis is read in 3.1's words", wholeIncident, () => {
+test("every raft line of the incident's analysis is read in 3.1's words", () => {
   const text = readFileSync(incidentFile, "utf8");
   const lines = [...text.matchAll(/etcd\[\d+\]: (.*?)\s*$/gm)].map(([, line = ""]) => line);
   const ofRaft = lines.filter((line) => /^(raft\.node: )?[0-9a-f]{16} /.test(line));

@@ -7,7 +7,7 @@ import { zipSync, gzipSync, strToU8 } from "fflate";
 
 import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
-import { whenDeep } from "../../support/deep.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const id = "a1b2c3d4e5f60718";
 const peer = "9c64fba479c5e94";
@@ -199,13 +199,9 @@ test("a log is found in an archive in an archive, and its pod gives it a name", 
   assert.equal(history.sources.length, 2);
 });
 
-test(
-  "an archive that unpacks beyond all measure is left, and said to be",
-  { skip: whenDeep },
-  async () => {
-    const piece = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
-    const pieces = Array.from({ length: 70 }, () => piece);
-    const read = await readLogs([{ name: "bomb.gz", pieces }]);
-    assert.match(read.ok ? "" : read.error, /unpacks to over/);
-  },
-);
+slowTest("an archive that unpacks beyond all measure is left, and said to be", async () => {
+  const piece = gzipSync(strToU8(`${"x".repeat(1 << 20)}\n`));
+  const pieces = Array.from({ length: 70 }, () => piece);
+  const read = await readLogs([{ name: "bomb.gz", pieces }]);
+  assert.match(read.ok ? "" : read.error, /unpacks to over/);
+});

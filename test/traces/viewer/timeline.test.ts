@@ -3,14 +3,29 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import * as culori from "culori";
+
 import { buildTraceTimeline } from "../../../traces/timeline/build.ts";
 import { buildMemberLanes } from "../../../traces/viewer/sequence-diagram.tsx";
 import { escapeInvisibleCharacters } from "../../../traces/viewer/page-data.ts";
 import { searchSteps } from "../../../traces/viewer/run-view.tsx";
 import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/icons.tsx";
 import { buildTimelineRows } from "../../../traces/viewer/timeline.tsx";
-import { mixed, nearest } from "./colour-vision.ts";
 import { foundFrom, lengthened } from "./traces.ts";
+
+/** Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness. */
+function minPerceivedDistance(a: string, b: string): number {
+  const distance = culori.differenceCie76();
+  const filters = [
+    culori.filterDeficiencyProt(),
+    culori.filterDeficiencyDeuter(),
+    culori.filterDeficiencyTrit(),
+  ];
+  return Math.min(
+    distance(a, b),
+    ...filters.map((filter) => distance(filter(culori.rgb(a)!), filter(culori.rgb(b)!))),
+  );
+}
 
 const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
@@ -115,9 +130,16 @@ test("the colours of neighbouring terms differ for every kind of colour vision",
   for (const ground of ["#ffffff", "#14171c"]) {
     for (const [at, colour] of termColours.entries()) {
       for (const ahead of [1, 2]) {
-        assert.ok(nearest(colour, after(at + ahead)) > 15, `${colour} ${after(at + ahead)}`);
-        const band = (one: string): string => mixed(one, ground, followerBandOpacityPercent / 100);
-        assert.ok(nearest(band(colour), band(after(at + ahead))) > 7, `${colour} on ${ground}`);
+        assert.ok(
+          minPerceivedDistance(colour, after(at + ahead)) > 15,
+          `${colour} ${after(at + ahead)}`,
+        );
+        const band = (one: string): string =>
+          culori.formatHex(culori.interpolate([ground, one])(followerBandOpacityPercent / 100));
+        assert.ok(
+          minPerceivedDistance(band(colour), band(after(at + ahead))) > 7,
+          `${colour} on ${ground}`,
+        );
       }
     }
   }

@@ -1,0 +1,154 @@
+/** The package: packed, installed in an empty folder, and used there as its users would. */
+
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test, { after, before } from "node:test";
+
+import { buildPackage } from "../../.ci/build.ts";
+import { root } from "../support/figures.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+after(() => rmSync(folder, { recursive: true }));
+const modules = join(folder, "node_modules");
+const dist = join(modules, "quorate", "dist");
+
+/** Runs the installed program; its exit code and all that it printed. */
+function quorate(...args: readonly string[]): string {
+  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: folder };
+  const bin = join(modules, ".bin", "quorate");
+  const { status, stdout, stderr } = spawnSync(bin, args, { cwd: folder, encoding: "utf8", env });
+  return `exit ${status}\n${stdout}${stderr}`;
+}
+
+before(async () => {
+  await buildPackage();
+  // `--install-links` packs the folder and installs the result.
+  const flags = [
+    "--install-links",
+    "--ignore-scripts",
+    "--prefer-offline",
+    "--no-audit",
+    "--no-fund",
+  ];
+  execFileSync("npm", ["install", root, ...flags], { cwd: folder });
+});
+
+test("installs without the optional Redis clients and prints its version", () => {
+  assert.ok(!readdirSync(modules).includes("bullmq"));
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+    version: string;
+  };
+  assert.equal(quorate("--version"), `exit 0\n${version}\n`);
+});
+
+test("the command line begins with little code", () => {
+  const reached = new Set<string>();
+  const waiting = ["cli.js"];
+  for (const name of waiting) {
+    if (reached.has(name)) continue;
+    reached.add(name);
+    const text = readFileSync(join(dist, name), "utf8");
+    waiting.push(...[...text.matchAll(/(?:import|from)"\.\/([^"]+)"/g)].map(([, to = ""]) => to));
+  }
+  const bytes = [...reached].reduce((sum, name) => sum + readFileSync(join(dist, name)).length, 0);
+  assert.ok(reached.size > 1, "the imports are found");
+  assert.ok(bytes < 110_000, `${bytes} bytes in ${[...reached].join(", ")}`);
+});
+
+const examples = join(root, "checker", "examples");
+const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
+  .map((path) => readFileSync(join(root, path), "utf8"))
+  .join("\n");
+
+test("each command that the README shows with its output prints that", () => {
+  cpSync(
+    join(root, "test", "traces", "logs", "samples"),
+    join(folder, "test", "traces", "logs", "samples"),
+    {
+      recursive: true,
+    },
+  );
+  cpSync(examples, join(folder, "checker", "examples"), { recursive: true });
+  const blocks = [...readme.matchAll(/^```console\n([^]*?)\n```$/gm)].map(
+    ([, block = ""]) => block,
+  );
+  for (const part of blocks.flatMap((block) => block.split(/^\$ /m).slice(1))) {
+    const [line = "", ...expected] = part.trimEnd().split("\n");
+    const words = line.replace(/^quorate /, "").match(/"[^"]*"|\S+/g) ?? [];
+    const [, ...printed] = quorate(...words.map((word) => word.replaceAll('"', "")))
+      .trimEnd()
+      .split("\n");
+    assert.ok(shows(printed, expected), `${line}\n${printed.join("\n")}`);
+  }
+});
+
+/** Is this what was printed? A line "…" stands for any lines, and at a line's end for the rest of it. */
+function shows(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
+  if (first === undefined) return printed.length === 0;
+  if (first === "…")
+    return rest.length === 0 || printed.some((_, at) => shows(printed.slice(at), rest));
+  const [line = ""] = printed;
+  const isShown = first.endsWith("…") ? line.startsWith(first.slice(0, -1)) : line === first;
+  return isShown && shows(printed.slice(1), rest);
+}
+
+test("pages and threads work there, and a queue needs what it names", () => {
+  assert.match(
+    quorate("export", join(root, "traces/examples/incident.trace.json"), "--to", "html"),
+    /^exit 0\n<!doctype html>/i,
+  );
+  const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
+  const plan = { format: "quorate-sweep-plan", version: 2, name: "two", matrix };
+  writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
+  assert.match(
+    quorate("sweep", "plan.json", "--format", "csv", "--quiet"),
+    /^exit 0\nelectionTick,.*\n2,.*\n3,.*\n$/,
+  );
+  assert.match(
+    quorate("worker", "--queue", "redis://127.0.0.1"),
+    /^exit 2\nquorate: .*npm install bullmq ioredis\n$/,
+  );
+});
+
+const programs = readdirSync(examples)
+  .map((name) => readFileSync(join(examples, name), "utf8"))
+  .filter((text) => /^import .* from "quorate";$/m.test(text));
+
+test("each example program prints what its comments say", () => {
+  for (const program of programs) {
+    writeFileSync(join(folder, "example.mjs"), program);
+    const { stdout, stderr } = spawnSync(process.execPath, ["example.mjs"], {
+      cwd: folder,
+      encoding: "utf8",
+    });
+    const expected = [...program.matchAll(/^\/\/ (.*)$/gm)].map(([, line = ""]) => line);
+    assert.deepEqual(
+      stdout
+        .trimEnd()
+        .split("\n")
+        .map((line) => line.trimEnd()),
+      expected,
+      stderr,
+    );
+  }
+});
+
+test("they fit the types of the package", () => {
+  const names = programs.map((_, at) => `example-${at}.mts`);
+  programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
+  const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
+  const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
+  const strict = [
+    "--noEmit",
+    "--strict",
+    "--noUncheckedIndexedAccess",
+    "--exactOptionalPropertyTypes",
+    "--module",
+    "nodenext",
+  ];
+  const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
+  assert.equal(spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" }).stdout, "");
+});

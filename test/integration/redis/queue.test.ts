@@ -1,0 +1,54 @@
+/** A sweep through a real Redis, which goes away in the middle of it and comes back. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+
+import { quorate as inProcess } from "../../checker/commands/in-process.ts";
+import { freePort, quorate, redisServer, until } from "../../checker/sweep/processes.ts";
+import { requireProgram } from "../../support/programs.ts";
+
+requireProgram("redis-server", "redis-server");
+
+test("a sweep outlives its Redis, and its worker says so in a line and ends when told", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const redis = await redisServer(folder, ["--requirepass", "sesame"]);
+  context.after(redis.kill);
+  const plan = join(folder, "plan.json");
+  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], ask: ["odds"] };
+  writeFileSync(
+    plan,
+    JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
+  );
+  const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
+
+  const sweep = quorate(["sweep", plan, "--store", join(folder, "store"), "--format", "csv"], env);
+  await until("the sweep waits for a worker", 60, () => sweep.err().includes("waits for a worker"));
+  await redis.kill();
+  await until("the sweep misses Redis", 60, () => sweep.err().includes("Redis does not answer"));
+  await redis.start();
+  const worker = quorate(["worker", "--jobs", "1"], env);
+  context.after(() => worker.child.kill("SIGKILL"));
+  assert.equal(await sweep.ended, 0, sweep.err());
+  assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
+
+  await redis.kill();
+  await until("the worker misses Redis", 60, () => worker.err().includes("Redis does not answer"));
+  await new Promise((resolve) => setTimeout(resolve, 2_500));
+  worker.child.kill("SIGTERM");
+  assert.equal(await worker.ended, 0);
+  assert.equal(worker.err().match(/Redis/g)?.length, 1, worker.err());
+  assert.doesNotMatch(worker.err() + sweep.err(), /sesame|\n {4}at /);
+});
+
+test("where no Redis answers is one error that does not show a password", async () => {
+  const port = await freePort();
+  const { code, err } = await inProcess("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
+  assert.equal(code, 2);
+  const expected =
+    /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: no Redis answers \(.*ECONNREFUSED.*\n$/;
+  assert.match(err, expected);
+});

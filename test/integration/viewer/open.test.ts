@@ -1,0 +1,110 @@
+/** quorate.html in a real browser: logs dropped on it are answered there, and nothing leaves it. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+import { gzipSync } from "node:zlib";
+
+import type { Page } from "playwright-core";
+
+import { explain } from "../../../traces/logs/diagnosis/explain.ts";
+import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
+import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
+import { lassoTrace } from "../../traces/toy-traces.ts";
+import { closeBrowser, opened, shows } from "./browser.ts";
+import { incident, incidentFile } from "../../traces/viewer/incident.ts";
+import { once } from "../../traces/viewer/once.ts";
+
+const text = readFileSync(incidentFile, "utf8");
+const html = once(() => renderFileDropPage({ name: "incident.txt", text }));
+const one = once(async () => opened(await html()));
+
+interface Dropped {
+  readonly name: string;
+  readonly base64: string;
+  /** So often in a row. */
+  readonly times?: number;
+}
+
+const packed = (name: string, content: string | Buffer, times = 1): Dropped => ({
+  name,
+  base64: Buffer.from(content).toString("base64"),
+  times,
+});
+
+async function drop(page: Page, ...files: readonly Dropped[]): Promise<void> {
+  const dataTransfer = await page.evaluateHandle((given) => {
+    const transfer = new DataTransfer();
+    for (const { name, base64, times = 1 } of given) {
+      const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+      transfer.items.add(new File(new Array<Uint8Array<ArrayBuffer>>(times).fill(bytes), name));
+    }
+    return transfer;
+  }, files);
+  await page.dispatchEvent("body", "drop", { dataTransfer });
+}
+
+test("a log that is dropped has the answer, the drawing and the evidence of explain", async () => {
+  const { page } = await one();
+  const history = await incident();
+  const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
+  await drop(page, packed("incident.txt.gz", gzipSync(text)));
+  await page.waitForSelector(".chart");
+  assert.equal(await page.textContent("h1"), title);
+  await shows(page, ".row", /mn-1 restarts/);
+  await shows(page, ".panel", /deposed the leader on its return/);
+});
+
+test("what was dropped is saved as a page of its own, which opens at the trouble", async () => {
+  const { page } = await one();
+  const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
+  const saved = await opened(readFileSync(await download.path(), "utf8"));
+  assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
+  assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
+  await shows(saved.page, "[aria-current]", /steps down as leader/);
+  assert.deepEqual([saved.errors, saved.requests], [[], []]);
+  await saved.page.close();
+});
+
+test("what is no log of etcd gets one clear error, and the next file is read", async () => {
+  const { page } = await one();
+  await drop(page, packed("notes.txt", "dear diary\nnothing happened today\n"));
+  await page.waitForSelector("[role=alert]");
+  assert.equal(await page.locator("[role=alert]").count(), 1);
+  assert.match((await page.textContent("[role=alert]")) ?? "", /notes\.txt: .*Give a log of etcd/);
+  await page.click("text=Show an example");
+  await page.waitForSelector(".chart");
+});
+
+test("a trace opens, and one that is torn is refused", async () => {
+  const { page } = await one();
+  const trace = JSON.stringify(lassoTrace);
+  await drop(page, packed("toy.trace.json", trace));
+  await shows(page, "h1", /Counterexample: .* in toy/);
+  await drop(page, packed("torn.trace.json", trace.slice(0, trace.length / 2)));
+  await shows(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
+});
+
+test("100 MB are read while the page goes on living", async () => {
+  const { page } = await one();
+  const slow = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
+  const many = packed("mn-0.log", slow.repeat(1000), Math.ceil(1e8 / (slow.length * 1000)));
+  await drop(page, many, packed("incident.txt", text));
+  await page.waitForSelector("progress");
+  // It answers: a frozen page would not.
+  await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
+  await page.waitForSelector(".chart", { timeout: 120_000 });
+  await shows(page, ".row", /mn-1 restarts/);
+});
+
+test("no script of it failed, and it asked for nothing", async () => {
+  const { errors, requests } = await one();
+  assert.deepEqual([errors, requests.filter((address) => !address.startsWith("blob:"))], [[], []]);
+});
+
+test("the file has at most 1.5 MB", async () => {
+  const { length } = await html();
+  assert.ok(length <= 1_500_000, `${length} bytes`);
+});
+
+test("the browser ends", closeBrowser);

@@ -1,0 +1,230 @@
+/** Pages in a real browser: keys, links, search, live, narrow, long, hostile, accessible. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import test from "node:test";
+
+import type { Page } from "playwright-core";
+
+import { renderTracePage } from "../../../traces/viewer/page.tsx";
+import { arrivesAt, closeBrowser, opened, shows, stepOf } from "./browser.ts";
+import type { Looks, Opened } from "./browser.ts";
+import { hostile, marker } from "../../traces/viewer/hostile.ts";
+import { once } from "../../traces/viewer/once.ts";
+import { incidentPage } from "../../traces/viewer/incident.ts";
+import { foundFrom, lengthened } from "../../traces/viewer/traces.ts";
+
+const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
+const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
+const page = deposed.then(renderTracePage);
+const historyPage = once(incidentPage);
+
+/** The number of the step at which sn-2 follows mn-1. */
+async function depositionAt(): Promise<number> {
+  const { steps } = await deposed;
+  return (
+    steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1
+  );
+}
+
+/** Opens a page, does something with it, and holds it to what every page must keep. */
+async function on(
+  html: string,
+  looks: Looks,
+  act: (opened: Opened) => Promise<void>,
+): Promise<void> {
+  const one = await opened(html, looks);
+  await act(one);
+  assert.deepEqual(one.errors, []);
+  assert.deepEqual(
+    one.requests.filter((address) => !/^(blob|data):/.test(address)),
+    [],
+  );
+  await one.page.close();
+}
+
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+
+/** What axe finds wrong, as far as it is sure; a scheme changes nothing but colours. */
+async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"): Promise<void> {
+  const asked = scheme === "light" ? "{}" : '{ runOnly: ["color-contrast"] }';
+  // A page lets no script in but its own; the debugger's are not the page's.
+  const found = await page.evaluate(`(() => { ${axe}; return axe.run(document, ${asked}); })()`);
+  const { violations } = found as { violations: { id: string; nodes: { html: string }[] }[] };
+  assert.deepEqual(
+    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`),
+    [],
+  );
+}
+
+test("keys lead from event to event, and from step to step", async () => {
+  await on(await page, {}, async ({ page }) => {
+    await page.keyboard.press("j");
+    await shows(page, ".step-panel", /sn-2 steps down as leader/);
+    const event = await stepOf(page);
+    await page.keyboard.press("e");
+    await page.keyboard.press("j");
+    assert.equal(await stepOf(page), event + 1);
+    await page.keyboard.press("ArrowLeft");
+    assert.equal(await stepOf(page), event);
+    await page.keyboard.press("End");
+    assert.equal(await stepOf(page), (await deposed).steps.length);
+  });
+});
+
+test("a step's address leads there, and rows and messages are links to steps", async () => {
+  const at = await depositionAt();
+  const there = new RegExp(`Step ${at} `);
+  await on(await page, { hash: `#step=${at}` }, async ({ page }) => {
+    await page.keyboard.press("e");
+    await shows(page, "h2", there);
+    await page.waitForSelector(`[aria-current=step][href="#step=${at}"]`);
+    await page.click(".messages a");
+    const sender = await stepOf(page);
+    assert.ok(sender < at);
+    await shows(page, "h2", new RegExp(`Step ${sender} `));
+    await page.click(`.rows a[href="#step=${at}"]`);
+    await shows(page, "h2", there);
+  });
+});
+
+test("what a step changes is marked, with what was there before", async () => {
+  await on(await page, { hash: `#step=${await depositionAt()}` }, async ({ page }) => {
+    const changed = await page.$$eval("td.changed", (cells) =>
+      cells.map((cell) => [
+        cell.querySelector("del")?.textContent,
+        cell.querySelector("ins")?.textContent,
+      ]),
+    );
+    assert.ok(changed.some(([was, is]) => was === "leader" && is === "follower"));
+    assert.ok(changed.some(([was, is]) => was === "151" && is === "152"));
+    assert.ok(changed.some(([was, is]) => was === "sn-2" && is === "mn-1"));
+  });
+});
+
+test("the search goes from match to match", async () => {
+  await on(await page, {}, async ({ page }) => {
+    await page.keyboard.press("/");
+    await page.keyboard.type("lease is not expired");
+    await page.keyboard.press("Enter");
+    const first = await stepOf(page);
+    await page.keyboard.press("Enter");
+    assert.ok((await stepOf(page)) > first);
+    await shows(page, "output", /^2 of \d+$/);
+    await page.waitForSelector(".row.found");
+  });
+});
+
+test("the drawing has the bands, signs and arrows of the trace", async () => {
+  await on(await page, { hash: "#step=5" }, async ({ page }) => {
+    assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
+    assert.equal(await page.locator('.drawing [data-sign="deposed"]').first().count(), 1);
+    assert.equal(await page.locator('.row [data-sign="falseLead"]').first().count(), 1);
+    assert.ok((await page.locator(".drawing .lead.false").count()) > 0);
+    assert.ok((await page.locator(".drawing .lead.lease").count()) > 0);
+    assert.ok((await page.locator(".drawing .arrow.ignored").count()) > 0);
+    assert.match((await page.locator(".drawing text.term").first().textContent()) ?? "", /^15\d$/);
+  });
+  await on(await renderTracePage(await lasso), {}, async ({ page }) => {
+    const { loop = 0 } = await lasso;
+    await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
+    await page.waitForSelector('.cycle[data-lap="1"]', { state: "attached" });
+  });
+});
+
+test("from a step of the trace the model goes on live, and back", async () => {
+  await on(await page, { hash: "#step=5" }, async ({ page }) => {
+    await page.click("#tab-Explore");
+    await page.click("text=Branch after step 5");
+    await page.waitForSelector(".choice");
+    const first = await page.textContent(".choices");
+    await page.click(".choice");
+    await page.waitForSelector("text=1 step taken since step 5");
+    await arrivesAt(page, 6);
+    await page.click("text=Undo");
+    await page.waitForSelector("text=0 steps taken");
+    await page.waitForSelector(".choices");
+    assert.equal(await page.textContent(".choices"), first);
+  });
+});
+
+test("of thousands of steps only some are drawn, and keys move through them", async () => {
+  const long = lengthened(await deposed, 3000);
+  await on(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
+    await page.keyboard.press("e");
+    assert.ok((await page.locator(".row").count()) <= 200);
+    await page.waitForSelector('[aria-current=step][href="#step=2000"]');
+    for (let pressed = 0; pressed < 20; pressed += 1) await page.keyboard.press("j");
+    assert.equal(await stepOf(page), 2020);
+    assert.ok((await page.locator("*").count()) < 5000);
+  });
+});
+
+test("nothing in a trace is taken for markup or runs", async () => {
+  const html = await renderTracePage(hostile(await deposed));
+  assert.ok(!html.includes("<img") && !html.includes(marker));
+  await on(html, { hash: "#step=5" }, async ({ page }) => {
+    assert.equal(await page.evaluate("window.wasRun"), undefined);
+    assert.equal(await page.locator("#page img, #page script").count(), 0);
+    const text = (await page.textContent("#page")) ?? "";
+    assert.ok(text.includes("</script><script>") && text.includes("⟨U+202E⟩"));
+    // eslint-disable-next-line no-control-regex -- what must not be shown as it is
+    assert.doesNotMatch(text, /[\u0000-\u0008\u202a-\u202e]/);
+  });
+});
+
+test("a page lets no other script run and asks nothing of the network", async () => {
+  const html = (await page).replace("</body>", "<script>window.wasRun = 1</script></body>");
+  const one = await opened(html);
+  assert.equal(await one.page.evaluate("window.wasRun"), undefined);
+  assert.ok(one.errors.some((error) => error.includes("Content Security Policy")));
+  const asked = `fetch("https://example.org/").then(() => "asked", () => "refused")`;
+  assert.equal(await one.page.evaluate(asked), "refused");
+  await one.page.close();
+});
+
+test("a page says something before its script runs", async () => {
+  const drawn = (await page)
+    .replace(/<script[^]*?<\/script>/g, "")
+    .replace(/<style[^]*?<\/style>/g, "");
+  assert.match(drawn, /StepDowns:1/);
+  assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
+});
+
+test("on a phone nothing is wider than the screen", async () => {
+  const pages = [await page, await historyPage()];
+  for (const html of pages) {
+    await on(html, { width: 360, height: 740 }, async ({ page }) => {
+      const wide = await page.evaluate("document.documentElement.scrollWidth");
+      assert.ok(Number(wide) <= 360, `${wide} px`);
+    });
+  }
+});
+
+test("a history's lines lead to their steps, and evidence to its line", async () => {
+  await on(await historyPage(), {}, async ({ page }) => {
+    await page.locator(".cause a.place").first().click();
+    const place = await page.locator(".cause a.place").first().textContent();
+    await page.click("#tab-Step");
+    const shown = (await page.textContent("#page")) ?? "";
+    assert.ok(place !== null && shown.includes(place));
+    assert.ok((await page.locator(".row .place").count()) > 0);
+  });
+});
+
+const schemes = ["light", "dark"] as const;
+
+test(`axe finds nothing wrong with any page, ${schemes.join(" or ")}`, async () => {
+  const trace = await page;
+  for (const scheme of schemes) {
+    await on(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
+      await assertAccessible(page, scheme);
+      await page.click("#tab-Explore");
+      await assertAccessible(page, scheme);
+    });
+  }
+  await on(await historyPage(), { width: 400 }, async ({ page }) => assertAccessible(page));
+});
+
+test("the browser ends", closeBrowser);

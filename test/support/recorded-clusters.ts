@@ -1,0 +1,34 @@
+/** Logs of real etcd clusters (3.1.4, 3.4.23 and 3.5.16), recorded while a fault was injected. */
+
+import { readFileSync } from "node:fs";
+import { gunzipSync } from "node:zlib";
+
+/** One three-member cluster. */
+export interface RecordedCluster {
+  /** The version, timing and options, such as `3.1.4-300x1500-run1`. */
+  readonly name: string;
+  /** `MEMBER.log` is etcd's own output; `MEMBER.journal` is the same in journald's format. */
+  readonly logs: readonly { readonly name: string; readonly text: string }[];
+  /** What the recording harness observed. */
+  readonly outcome: {
+    readonly time_to_stable_s: number;
+    readonly final_leader: string;
+    readonly final_term: number | null;
+    readonly campaigns: number;
+    readonly leaders_elected: readonly { readonly node: string; readonly term: number }[];
+    readonly leaders_deposed: readonly {
+      readonly node: string;
+      readonly term: number;
+      readonly new_term: number;
+      readonly cause: string;
+    }[];
+    readonly votes_ignored_by_lease: number;
+    readonly never_elected_node_taken_for_leader: number;
+  };
+}
+
+/** Reads all recorded clusters, sorted by name. */
+export function readRecordedClusters(): readonly RecordedCluster[] {
+  const archive = readFileSync(new URL("./recorded-clusters.json.gz", import.meta.url));
+  return JSON.parse(gunzipSync(archive).toString()) as RecordedCluster[];
+}

@@ -1,0 +1,37 @@
+/** Runs several test files in one process. */
+
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { after, describe } from "node:test";
+
+/**
+ * Runs, one after another, each of `files` that no other process has claimed. Each file becomes a
+ * suite, so its hooks apply to that file only.
+ *
+ * @param files - Paths relative to the test folder.
+ * @param claimFolder - Shared by all processes. Creating a folder in it claims a file atomically.
+ */
+export async function runUnclaimedFiles(
+  files: readonly string[],
+  claimFolder: string,
+): Promise<void> {
+  for (const file of files) {
+    try {
+      mkdirSync(join(claimFolder, encodeURIComponent(file)));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "EEXIST") continue;
+      throw error;
+    }
+    await new Promise<void>((resolve) => {
+      describe(file, async () => {
+        after(() => resolve());
+        try {
+          await import(new URL(`../${file}`, import.meta.url).href);
+        } catch (error) {
+          resolve();
+          throw error;
+        }
+      });
+    });
+  }
+}

@@ -1,0 +1,15 @@
+/** Lets a test file have both fast and slow cases. A file that imports this runs in both suites. */
+
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+/** Whether `npm run test:slow` is running, in which tests use larger inputs and more samples. */
+export const isSlowSuite = process.env["QUORATE_SUITE"] === "slow";
+
+/** Declares a test that belongs to the slow suite only. */
+export function slowTest(
+  title: string,
+  body: (context: TestContext) => void | Promise<void>,
+): void {
+  if (isSlowSuite) test(title, body);
+}
