@@ -63,6 +63,13 @@ export type {
   StateView,
   UserProperty,
 } from "./properties/user-property.ts";
+export type {
+  VariantInput,
+  VariantModule,
+  VariantNode,
+  VariantResult,
+  VariantRules,
+} from "./modules/types.ts";
 export { exportTrace } from "./commands/export.ts";
 export { UsageError } from "./usage-error.ts";
 

@@ -45,6 +45,7 @@ import {
   readVariantFile,
   parseVariant,
 } from "./user-files.ts";
+import { isCodeVariantName, loadCodeVariant, requireModule } from "../modules/load.ts";
 
 export interface ModelSetup {
   readonly variant: Variant;
@@ -131,13 +132,15 @@ function breakagesAsked(
   };
 }
 
-export const createCluster = ({ variant, scenario, regime }: ModelSetup): Cluster =>
-  createReducedCluster(
+export function createCluster({ variant, scenario, regime }: ModelSetup): Cluster {
+  requireModule(variant);
+  return createReducedCluster(
     variant.name,
     { ...variant.rules, ...clusterSettingsOf(scenario) },
     scenario,
     regime,
   );
+}
 
 function variantGiven(given: string | VariantFile | Variant): Variant {
   if (typeof given === "string") return resolveVariant(given);
@@ -154,6 +157,7 @@ export function resolveVariant(name: string): Variant {
   const found =
     variantsAndMutants.find((variant) => variant.name === name) ?? findReleaseVariant(name);
   if (found !== null) return found;
+  if (isCodeVariantName(name)) return loadCodeVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
   const current = currentVariantName(name);
   if (current !== name) {

@@ -218,11 +218,14 @@ export type RecordingLine =
   | { readonly kind: "header"; readonly header: RecordingHeader }
   | { readonly kind: "action"; readonly line: RecordedAction };
 
-const ajv = new Ajv2020({ strict: false, verbose: true });
 const schemas: Readonly<Record<string, TSchema>> = { header, ...nodeLines, ...bagLines };
-const fits = new Map<string, ValidateFunction>(
-  Object.entries(schemas).map(([name, schema]) => [name, ajv.compile(schema)]),
-);
+let ajv: Ajv2020 | undefined;
+
+/** Compiles a schema on first use; ajv caches the result. */
+function findValidator(kind: string): ValidateFunction | undefined {
+  ajv ??= new Ajv2020({ strict: false, verbose: true });
+  return Object.hasOwn(schemas, kind) ? ajv.compile(schemas[kind]!) : undefined;
+}
 
 /** Reads one line, or says what is wrong with it and how to fix it; `where` is its file and number. */
 export function parseRecordingLine(line: string, where: string): RecordingLine {
@@ -237,7 +240,7 @@ export function parseRecordingLine(line: string, where: string): RecordingLine {
   if (kind === undefined) {
     throw wrong("neither a header (with config) nor an action (with action). Is this a recording?");
   }
-  const validate = fits.get(String(kind));
+  const validate = findValidator(String(kind));
   if (validate === undefined) {
     const known = Object.keys({ ...nodeLines, ...bagLines }).join(", ");
     throw wrong(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);

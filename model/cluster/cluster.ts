@@ -53,7 +53,12 @@ export function createUnreducedCluster(
   const initial = createInitialState(rules, scenario, regime);
   const names = createStateInterners();
   const bySlot = resolveMemberRules(rules, scenario);
-  const steps = createStepCache(bySlot, regime.reductions.timeouts, names);
+  const steps = createStepCache(
+    bySlot,
+    regime.reductions.timeouts,
+    names,
+    regime.reductions.termNormalization ? scenario.term : null,
+  );
   const context: TransitionContext = {
     bySlot,
     regime,

@@ -51,10 +51,14 @@ export interface StepSummary {
   readonly isRemoved: boolean;
 }
 
-export function summarizeStep(before: NodeState, { node, sent, events, panic }: Step): StepSummary {
+export function summarizeStep(
+  before: NodeState,
+  { node, sent, events, panic }: Step,
+  isModule = false,
+): StepSummary {
   const has = (wanted: RaftEvent["kind"]): boolean => events.some(({ kind }) => kind === wanted);
   return {
-    node: panic === null ? withoutUnread(node) : null,
+    node: panic === null ? withoutUnread(node, isModule) : null,
     messages: sent.map((message) => ({ to: message.to - 1, message })),
     campaigns: events.filter(({ kind }) => kind === "becameCandidate").length,
     isElected: has("becameLeader"),
@@ -128,10 +132,11 @@ const leaving = (
  * behave alike. They are the index of a membership change that is applied, and ticks beyond the timeout of
  * a member that may not campaign.
  */
-function withoutUnread(node: NodeState): NodeState {
+function withoutUnread(node: NodeState, isModule: boolean): NodeState {
   const { applied = node.pendingConfIndex, pendingConfIndex, electionElapsed, timeout } = node;
   const isPending = pendingConfIndex > applied;
-  const isLate = electionElapsed > timeout;
+  // A variant module may read those ticks.
+  const isLate = !isModule && electionElapsed > timeout;
   if ((isPending || pendingConfIndex === noIndex) && !isLate) return node;
   return {
     ...node,
@@ -178,7 +183,7 @@ export const spendBudgetEffect = (
 
 /** A member that is down: only the hard state and log of `node` still count (`restart` in restart.ts). */
 export function crashMember(member: Member): Member {
-  const { reads: _, ...node } = member.node;
+  const { reads, own, maxTimeout, ...node } = member.node;
   return {
     ...member,
     up: false,

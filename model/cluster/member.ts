@@ -124,6 +124,8 @@ export const nodeKey: (node: NodeState) => string = memoizeByObject(
     log: logKey,
     progress: (progress) => progress.map(progressKey).join(),
     reads: (reads) => reads && readsKey(reads),
+    maxTimeout: (ticks) => (ticks === undefined ? undefined : `max ${ticks}`),
+    own: (own) => own && JSON.stringify(own),
   }),
 );
 
@@ -196,7 +198,8 @@ const memberTextOf = (
     owedTicks: String,
     advancing: String,
     waitedTicks: String,
-    panic: (panic) => JSON.stringify(panic),
+    // The numbers in a panic are indexes, which term normalization cannot renumber in a text.
+    panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${messageText(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
     stalled: (ticks) => (ticks === undefined ? undefined : `stalled ${ticks}`),

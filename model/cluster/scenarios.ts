@@ -24,6 +24,7 @@ import * as peers from "../raft/progress.ts";
 import type { PersistentState } from "../raft/restart.ts";
 import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
+import { findModuleTransitions } from "./modules.ts";
 
 /** A member's small number, its name, and its id as etcd prints it. */
 export interface MemberIdentity {
@@ -500,7 +501,9 @@ function justRestarted(id: NodeId, disk: PersistentState, rules: Rules): Member 
     ...createNode(id, disk, rules, "open"),
     electionElapsed: isAtOnce ? electionTick - 1 : 0,
   };
-  return { ...createMember(node), owedTicks: isLate ? electionTick - 2 : 0 };
+  const restarted =
+    findModuleTransitions(rules)?.restart(node, node.electionElapsed, rules) ?? node;
+  return { ...createMember(restarted), owedTicks: isLate ? electionTick - 2 : 0 };
 }
 
 export function createFollowerNode(

@@ -22,7 +22,7 @@ import {
   dequeueMessage,
 } from "./member.ts";
 import type { Member, StateInterners } from "./member.ts";
-import type { TimeoutDraws, Input, Step } from "../raft/inputs.ts";
+import type { TimeoutDraws, Input, InputWithoutDraws, Step, Undrawn } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 import { nextReadRequest } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
@@ -35,6 +35,8 @@ import { membershipOf } from "../raft/membership.ts";
 import { noIndex } from "../raft/node.ts";
 import type { ConfChange, NodeState } from "../raft/node.ts";
 import { step } from "../raft/step.ts";
+import { findModuleTransitions, selectTickBranches, sumExpiryProbability } from "./modules.ts";
+import type { TimeoutBranch } from "./modules.ts";
 
 export interface TransitionContext {
   readonly bySlot: readonly Rules[];
@@ -169,7 +171,9 @@ function advances(
 }
 
 /** Both values of `fires` where an open timeout may expire or not; otherwise the rules decide. */
-function expiries({ node }: Member, { bySlot }: TransitionContext): readonly boolean[] {
+function expiries({ node }: Member, { bySlot, steps }: TransitionContext): readonly boolean[] {
+  const probability = steps.expiryProbability(node);
+  if (probability !== null) return probability > 0 ? [false, true] : [false];
   const longest = maxElectionTimeout(
     rulesForMember(bySlot, node.id - 1),
     hasHeardLeaderOrCandidate(node),
@@ -419,18 +423,21 @@ function messageAt(member: Member, position: number): Message {
 
 /* Runs the rules once for each distinct node and input, with every way to draw the timeouts. */
 
-/** An input, or an action, whose draws are still to be chosen. */
-type Undrawn<Made> = Made extends { readonly draws: TimeoutDraws } ? Omit<Made, "draws"> : never;
-export type InputWithoutDraws = Undrawn<Input>;
-
 export interface StepOutcome {
   readonly draws: TimeoutDraws;
   readonly step: Step;
   readonly result: StepSummary;
+  /** The probabilities of all outcomes of an input add up to 1. */
+  readonly probability: number;
 }
 
 export interface StepCache {
   readonly outcomes: (node: NodeState, input: InputWithoutDraws) => readonly StepOutcome[];
+  /**
+   * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
+   * leaves no choice. Returns null for built-in rules.
+   */
+  readonly expiryProbability: (node: NodeState) => number | null;
   /** How often the rules ran. */
   readonly runs: () => number;
 }
@@ -440,6 +447,7 @@ export function createStepCache(
   bySlot: readonly Rules[],
   timeouts: "lazy" | "eager",
   names: StateInterners,
+  normalizedFromTerm: number | null = null,
 ): StepCache {
   /** By the node's number, then by its input. */
   const known: Map<number | string, readonly StepOutcome[]>[] = [];
@@ -449,17 +457,38 @@ export function createStepCache(
     runs += 1;
     return step(node, { ...input, draws } as Input, rulesOf(node));
   };
+  const module = findModuleTransitions(rulesForMember(bySlot, 0));
+  const options = { timeouts, normalizedFromTerm };
+  const expiryByNode: number[] = [];
+  function branchesOf(node: NodeState, input: InputWithoutDraws): readonly TimeoutBranch[] {
+    if (module === null) {
+      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
+      return choices.map((draws) => ({
+        draws,
+        step: run(node, input, draws),
+        probability: 1 / choices.length,
+      }));
+    }
+    runs += 1;
+    const branches = module.branches(node, input, rulesOf(node), options);
+    return input.kind === "tick" ? selectTickBranches(branches, input.fires) : branches;
+  }
   return {
+    expiryProbability: (node) => {
+      if (module === null) return null;
+      return (expiryByNode[names.node(node)] ??= sumExpiryProbability(
+        module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
+      ));
+    },
     outcomes: (node, input) => {
       const ofNode = (known[names.node(node)] ??= new Map());
       const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
       const found = ofNode.get(name);
       if (found !== undefined) return found;
-      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
-      const computed = choices.map((draws) => {
-        const made = run(node, input, draws);
-        return { draws, step: made, result: summarizeStep(node, made) };
-      });
+      const computed = branchesOf(node, input).map((branch) => ({
+        ...branch,
+        result: summarizeStep(node, branch.step, module !== null),
+      }));
       ofNode.set(name, computed);
       return computed;
     },

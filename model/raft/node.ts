@@ -24,6 +24,9 @@ export interface ReceivedVote {
   readonly granted: boolean;
 }
 
+type Scalar = number | boolean | string;
+export type OwnState = Readonly<Record<string, Scalar | readonly Scalar[]>>;
+
 export interface NodeState {
   readonly id: NodeId;
   readonly term: Term;
@@ -39,6 +42,10 @@ export interface NodeState {
    */
   readonly timeout: number;
   readonly timeoutOpen: boolean;
+  /** The upper end of an open timeout, if a variant module has made it differ from etcd's. */
+  readonly maxTimeout?: number;
+  /** The volatile state of a variant module. It is absent while it has its initial value. */
+  readonly own?: OwnState;
   /** The answers to the present campaign, by ascending member. */
   readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;

@@ -269,6 +269,8 @@ export interface VersionRules
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
   /** A planted bug, by name; null in every real version. */
   readonly bug: MutationName | null;
+  /** The hash of the variant module that replaces the built-in step (cluster/modules.ts). */
+  readonly module?: string;
 }
 
 /** Planted bugs (mutants), each one guard or assignment left out or changed. */

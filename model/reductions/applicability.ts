@@ -10,7 +10,9 @@ import type { Rules, VersionRules } from "../raft/rules.ts";
 /** "numbers": canonical.ts. "names": symmetry.ts. "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts. */
 export type ReductionName = "numbers" | "names" | "ample" | "timers";
 
-type Known<Of> = { readonly [Field in keyof Required<Of>]: readonly Required<Of>[Field][] };
+type Known<Of> = {
+  readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
+};
 
 /** The rules of etcd's versions: what is argued of timers is argued for these. */
 const etcds: Known<VersionRules> = {
@@ -189,6 +191,8 @@ export function isReductionApplicable(
 
 /** The first rule whose value the argument of this reduction does not cover, or null. */
 export function findUnsupportedRule(reduction: ReductionName, rules: VersionRules): string | null {
+  // Only the assumptions of term normalization are checked on the transitions of a module.
+  if (rules.module !== undefined && reduction !== "numbers") return "module";
   const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];
   const isUnknown = ([name, value]: readonly [string, unknown]): boolean =>
     value !== undefined && known[name]?.includes(value) === false;

@@ -183,7 +183,8 @@ function renamedNode(node: NodeState, permutation: Permutation): NodeState {
   const named = (id: NodeId): NodeId => permuteNodeId(permutation, id);
   const votes = node.votes.map(({ from, granted }) => ({ from: named(from), granted }));
   const progress = node.progress.map((peer) => ({ ...peer, id: named(peer.id) }));
-  const renamed: Written<Omit<NodeState, "applied" | "reads">> = {
+  // Variant modules, which alone set `own` and `maxTimeout`, are searched without symmetry.
+  const renamed: Written<Omit<NodeState, "applied" | "reads" | "own" | "maxTimeout">> = {
     id: named(node.id),
     term: node.term,
     vote: named(node.vote),

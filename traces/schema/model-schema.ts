@@ -88,13 +88,16 @@ const eachRule = <Name extends string>(
   ) as Record<Name, TSchema>;
 
 /** Without the planted bug, which users' variants do not have. */
-export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug">> = {
+export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
   ...eachRule(requiredRuleDefinitions, valueOf),
   ...eachRule(optionalRuleDefinitions, (rule) => optional(valueOf(rule))),
 };
 
 export const rulesSchema = whole<VersionRules>({
   ...ruleFieldSchemas,
+  module: optional(
+    Type.String({ description: "the hash of a variant module", pattern: "^[0-9a-f]{24}$" }),
+  ),
   bug: Type.Unsafe<VersionRules["bug"]>({ enum: [null, ...mutationNames] }),
 });
 

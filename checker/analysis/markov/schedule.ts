@@ -6,7 +6,7 @@
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 
 /** One outcome of some steps, and what happened in them. */
@@ -79,7 +79,9 @@ function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch
   const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
   const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
   const chanceOf = runsOn ? freeRunningExpiryProbability : timeoutExpiryProbability;
-  const chance = isReached ? chanceOf(timeout, rules.electionTick) : 0;
+  const chance =
+    cluster.steps.expiryProbability(node) ??
+    (isReached ? chanceOf(timeout, rules.electionTick) : 0);
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
     probability === 0 ? [] : taken(cluster, branch, slot, { kind: "tick", fires }, probability);
   return [...tick(true, chance), ...tick(false, 1 - chance)];
@@ -163,7 +165,7 @@ function taken(
 ): readonly Branch[] {
   const member = memberAt(branch, slot);
   const outcomes = steps.outcomes(member.node, input);
-  return outcomes.map(({ result, step }) => {
+  return outcomes.map(({ result, step, probability }) => {
     const { node, campaigns, isElected, isDeposed, messages } = result;
     const after =
       known.get(result) ??
@@ -172,7 +174,7 @@ function taken(
     const sent = messages.map(({ message }) => message);
     return {
       members: branch.members.with(slot, after),
-      probability: (branch.probability * chance) / outcomes.length,
+      probability: branch.probability * chance * probability,
       elections: branch.elections + (isElected ? 1 : 0),
       campaigns: branch.campaigns + campaigns,
       stepDowns: branch.stepDowns + (isDeposed ? 1 : 0),

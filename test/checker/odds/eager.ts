@@ -8,7 +8,7 @@ import type { Step } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
 import { step } from "../../../model/raft/step.ts";
 
 /** Gives the next timeout, from electionTick … 2·electionTick − 1. */

@@ -11,7 +11,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { step } from "../../../model/raft/step.ts";
-import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../../traces/trace/record.ts";
 import { createSeededRandom } from "../../../checker/check/simulate.ts";
 import type { SeededRandom } from "../../../checker/check/simulate.ts";

@@ -8,7 +8,7 @@ import { computeSuccessors, stateKey } from "../../../checker/explore/successors
 import type { Cluster } from "../../../model/cluster/system.ts";
 import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { InputWithoutDraws } from "../../../model/cluster/transitions.ts";
+import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
 import type { MachineState } from "../../../traces/trace/record.ts";
 import { closed, inputOf } from "./lowered.ts";
 import type { Lowered } from "./lowered.ts";

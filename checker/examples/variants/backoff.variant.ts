@@ -1,0 +1,20 @@
+// A capped analogue of the backoff that apache/kafka#19747 replaces: each consecutive lost campaign
+// adds one election timeout, up to two. The counter is state that etcd does not have.
+
+import type { VariantModule } from "quorate";
+
+export const variant: VariantModule<{ losses: number }> = {
+  extends: "etcd-3.4",
+  own: { losses: 0 },
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    const { role, timeout } = result.node;
+    if (role === "leader" || result.sent.some(({ type }) => type === "MsgHeartbeatResp")) {
+      return { ...result, node: { ...result.node, own: { losses: 0 } } };
+    }
+    if (role !== "follower" || !result.events.some(({ kind }) => kind === "tally")) return result;
+    const losses = Math.min(node.own.losses + 1, 2);
+    const longer = timeout + losses * rules.electionTick;
+    return { ...result, node: { ...result.node, own: { losses }, timeout: longer } };
+  },
+};

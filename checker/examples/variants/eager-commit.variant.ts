@@ -1,0 +1,14 @@
+// After etcd-io/raft#140: heartbeats carry the leader's full commit index.
+
+import type { VariantModule } from "quorate";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4",
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    const sent = result.sent.map((message) =>
+      message.type === "MsgHeartbeat" ? { ...message, commit: result.node.commit } : message,
+    );
+    return { ...result, sent };
+  },
+};

@@ -1,0 +1,13 @@
+// After etcd-io/raft#167: rejecting a vote request does not reset the election timer.
+
+import type { VariantModule } from "quorate";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4",
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    const rejected = result.sent.some(({ type, reject }) => type === "MsgVoteResp" && reject);
+    if (!rejected || node.role === "leader") return result;
+    return { ...result, node: { ...result.node, electionElapsed: node.electionElapsed } };
+  },
+};

@@ -1,0 +1,22 @@
+// After tikv/raft-rs#361: if the logs are equal, a member does not vote for a candidate of lower
+// priority. Here the priority is the member id.
+
+import type { VariantModule } from "quorate";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4",
+  step(node, input, rules, base) {
+    if (input.kind !== "deliver") return base(node, input, rules);
+    const { type, from, logTerm, index } = input.message;
+    const end = node.log.runs.at(-1) ?? node.log.base;
+    const isTie =
+      (type === "MsgVote" || type === "MsgPreVote") && logTerm === end.term && index === end.last;
+    if (!isTie || from > node.id) return base(node, input, rules);
+    // base() rejects a candidate whose log looks shorter. The log lines keep the real index.
+    const result = base(node, { ...input, message: { ...input.message, index: index - 1 } }, rules);
+    const events = result.events.map((event) =>
+      "messageIndex" in event ? { ...event, messageIndex: index } : event,
+    );
+    return { ...result, events };
+  },
+};

@@ -1,0 +1,15 @@
+// After tikv/raft-rs#420: of two pre-candidates with equal logs, only the one with the higher id
+// gets the pre-vote of the other.
+
+import type { VariantModule } from "quorate";
+
+import { variant as priority } from "./priority.variant.ts";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4+prevote",
+  step(node, input, rules, base) {
+    const isPreVote = input.kind === "deliver" && input.message.type === "MsgPreVote";
+    if (isPreVote && node.role === "preCandidate") return priority.step(node, input, rules, base);
+    return base(node, input, rules);
+  },
+};

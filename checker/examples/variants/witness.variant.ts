@@ -1,0 +1,13 @@
+// After lni/dragonboat#92: member 1 votes and acknowledges entries, but never campaigns.
+
+import type { VariantModule } from "quorate";
+
+export const variant: VariantModule = {
+  extends: "etcd-3.4+prevote",
+  step(node, input, rules, base) {
+    if (node.id !== 1 || input.kind !== "tick") return base(node, input, rules);
+    // Its lease still expires. The cap keeps the number of states finite.
+    const electionElapsed = Math.min(node.electionElapsed + 1, rules.electionTick);
+    return { node: { ...node, electionElapsed }, sent: [], events: [] };
+  },
+};

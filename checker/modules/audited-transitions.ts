@@ -1,0 +1,133 @@
+/** Turns a module's step function into the transitions of a search, and audits each of them. */
+
+import { createHash } from "node:crypto";
+
+import { nodeKey } from "../../model/cluster/member.ts";
+import type { ModuleTransitions, TimeoutBranch } from "../../model/cluster/modules.ts";
+import type { RaftEvent } from "../../model/raft/events.ts";
+import type { Step } from "../../model/raft/inputs.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import { UsageError } from "../usage-error.ts";
+import { auditNormalization } from "./normalization-audit.ts";
+import { isPrintableEvent } from "./result-schema.ts";
+import { enumerateTimeouts, groupByBehavior, mergeIntoRanges } from "./timeouts.ts";
+import { ModuleError, describeDifference, resultKey } from "./transition.ts";
+import type { ConcreteInput, ConcreteStep, StepCall } from "./transition.ts";
+
+/** The searches of one command share most transitions. The cache is emptied at this size. */
+const maxCachedTransitions = 50_000;
+
+/** @param file - Names the module in error messages. */
+export function createAuditedTransitions(
+  file: string,
+  moduleStep: ConcreteStep,
+): ModuleTransitions {
+  const step: ConcreteStep = (node, input, rules) =>
+    reconcileEvents(node, input, moduleStep(node, input, rules));
+  const cache = new Map<string, readonly TimeoutBranch[]>();
+  const contextIds = new Map<string, number>();
+  let earlierCalls: StepCall[] = [];
+
+  function assertRepeatable(call: StepCall): void {
+    const again = step(call.node, call.input, call.rules);
+    if (resultKey(again) === resultKey(call.result)) return;
+    const difference = describeDifference(again, call.result);
+    throw new ModuleError(
+      file,
+      `step() is nondeterministic: on a second call with the same arguments, ${difference}`,
+      call,
+    );
+  }
+
+  function audit(call: StepCall, normalizedFromTerm: number | null, seed: number): void {
+    const event = call.result.events.find((candidate) => !isPrintableEvent(candidate, call.rules));
+    if (event !== undefined) {
+      throw new ModuleError(
+        file,
+        `step() returned a malformed result: its ${event.kind} event lacks a field`,
+        call,
+      );
+    }
+    assertRepeatable(call);
+    // State outside of `node` may change slowly, so a much older call is repeated as well.
+    earlierCalls.push(call);
+    assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
+    if (normalizedFromTerm === null) return;
+    try {
+      auditNormalization(file, step, call, normalizedFromTerm, seed);
+    } catch (error) {
+      // A probe also fails if the module is nondeterministic, which is the better diagnosis.
+      for (let i = 0; i < 100; i++) assertRepeatable(call);
+      throw error;
+    }
+  }
+
+  const branches: ModuleTransitions["branches"] = (node, given, rules, options) => {
+    const input = given.kind === "tick" ? { ...given, fires: false } : given;
+    const context = JSON.stringify([rules, options]);
+    if (!contextIds.has(context)) contextIds.set(context, contextIds.size);
+    const transition = `${nodeKey(node)} ${JSON.stringify(input)}`;
+    const key = `${contextIds.get(context)} ${transition}`;
+    const cached = cache.get(key);
+    if (cached !== undefined) return cached;
+    if (cache.size >= maxCachedTransitions) {
+      cache.clear();
+      earlierCalls = [];
+    }
+
+    const calls = enumerateTimeouts(step, node, input, rules);
+    const groups = groupByBehavior(calls);
+    // The audited call and its probes vary with the transition, but not with the order of a search.
+    const seed = createHash("sha256").update(transition).digest().readUInt32BE();
+    for (const group of groups)
+      audit(group[seed % group.length]!, options.normalizedFromTerm, seed >>> 8);
+    const found =
+      options.timeouts === "lazy"
+        ? groups.flatMap(mergeIntoRanges)
+        : calls.map(({ input: { draws }, result, probability }) => ({
+            step: result,
+            draws: draws.slice(0, result.drawn),
+            probability,
+          }));
+    cache.set(key, found);
+    return found;
+  };
+
+  return {
+    branches,
+    restart(node, advance, rules) {
+      const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
+      const [only, ...others] = branches(node, { kind: "restart", advance }, rules, options);
+      if (only?.step.panic === null && only.step.sent.length === 0 && others.length === 0)
+        return only.step.node;
+      throw new UsageError(
+        `${file}: the scenario begins just after a restart, so a restart must lead to one state with ` +
+          "one range of timeouts, and send nothing. Use --scenario partition, in which the restart is a step.",
+      );
+    },
+  };
+}
+
+/**
+ * Makes the events that searches count agree with the change of state, so that a module cannot hide
+ * a campaign, an election or a step-down by what it logs.
+ */
+function reconcileEvents(before: NodeState, input: ConcreteInput, result: Step): Step {
+  const { id, role, term } = result.node;
+  const hasEnteredRole = role !== before.role || term !== before.term;
+  const isElected = role === "leader" && hasEnteredRole;
+  const hasCampaigned =
+    (role === "candidate" && hasEnteredRole) || (isElected && term > before.term);
+
+  let events: readonly RaftEvent[] = result.events;
+  for (const [kind, hasHappened] of [
+    ["becameCandidate", hasCampaigned],
+    ["becameLeader", isElected],
+  ] as const) {
+    const isLogged = events.some((event) => event.kind === kind);
+    if (hasHappened && !isLogged) events = [...events, { kind, node: id, term }];
+    if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
+  }
+  if (input.kind !== "tick") events = events.filter(({ kind }) => kind !== "quorumNotActive");
+  return { ...result, events };
+}

@@ -1,0 +1,105 @@
+/** Calls the `step` of a JavaScript module, and enforces what can be seen in a single call. */
+
+import { freeze } from "immer";
+
+import type { Step } from "../../model/raft/inputs.ts";
+import { mergeEntryRuns } from "../../model/raft/log.ts";
+import type { NodeState, OwnState } from "../../model/raft/node.ts";
+import { step } from "../../model/raft/step.ts";
+import { findResultProblem } from "./result-schema.ts";
+import { ModuleError } from "./transition.ts";
+import type { ConcreteStep, StepCall } from "./transition.ts";
+import type { VariantModule } from "./types.ts";
+
+/** V8's messages for a write to a frozen object. */
+const frozenWrite = /read only property|not extensible|Cannot (delete|redefine) property/;
+
+/**
+ * Wraps a module's step function. Its arguments are frozen, its result is validated, and `drawn`
+ * is the number of random timeouts that it really read.
+ *
+ * The returned function throws a `ModuleError` if the module throws, writes to an argument or
+ * returns a malformed result.
+ */
+export function enforceContract(file: string, variant: VariantModule<unknown>): ConcreteStep {
+  const initialOwn = sortKeys((variant.own ?? {}) as OwnState);
+  const initialOwnKey = JSON.stringify(initialOwn);
+  const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => unknown;
+  const base = createBaseStep();
+
+  /** Gives equal states one representation. The initial own state is represented by its absence. */
+  function canonicalize({ own = initialOwn, ...fields }: NodeState): NodeState {
+    const log = { base: fields.log.base, runs: mergeEntryRuns(fields.log.runs) };
+    const node = { ...fields, log, timeoutOpen: false };
+    if (own === initialOwn) return node;
+    const sorted = sortKeys(own);
+    return JSON.stringify(sorted) === initialOwnKey ? node : { ...node, own: sorted };
+  }
+
+  return (before, input, rules) => {
+    const own = input.kind === "restart" ? initialOwn : (before.own ?? initialOwn);
+    const node = freeze({ ...before, own }, true);
+    const call = { node, input: freeze(input, true) };
+    let drawn = 0;
+    const draws = new Proxy(input.draws, {
+      get(target, key) {
+        if (typeof key === "string" && Number(key) >= drawn) drawn = Number(key) + 1;
+        return Reflect.get(target, key) as unknown;
+      },
+    });
+
+    let returned: unknown;
+    try {
+      returned = moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base);
+    } catch (error) {
+      if (error instanceof TypeError && frozenWrite.test(error.message)) {
+        const problem = `step() mutates its input or a result of base(); change a copy instead (${error.message})`;
+        throw new ModuleError(file, problem, call);
+      }
+      throw new ModuleError(file, `step() threw ${String(error)}`, call);
+    }
+    // A rejection that nobody handles would end the process before the error below is reported.
+    if (returned instanceof Promise) returned.catch(() => undefined);
+    const problem = findResultProblem(returned, before, rules);
+    if (problem !== null) {
+      throw new ModuleError(file, `step() returned a malformed result: ${problem}`, call);
+    }
+    const result = freeze(returned as Step, true);
+    const { error = null, panic = null } = result;
+    if (panic !== null)
+      return { node: before, sent: [], events: result.events, drawn, error, panic };
+    return { ...result, node: canonicalize(result.node), drawn, error, panic };
+  };
+}
+
+/**
+ * Returns the built-in step with a cache of one delivery. A module is called for each timeout and
+ * draw in turn, and when the built-in rules handle a message, they only copy one of those values.
+ */
+function createBaseStep(): ConcreteStep {
+  let last: StepCall | undefined;
+  return (node, input, rules) => {
+    if (input.kind !== "deliver") return step(node, input, rules);
+    if (
+      last?.rules !== rules ||
+      !equalExcept("draws", last.input, input) ||
+      !equalExcept("timeout", last.node, node)
+    ) {
+      last = freeze({ node, input, rules, result: step(node, input, rules) }, true);
+    }
+    const { result } = last;
+    const timeout =
+      result.drawn === 0 ? node.timeout : (input.draws[result.drawn - 1] ?? rules.electionTick);
+    return { ...result, node: { ...result.node, timeout } };
+  };
+}
+
+/** Compares all fields but one by identity. */
+function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
+  for (const key in a) if (key !== ignored && a[key] !== b[key]) return false;
+  return Object.keys(a).length === Object.keys(b).length;
+}
+
+function sortKeys(own: OwnState): OwnState {
+  return Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

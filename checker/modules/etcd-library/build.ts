@@ -1,0 +1,146 @@
+/** Builds the Go driver against etcd's raft library, or against a patched copy of it. */
+
+import { spawnSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { UsageError } from "../../usage-error.ts";
+import { hashSources } from "../compile.ts";
+
+/** Debian installs the sources of Go libraries here. */
+const debianGoPath = "/usr/share/gocode";
+export const packagedLibraryFolder = `${debianGoPath}/src/go.etcd.io/etcd/raft`;
+
+export interface BuiltDriver {
+  readonly binary: string;
+  /** The hash of the library's sources. */
+  readonly hash: string;
+}
+
+/**
+ * Builds the driver in a temporary copy of the library, and lets it verify that it can save and
+ * restore all of the library's state. Verified binaries are kept in the user's cache folder.
+ *
+ * @param folder - The `raft` folder of etcd 3.4. It is only read.
+ * @throws UsageError if Go or the library is missing, or if building or verifying fails.
+ */
+export function buildDriver(folder: string = packagedLibraryFolder): BuiltDriver {
+  const install = "On Debian 12: apt-get install golang-go golang-etcd-server-dev";
+  const goVersion = spawnSync("go", ["version"], { encoding: "utf8" });
+  if (goVersion.status !== 0)
+    throw new UsageError(`etcd-library needs Go, but "go" is not on the PATH. ${install}`);
+  if (!existsSync(packagedLibraryFolder)) {
+    throw new UsageError(
+      `etcd-library needs the sources of etcd 3.4 in ${packagedLibraryFolder}. ${install}`,
+    );
+  }
+  if (!existsSync(join(folder, "raft.go"))) {
+    throw new UsageError(
+      `${folder}: raft.go not found; expected a copy of ${packagedLibraryFolder}.`,
+    );
+  }
+
+  const library = readSources(folder);
+  const driver = readSources(fileURLToPath(new URL("driver", import.meta.url)));
+  const hash = hashSources(library.flat());
+  const cache = resolve(
+    process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
+    "quorate",
+    "drivers",
+  );
+  const binary = join(cache, hashSources([hash, goVersion.stdout, ...driver.flat()]));
+  if (existsSync(binary)) return { binary, hash };
+
+  const buildFolder = createBuildFolder(cache);
+  try {
+    const libraryCopy = join(buildFolder, "raft");
+    const driverCopy = join(buildFolder, "main");
+    writeSources(libraryCopy, library);
+    writeSources(driverCopy, driver);
+    // An overlay puts the copy in the place of the package, so Go's build cache stays valid.
+    const replacements: Record<string, string> = {};
+    for (const [path] of readSources(packagedLibraryFolder))
+      replacements[join(packagedLibraryFolder, path)] = "";
+    for (const [path] of library)
+      replacements[join(packagedLibraryFolder, path)] = join(libraryCopy, path);
+    replacements[join(packagedLibraryFolder, "quorate_probe.go")] = join(
+      driverCopy,
+      "inside/probe.go",
+    );
+    const overlay = join(buildFolder, "overlay.json");
+    writeFileSync(overlay, JSON.stringify({ Replace: replacements }));
+    const env = {
+      ...process.env,
+      GOPATH: debianGoPath,
+      GO111MODULE: "off",
+      GOFLAGS: "",
+      CGO_ENABLED: "0",
+    };
+    const run = (failure: string, program: string, ...args: string[]): void => {
+      const { status, stderr, error } = spawnSync(program, args, {
+        cwd: libraryCopy,
+        env,
+        encoding: "utf8",
+      });
+      if (status === 0) return;
+      const lines = (error?.message ?? stderr).split("\n").filter((line) => /^[^#]/.test(line));
+      throw new UsageError(`${folder}: ${failure}: ${lines.slice(0, 5).join("; ")}`);
+    };
+    const built = join(buildFolder, "driver");
+    run(
+      "does not compile with the driver for etcd 3.4",
+      "go",
+      "build",
+      "-overlay",
+      overlay,
+      "-ldflags=-s -w",
+      "-o",
+      built,
+      "../main",
+    );
+    run("the driver cannot save this library's state", built, "verify");
+    renameSync(built, binary);
+    return { binary, hash };
+  } finally {
+    rmSync(buildFolder, { recursive: true, force: true });
+  }
+}
+
+function createBuildFolder(cache: string): string {
+  try {
+    mkdirSync(cache, { recursive: true });
+    return mkdtempSync(join(cache, "build-"));
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    throw new UsageError(
+      `${cache}: cannot be written (${code}); set XDG_CACHE_HOME to a writable folder.`,
+    );
+  }
+}
+
+type Sources = readonly (readonly [relativePath: string, text: string])[];
+
+function readSources(folder: string): Sources {
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter((path) => /(?<!_test)\.go$|^layout\.txt$/.test(path) && !path.startsWith("rafttest"))
+    .sort()
+    .map((path) => [path, readFileSync(join(folder, path), "utf8")]);
+}
+
+function writeSources(folder: string, sources: Sources): void {
+  for (const [path, text] of sources) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+}

@@ -1,0 +1,59 @@
+/** A synchronous connection to the Go driver: the explorer cannot await a transition. */
+
+import { execFileSync, spawn } from "node:child_process";
+import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import type { RecordedAction, RecordingHeader } from "../../conformance/recording.ts";
+
+/** A line of a recording, or the reason why the driver could not produce one. */
+export type DriverResponse = RecordingHeader | RecordedAction | { readonly refused: string };
+
+export interface DriverConnection {
+  /** Sends a header, an action, or both in one object. driver/main.go describes the protocol. */
+  readonly request: (request: object) => DriverResponse;
+  /** Stops the driver. It also stops when this thread ends. */
+  readonly close: () => void;
+}
+
+/** Starts the driver. It is reached through named pipes, which Node can read with blocking calls. */
+export function connectToDriver(binary: string): DriverConnection {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
+  const pipes = [join(folder, "requests"), join(folder, "responses")] as const;
+  execFileSync("mkfifo", pipes);
+  // The shell opens the pipes even if the binary cannot start, so that nothing below blocks forever.
+  // The driver is detached because a search that Ctrl-C stops still needs it to record its traces.
+  spawn("/bin/sh", ["-c", 'exec "$0" 3<"$1" 4>"$2"', binary, ...pipes], {
+    stdio: ["ignore", "ignore", "inherit"],
+    env: { GOMAXPROCS: "1", GOGC: "800" },
+    detached: true,
+  }).unref();
+  const requests = openSync(pipes[0], "w");
+  const responses = openSync(pipes[1], "r");
+  rmSync(folder, { recursive: true });
+
+  const buffer = Buffer.alloc(1 << 16);
+  const exited = { refused: "the driver has exited" };
+  return {
+    request(request) {
+      try {
+        writeFileSync(requests, `${JSON.stringify(request)}\n`);
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === "EPIPE") return exited;
+        throw error;
+      }
+      let line = "";
+      while (!line.endsWith("\n")) {
+        const length = readSync(responses, buffer);
+        if (length === 0) return exited;
+        line += buffer.toString("utf8", 0, length);
+      }
+      return JSON.parse(line) as DriverResponse;
+    },
+    close() {
+      closeSync(requests);
+      closeSync(responses);
+    },
+  };
+}

@@ -1,0 +1,106 @@
+// The driver steps real nodes of etcd's raft library. It reads one JSON request per line from file
+// descriptor 3 and writes one response per line to descriptor 4, so the library may print freely.
+// Responses are lines of the recordings that `quorate conform` reads.
+//
+// A request with a config starts a trace from the given nodes and messages. A request with an action
+// takes one step of the current trace. A request with both does both, and returns only the step.
+// After each step the driver does what a server would do: it stores new entries, applies committed
+// ones, and puts outgoing messages in flight.
+//
+// In the library's folder, `driver verify` checks that all state of the library can be saved, and
+// `driver layout` prints the declarations that layout.txt lists.
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"time"
+)
+
+type request struct {
+	header
+	Action *action `json:"action"`
+}
+
+// An answer is a header, an actionLine or a refusal.
+type answer interface{}
+
+// A refusal reports a request that the driver could not carry out.
+type refusal struct {
+	Refused string `json:"refused"`
+}
+
+// The client blocks while it waits, so a library that loops must not keep it waiting forever.
+const maxWait = time.Minute
+
+var watchdog = time.AfterFunc(maxWait, func() {
+	exitOn(fmt.Errorf("the library did not return within %v", maxWait))
+})
+
+func main() {
+	switch os.Args[len(os.Args)-1] {
+	case "verify":
+		exitOn(verifyLayout())
+		exitOn(verifyRestore())
+	case "layout":
+		exitOn(printLayout())
+	default:
+		serve(os.NewFile(3, "requests"), os.NewFile(4, "responses"))
+	}
+}
+
+func exitOn(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// serve answers requests until the client closes either pipe.
+func serve(in io.Reader, out io.Writer) {
+	decoder, encoder := json.NewDecoder(in), json.NewEncoder(out)
+	var current session
+	for {
+		watchdog.Stop()
+		var next request
+		err := decoder.Decode(&next)
+		if err == io.EOF {
+			return
+		}
+		exitOn(err)
+		watchdog.Reset(maxWait)
+		if encoder.Encode(current.handle(next)) != nil {
+			return
+		}
+	}
+}
+
+// A session holds the current trace, which is nil at first and after a panic.
+type session struct{ trace *trace }
+
+func (s *session) handle(r request) (response answer) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			s.trace, response = nil, refusal{fmt.Sprint("cannot restore the node: ", cause)}
+		}
+	}()
+	if r.Action == nil || r.Raft != "" {
+		var err error
+		if s.trace, err = begin(r.header); err != nil {
+			return refusal{err.Error()}
+		}
+	}
+	if s.trace == nil {
+		return refusal{"no trace has begun, or it has ended in a panic"}
+	}
+	if r.Action == nil {
+		return s.trace.header
+	}
+	response = s.trace.take(*r.Action)
+	if line, ok := response.(actionLine); ok && line.Panic != "" {
+		s.trace = nil
+	}
+	return response
+}

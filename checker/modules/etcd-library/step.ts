@@ -1,0 +1,193 @@
+/** A step function backed by etcd's library: the driver restores a node and applies one input. */
+
+import type { RaftEvent } from "../../../model/raft/events.ts";
+import type { ReadState, Step } from "../../../model/raft/inputs.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import { step as modelStep } from "../../../model/raft/step.ts";
+import {
+  formatRaftEvent,
+  parseRaftLine,
+  raftLineTemplates,
+} from "../../../traces/logs/etcd/raft-lines.ts";
+import { isJsonEqual } from "../../../traces/schema/parse-json.ts";
+import type {
+  RecordingHeader,
+  RecordedNodeAction,
+  RecordedMessage,
+} from "../../conformance/recording.ts";
+import {
+  fromRecordedInitialState,
+  fromRecordedMessage,
+  toRecordedChange,
+  toRecordedMessage,
+  toRecordedState,
+} from "../../conformance/replay.ts";
+import { collectFields, indexFields, mapByNearest, mapFields, resizeGaps } from "../renumber.ts";
+import { findResultProblem } from "../result-schema.ts";
+import { ModuleError, describeDifference } from "../transition.ts";
+import type { ConcreteInput, ConcreteStep } from "../transition.ts";
+import type { DriverConnection } from "./connection.ts";
+
+const libraryVersion = "3.4.23";
+
+/**
+ * The library stores every entry, and a normalized log has millions. A run of more than
+ * `maxExactGap` entries that no index in the state points into is therefore shortened.
+ */
+const maxExactGap = 32;
+const shortenedGap = 5;
+
+/** @param name - Names the library in error messages. */
+export function createLibraryStep(name: string, driver: DriverConnection): ConcreteStep {
+  return (node, input, rules) => {
+    const call = { node, input };
+    const indexes = collectFields(call, indexFields);
+    const shortIndexes = resizeGaps(indexes, 0, (gap) => (gap > maxExactGap ? shortenedGap : gap));
+    const short = mapFields(call, indexFields, mapByNearest(indexes, shortIndexes));
+    const inFlight = short.input.kind === "deliver" ? [short.input.message] : [];
+    const response = driver.request({
+      ...toDriverHeader([short.node], inFlight, rules),
+      action: { node: node.id, draws: input.draws, ...toDriverAction(short.input) },
+    });
+    if ("refused" in response)
+      throw new ModuleError(name, `the step failed: ${response.refused}`, call);
+
+    const restoreIndex = mapByNearest(shortIndexes, indexes);
+    const result = mapFields(
+      parseResult(response as RecordedNodeAction, short.node, rules),
+      indexFields,
+      restoreIndex,
+    );
+    const problem = findResultProblem(result, node, rules);
+    if (problem !== null)
+      throw new ModuleError(name, `the model cannot represent the result: ${problem}`, call);
+    const panic = result.panic?.replaceAll(indexInPanic, (digits) =>
+      String(restoreIndex(Number(digits))),
+    );
+    return { ...result, panic: panic ?? null };
+  };
+}
+
+/** Matches the indexes in the panics of log.go, such as "tocommit(9) is out of range". */
+const indexInPanic = /(?<=(?:commit|committed|Index|pplied|after)\(|entry )\d+/g;
+
+/** Wraps the library's step so that it throws a `ModuleError` where the model's step differs. */
+export function compareWithModel(name: string, libraryStep: ConcreteStep): ConcreteStep {
+  return (node, input, rules) => {
+    const result = libraryStep(node, input, rules);
+    const actual = withLogLines(result, rules);
+    const expected = withLogLines(modelStep(node, input, rules), rules);
+    if (isJsonEqual(actual, expected)) return result;
+    const problem = `the library differs from the model: ${describeDifference(actual, expected)}`;
+    throw new ModuleError(name, problem, { node, input });
+  };
+}
+
+function withLogLines({ events, ...result }: Step, { wording }: Rules): object {
+  if (result.panic !== null) return { panic: result.panic };
+  return {
+    ...result,
+    log: events.flatMap((event) => formatRaftEvent(event, wording, String)?.text ?? []),
+  };
+}
+
+/** Builds the request that puts the driver's nodes and network into a given state. */
+export function toDriverHeader(
+  nodes: readonly NodeState[],
+  inFlight: readonly Message[],
+  rules: Rules,
+): RecordingHeader {
+  const {
+    members: ids,
+    electionTick,
+    heartbeatTick,
+    checkQuorum,
+    preVote,
+    maxInflight,
+    readOnly,
+  } = rules;
+  const maxSizePerMsg = rules.oneEntryPerAppend ? 0 : null;
+  return {
+    raft: libraryVersion,
+    trace: "",
+    config: {
+      ids,
+      electionTick,
+      heartbeatTick,
+      checkQuorum,
+      preVote,
+      maxInflight,
+      maxSizePerMsg,
+      readOnly,
+    },
+    initial: nodes.map((node) => ({
+      id: node.id,
+      ...toRecordedState(node, libraryVersion, rules),
+    })),
+    inFlight: inFlight.map((message, i) => toRecordedMessage(message, i + 1, rules)),
+  } as unknown as RecordingHeader;
+}
+
+function toDriverAction(input: ConcreteInput): object {
+  switch (input.kind) {
+    case "tick":
+      return { type: "tick" };
+    case "deliver":
+      return { type: "deliver", msgId: 1 };
+    case "propose":
+      if (input.change === undefined) return { type: "propose" };
+      return { type: "proposeChange", change: toRecordedChange(input.change) };
+    case "transferLeader":
+      return { type: "transferLeader", to: input.to };
+    case "readIndex":
+      return { type: "readIndex", context: input.context };
+    case "restart":
+      return { type: "restart", advance: input.advance };
+  }
+}
+
+function parseResult(line: RecordedNodeAction, before: NodeState, rules: Rules): Step {
+  const { after, sent = [], log = [], nodeLog = [], readStates, err = null, panic = null } = line;
+  const texts = [...log.map(([, text]) => text!), ...nodeLog];
+  let node = before;
+  if (after !== undefined) {
+    node = fromRecordedInitialState({ ...after, id: before.id }, rules);
+    const { own } = after as Pick<NodeState, "own">;
+    if (own !== undefined) node = { ...node, own };
+  }
+  const result: Step = {
+    node,
+    sent: (sent as readonly RecordedMessage[]).map((recorded) => {
+      const message = fromRecordedMessage(recorded);
+      // The model records a snapshot's membership only where the membership can change.
+      const { membership: _, ...withoutMembership } = message;
+      return before.applied === undefined ? withoutMembership : message;
+    }),
+    events: texts.flatMap((text) => parseEvent(text, before) ?? []),
+    drawn: line.action.draws?.length ?? 0,
+    error: err,
+    panic,
+  };
+  return readStates === undefined
+    ? result
+    : { ...result, readStates: readStates as readonly ReadState[] };
+}
+
+/** Returns null for a line that the model has no event for, such as one that a patch added. */
+function parseEvent(text: string, { id }: NodeState): RaftEvent | null {
+  const parsed = parseRaftLine(text);
+  // The parser keeps the change in a refusedChange line as text, which cannot be printed again.
+  if (parsed === null || !(parsed.kind in raftLineTemplates) || parsed.kind === "refusedChange")
+    return null;
+  const event: Record<string, unknown> = { kind: parsed.kind, node: id };
+  for (const [field, value] of Object.entries(parsed.fields)) {
+    event[field] = Array.isArray(value) ? value.map(parseMemberId) : parseMemberId(value);
+  }
+  return event as unknown as RaftEvent;
+}
+
+function parseMemberId(value: unknown): unknown {
+  return typeof value === "string" && /^\d$/.test(value) ? Number(value) : value;
+}

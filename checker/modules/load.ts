@@ -1,0 +1,225 @@
+/**
+ * Loads variants that are code: a module's file, an object given to the API, or etcd's library.
+ *
+ * Only names that the user gave may be passed to the functions that load. Traces and queued jobs
+ * hold a hash, which `requireModule` looks up among the modules that are already loaded.
+ */
+
+import { basename } from "node:path";
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
+
+import { registerTransitions } from "../../model/cluster/modules.ts";
+import { etcd34Rules } from "../../model/cluster/variants.ts";
+import type { Variant } from "../../model/cluster/variants.ts";
+import type { VersionRules } from "../../model/raft/rules.ts";
+import { UsageError } from "../usage-error.ts";
+import { createAuditedTransitions } from "./audited-transitions.ts";
+import { compileModule, evaluateModule, hashSources } from "./compile.ts";
+import { enforceContract } from "./contract.ts";
+import { buildDriver } from "./etcd-library/build.ts";
+import { connectToDriver } from "./etcd-library/connection.ts";
+import { compareWithModel, createLibraryStep } from "./etcd-library/step.ts";
+import { findOwnStateProblem } from "./result-schema.ts";
+import type { ConcreteStep } from "./transition.ts";
+import type { VariantModule } from "./types.ts";
+
+/** What a worker thread needs to instantiate a module without reading the user's files again. */
+type ModuleSource =
+  | { readonly kind: "script"; readonly file: string; readonly script: string }
+  | {
+      readonly kind: "library";
+      readonly file: string;
+      readonly binary: string;
+      readonly isPatched: boolean;
+    };
+
+/** Returns the rules of a built-in variant, or throws a `UsageError`. */
+type ResolveBase = (name: string) => VersionRules;
+
+/** The step functions of this thread, by hash. */
+const loadedSteps = new Map<string, ConcreteStep>();
+const objectHashes = new WeakMap<object, string>();
+
+/** Node copies environment data to every worker thread that is started afterwards. */
+const sourceKey = (hash: string) => `quorate module ${hash}`;
+
+const libraryName = /^etcd-library(?<preVote>\+prevote)?(?::(?<folder>.+))?$/;
+
+export function isModuleFile(name: string): boolean {
+  return /\.[cm]?[jt]s$/.test(name);
+}
+
+/** Tests whether a variant's name refers to code: a module's file or etcd's library. */
+export function isCodeVariantName(name: string): boolean {
+  return isModuleFile(name) || libraryName.test(name);
+}
+
+/**
+ * Loads a module's file, or builds `etcd-library[+prevote][:FOLDER]`.
+ *
+ * @throws UsageError if the code cannot be compiled or is not a valid variant.
+ */
+export function loadCodeVariant(name: string, resolveBase: ResolveBase): Variant {
+  const library = libraryName.exec(name)?.groups;
+  if (library !== undefined)
+    return loadLibrary(name, library["folder"], library["preVote"] !== undefined);
+  const { script, hash } = compileModule(name);
+  const variant = registerModule(name, hash, evaluateModule(name, script), resolveBase);
+  setEnvironmentData(sourceKey(hash), {
+    kind: "script",
+    file: name,
+    script,
+  } satisfies ModuleSource);
+  return variant;
+}
+
+/** Loads a module that was given as an object. It can run only on the calling thread. */
+export function loadModuleObject(
+  module: VariantModule<unknown>,
+  resolveBase: ResolveBase,
+): Variant {
+  let hash = objectHashes.get(module);
+  if (hash === undefined) {
+    // Closures with the same source text can behave differently, so no two objects share a hash.
+    hash = hashSources([String((module as { step: unknown }).step)]);
+    while (loadedSteps.has(hash)) hash = hashSources([hash]);
+  }
+  const variant = registerModule("variant", hash, module, resolveBase);
+  objectHashes.set(module, hash);
+  return variant;
+}
+
+/** Tests whether a worker thread that is started now can run these rules. */
+export function canRunOnThreads({ module }: VersionRules): boolean {
+  return module === undefined || getEnvironmentData(sourceKey(module)) !== undefined;
+}
+
+/**
+ * Makes the module of a variant available on this thread.
+ *
+ * @returns Its step function, or null if the variant has built-in rules.
+ * @throws UsageError if the user has not named a module with that hash.
+ */
+export function requireModule({
+  name,
+  rules,
+}: Pick<Variant, "name" | "rules">): ConcreteStep | null {
+  const hash = rules.module;
+  if (hash === undefined) return null;
+  const loaded = loadedSteps.get(hash);
+  if (loaded !== undefined) return loaded;
+  const source = getEnvironmentData(sourceKey(hash)) as ModuleSource | undefined;
+  if (source === undefined) {
+    throw new UsageError(
+      `${name} is a variant module (hash ${hash}) that is not loaded; name it with --variant.`,
+    );
+  }
+  const { file } = source;
+  if (source.kind === "script") {
+    return register(
+      file,
+      hash,
+      enforceContract(file, parseModule(file, evaluateModule(file, source.script))),
+    );
+  }
+  const step = createLibraryStep(file, connectToDriver(source.binary));
+  return register(file, hash, source.isPatched ? step : compareWithModel(file, step));
+}
+
+/** @throws UsageError if `variant` is code, which `feature` cannot use. */
+export function rejectModule(variant: Variant, feature: string): Variant {
+  if (variant.rules.module === undefined) return variant;
+  throw new UsageError(
+    `${variant.name}: ${feature} relies on the built-in rules and cannot run a variant module.`,
+  );
+}
+
+function register(file: string, hash: string, step: ConcreteStep): ConcreteStep {
+  loadedSteps.set(hash, step);
+  registerTransitions(hash, createAuditedTransitions(file, step));
+  return step;
+}
+
+function loadLibrary(file: string, folder: string | undefined, preVote: boolean): Variant {
+  const { binary, hash } = buildDriver(folder);
+  const isPatched = folder !== undefined;
+  setEnvironmentData(sourceKey(hash), {
+    kind: "library",
+    file,
+    binary,
+    isPatched,
+  } satisfies ModuleSource);
+  const name = isPatched ? `etcd-library-${toVariantName(folder)}` : "etcd-library";
+  return {
+    name: preVote ? `${name}+prevote` : name,
+    description: isPatched
+      ? "a patched copy of etcd's raft library 3.4"
+      : "etcd's raft library 3.4; every transition is compared with the model",
+    rules: { ...etcd34Rules, preVote, module: hash },
+    caughtBy: null,
+  };
+}
+
+function registerModule(
+  file: string,
+  hash: string,
+  exported: unknown,
+  resolveBase: ResolveBase,
+): Variant {
+  const module = parseModule(file, exported);
+  let rules: VersionRules;
+  try {
+    rules = resolveBase(module.extends);
+  } catch (error) {
+    if (error instanceof UsageError)
+      throw new UsageError(`${file}: variant.extends: ${error.message}`);
+    throw error;
+  }
+  if (rules.followersTimer === "runsOn") {
+    throw new UsageError(
+      `${file}: variant.extends: ${module.extends} does not draw concrete timeouts; expected an etcd variant.`,
+    );
+  }
+  register(file, hash, enforceContract(file, module));
+  return {
+    name: module.name ?? toVariantName(file),
+    description: module.description ?? `a module that extends ${module.extends}`,
+    rules: { ...rules, module: hash },
+    caughtBy: null,
+  };
+}
+
+function toVariantName(path: string): string {
+  const stem = basename(path).replace(/(\.variant)?\.[cm]?[jt]s$/, "");
+  return (
+    stem
+      .replaceAll(/[^\w.+-]/g, "-")
+      .replace(/^\W+/, "")
+      .slice(0, 60) || "variant"
+  );
+}
+
+function parseModule(file: string, exported: unknown): VariantModule<unknown> {
+  if (typeof exported !== "object" || exported === null) {
+    throw new UsageError(`${file}: expected "export const variant = { extends, step }".`);
+  }
+  const problem = findModuleProblem(exported);
+  if (problem !== null) throw new UsageError(`${file}: variant.${problem}.`);
+  return exported as VariantModule<unknown>;
+}
+
+function findModuleProblem(module: Partial<Record<keyof VariantModule, unknown>>): string | null {
+  const { extends: base, step, own, name = "variant", description = "", ...others } = module;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    return `${unknown}: unknown field; expected extends, step, own, name or description`;
+  if (typeof base !== "string" || isCodeVariantName(base) || base.endsWith(".json")) {
+    return 'extends: expected the name of a built-in variant, such as "etcd-3.4"';
+  }
+  if (typeof step !== "function") return "step: expected a function (node, input, rules, base)";
+  if (typeof name !== "string" || !/^\w[\w.+-]{0,59}$/.test(name)) {
+    return "name: expected up to 60 letters, digits and the characters _ . + -";
+  }
+  if (typeof description !== "string") return "description: expected a string";
+  return findOwnStateProblem(own);
+}

@@ -1,0 +1,171 @@
+/**
+ * Checks the assumptions of term normalization (model/reductions/canonical.ts) on a transition.
+ *
+ * A normalized state stands for all states that differ from it by a shift of the terms, by the
+ * length of long gaps between terms or indexes, or by how old entries are divided among old terms.
+ * That is sound if terms never decrease, old entries never move to another index, and the step
+ * commutes with each of those changes.
+ *
+ * The first two conditions are checked exactly. The third concerns infinitely many states, so it is
+ * tested: the step is repeated with the lowest terms and shortest gaps, with very high and long ones,
+ * and with slightly raised ones that vary by transition. That exposes thresholds, moduli, and terms
+ * or indexes kept in `own`. It does not expose a rule about one value that no probe has.
+ */
+
+import type { Step } from "../../model/raft/inputs.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { asIndex, asTerm } from "../../model/raft/node.ts";
+import type { EntryRun, NodeState, Term } from "../../model/raft/node.ts";
+import {
+  collectFields,
+  indexFields,
+  mapByNearest,
+  mapFields,
+  resizeGaps,
+  termFields,
+} from "./renumber.ts";
+import { ModuleError, describeDifference, resultKey } from "./transition.ts";
+import type { ConcreteStep, StepCall } from "./transition.ts";
+
+/** A module breaks an assumption of term normalization. A search can start again without it. */
+export class NormalizationError extends ModuleError {
+  /** The broken assumption, as a clause. */
+  readonly reason: string;
+
+  constructor(file: string, reason: string, call: StepCall) {
+    super(file, `term normalization is needed here, but ${reason}`, call);
+    this.reason = reason;
+  }
+}
+
+/** Each probe adds `termOffset` to the scenario's term, and gives every long gap the length `gap`. */
+function chooseProbes(seed: number) {
+  return [
+    { termOffset: 0, gap: 3 },
+    { termOffset: 1 + (seed % 11), gap: 4 + (seed % 29) },
+    { termOffset: 2 ** 33 + 1 + 2 * (seed % 1009), gap: 2 ** 33 },
+  ];
+}
+
+/** Shorter gaps keep their length. Normalization makes a long gap about 2^20. */
+const minLongGap = 1000;
+
+/**
+ * Audits one call of `step`.
+ *
+ * @param seed - Varies the probes from one transition to the next.
+ * @throws NormalizationError if the call breaks an assumption.
+ */
+export function auditNormalization(
+  file: string,
+  step: ConcreteStep,
+  call: StepCall,
+  initialTerm: number,
+  seed: number,
+): void {
+  const { node, input, rules, result } = call;
+  const message = input.kind === "deliver" ? input.message : null;
+  const minLiveTerm =
+    message === null || message.term === 0 ? node.term : Math.min(node.term, message.term);
+  if (
+    result.node.term < node.term ||
+    result.sent.some((sent) => sent.term > 0 && sent.term < minLiveTerm)
+  ) {
+    throw new NormalizationError(file, "the module goes back to an earlier term", call);
+  }
+  if (movesOldEntries(node, message, result)) {
+    throw new NormalizationError(
+      file,
+      "the module moves entries of an earlier term to other indexes",
+      call,
+    );
+  }
+
+  const indexes = collectFields([node, input], indexFields);
+  const terms = collectFields([node, input], termFields);
+  const oldTerms = terms.filter((value) => value < minLiveTerm);
+  const liveTerms = terms.filter((value) => value >= minLiveTerm);
+  for (const [i, { termOffset, gap }] of chooseProbes(seed).entries()) {
+    const resize = (length: number) => (length < minLongGap ? length : gap);
+    const mapIndex = mapByNearest(indexes, resizeGaps(indexes, 0, resize));
+    // Old terms get even numbers, which leaves room to split each. Term 0 is never renumbered.
+    const firstLive =
+      minLiveTerm === 0 ? 0 : Math.max(initialTerm, 2 * oldTerms.length - 1) + termOffset;
+    const mapLiveTerm = mapByNearest(liveTerms, resizeGaps(liveTerms, firstLive, resize));
+    const mapTerm = (value: number) =>
+      value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
+    const renumber = <T>(value: T) =>
+      mapFields(mapFields(value, indexFields, mapIndex), termFields, mapTerm);
+    const split = splitOldTerms(firstLive, mapIndex(indexes[(seed + i) % indexes.length]!));
+
+    const probe = {
+      node: split.node(renumber(node)),
+      input: message === null ? input : { ...input, message: split.message(renumber(message)) },
+    };
+    const actual = step(probe.node, probe.input, rules);
+    const renumbered = renumber({ ...result, events: [] });
+    const expected = {
+      ...renumbered,
+      node: split.node(renumbered.node),
+      sent: renumbered.sent.map(split.message),
+    };
+    if (resultKey(actual) === resultKey({ ...expected, events: result.events })) continue;
+    const difference = describeDifference({ ...actual, events: [] }, expected);
+    const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;
+    throw new NormalizationError(file, reason, { ...probe, rules, result: actual });
+  }
+}
+
+/** Undoes the merging of old terms: entries up to `boundary` move to the term before their own. */
+function splitOldTerms(firstLiveTerm: number, boundary: number) {
+  function termAt(value: Term, position: number): Term {
+    return value > 0 && value < firstLiveTerm && position <= boundary ? asTerm(value - 1) : value;
+  }
+  function splitRuns(start: number, runs: readonly EntryRun[]): EntryRun[] {
+    return runs.flatMap((run, i) => {
+      const head = { term: termAt(run.term, boundary), last: asIndex(boundary) };
+      const tail = { ...run, term: termAt(run.term, run.last) };
+      return (runs[i - 1]?.last ?? start) < boundary && head.term !== tail.term
+        ? [head, tail]
+        : [tail];
+    });
+  }
+  return {
+    node: (node: NodeState): NodeState => {
+      const { base, runs } = node.log;
+      const log = {
+        base: { ...base, term: termAt(base.term, base.last) },
+        runs: splitRuns(base.last, runs),
+      };
+      return { ...node, log };
+    },
+    message: (message: Message): Message => ({
+      ...message,
+      logTerm: termAt(
+        message.logTerm,
+        message.type === "MsgAppResp" ? message.rejectHint : message.index,
+      ),
+      entries: splitRuns(message.index, message.entries),
+    }),
+  };
+}
+
+/** Tests whether an entry of an earlier term appears outside the indexes that its term had. */
+function movesOldEntries(node: NodeState, message: Message | null, result: Step): boolean {
+  const before = listEntryRanges(node, message === null ? [] : [message]);
+  return listEntryRanges(result.node, result.sent).some((range) => {
+    if (range.term === 0 || range.term >= result.node.term) return false;
+    const sources = before.filter((source) => source.term === range.term);
+    return (
+      !sources.some(({ after }) => after <= range.after) ||
+      !sources.some(({ last }) => last >= range.last)
+    );
+  });
+}
+
+function listEntryRanges({ log }: NodeState, messages: readonly Message[]) {
+  return [{ index: log.base.last, entries: log.runs }, ...messages].flatMap(
+    ({ index: start, entries }) =>
+      entries.map((run, i) => ({ ...run, after: entries[i - 1]?.last ?? start })),
+  );
+}

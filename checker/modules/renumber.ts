@@ -1,0 +1,70 @@
+/** Changes the terms or log indexes in nodes, inputs, messages and events. */
+
+/** The fields that hold log indexes. */
+export const indexFields: ReadonlySet<string> = new Set([
+  "applied",
+  "commit",
+  "firstIndex",
+  "index",
+  "inflights",
+  "last",
+  "lastIndex",
+  "match",
+  "messageIndex",
+  "next",
+  "offset",
+  "pendingConfIndex",
+  "pendingSnapshot",
+  "rejectHint",
+  "sentCommit",
+]);
+
+/** The fields of nodes and messages that hold terms. */
+export const termFields: ReadonlySet<string> = new Set(["term", "logTerm"]);
+
+/** Copies `value`, applying `map` to the numbers in `fields`. A module's own state is kept. */
+export function mapFields<T>(value: T, fields: ReadonlySet<string>, map: (n: number) => number): T {
+  function visit(part: unknown, key: string): unknown {
+    if (typeof part === "number") return fields.has(key) ? map(part) : part;
+    if (typeof part !== "object" || part === null || key === "own") return part;
+    if (Array.isArray(part)) return part.map((item) => visit(item, key));
+    const copy: Record<string, unknown> = { ...part };
+    for (const field in copy) copy[field] = visit(copy[field], field);
+    return copy;
+  }
+  return visit(value, "") as T;
+}
+
+/** Returns 0 and the distinct numbers in `fields` of `value`, in ascending order. */
+export function collectFields(value: unknown, fields: ReadonlySet<string>): number[] {
+  const numbers = new Set([0]);
+  mapFields(value, fields, (n) => {
+    numbers.add(n);
+    return n;
+  });
+  return [...numbers].sort((a, b) => a - b);
+}
+
+/** Moves ascending points so that the first is at `start` and each gap has a new length. */
+export function resizeGaps(
+  points: readonly number[],
+  start: number,
+  resize: (gap: number) => number,
+): number[] {
+  const moved = [start];
+  for (let i = 1; i < points.length; i++)
+    moved.push(moved[i - 1]! + resize(points[i]! - points[i - 1]!));
+  return moved;
+}
+
+/** Maps `from[i]` to `to[i]`. Any other number keeps its distance from the nearest point. */
+export function mapByNearest(
+  from: readonly number[],
+  to: readonly number[],
+): (n: number) => number {
+  return (n) => {
+    let i = 0;
+    while (i + 1 < from.length && from[i + 1]! - n < n - from[i]!) i++;
+    return to[i]! + n - from[i]!;
+  };
+}

@@ -1,0 +1,207 @@
+/** Validates what a module's `step` returns, before it becomes part of a state. */
+
+import { Ajv2020 } from "ajv/dist/2020.js";
+import type { ValidateFunction } from "ajv/dist/2020.js";
+
+import type { RaftEvent } from "../../model/raft/events.ts";
+import type { ReadState, Step } from "../../model/raft/inputs.ts";
+import { messageTypes } from "../../model/raft/message.ts";
+import type { Message, MessageType } from "../../model/raft/message.ts";
+import type {
+  ReceivedVote,
+  CompactionPoint,
+  ConfChange,
+  EntryRun,
+  Log,
+  Membership,
+  NodeState,
+  PendingRead,
+  Progress,
+  ReadRequest,
+  ReadOnlyState,
+} from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+import { formatRaftEvent, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
+import { describeSchemaError } from "../../traces/schema/read.ts";
+
+/** Builds the schema of a closed object. A new field of `T` does not compile until it is listed. */
+function object<T>(properties: Record<keyof T, object>, ...optional: (keyof T)[]): object {
+  const required = Object.keys(properties).filter((key) => !optional.includes(key as keyof T));
+  return { type: "object", properties, required, additionalProperties: false };
+}
+
+function resultSchema(members: number): object {
+  const array = (items: object) => ({ type: "array", items });
+  const integer = (minimum: number, maximum: number, description: string) => ({
+    type: "integer",
+    minimum,
+    maximum,
+    description,
+  });
+  const count = integer(0, Number.MAX_SAFE_INTEGER, "a non-negative integer");
+  const id = integer(1, members, `a member id from 1 to ${members}`);
+  const idOrNone = integer(0, members, `a member id from 1 to ${members}, or 0 for none`);
+  const boolean = { type: "boolean" };
+  const string = { type: "string" };
+  const stringOrNull = { type: ["string", "null"], description: "a string or null" };
+
+  const membership = object<Membership>({ voters: array(id), learners: array(id) });
+  const change = object<ConfChange>({
+    kind: { enum: ["addVoter", "addLearner", "remove"] },
+    member: id,
+  });
+  const runs = array(object<EntryRun>({ term: count, last: count, change }, "change"));
+  const base = object<CompactionPoint>({ term: count, last: count, membership }, "membership");
+  const progress = object<Progress>(
+    {
+      id,
+      match: count,
+      next: count,
+      state: { enum: ["probe", "replicate", "snapshot"] },
+      paused: boolean,
+      recentActive: boolean,
+      inflights: array(count),
+      sentCommit: count,
+      pendingSnapshot: count,
+    },
+    "sentCommit",
+    "pendingSnapshot",
+  );
+  const request = { context: string, from: idOrNone };
+  const reads = object<ReadOnlyState>({
+    pending: array(
+      object<PendingRead>({ ...request, index: count, acks: array(id), number: count }),
+    ),
+    postponed: array(object<ReadRequest>(request)),
+    count,
+  });
+  const node = object<Omit<NodeState, "maxTimeout">>(
+    {
+      id,
+      term: count,
+      vote: idOrNone,
+      lead: idOrNone,
+      role: { enum: ["follower", "preCandidate", "candidate", "leader"] },
+      electionElapsed: count,
+      heartbeatElapsed: count,
+      timeout: count,
+      timeoutOpen: { const: false },
+      votes: array(object<ReceivedVote>({ from: id, granted: boolean })),
+      leadTransferee: idOrNone,
+      pendingConfIndex: count,
+      commit: count,
+      applied: count,
+      log: object<Log>({ base, runs }),
+      progress: array(progress),
+      reads,
+      own: {},
+    },
+    "timeoutOpen",
+    "applied",
+    "reads",
+    "own",
+  );
+  const message = object<Message>(
+    {
+      type: { enum: messageTypes },
+      from: id,
+      to: id,
+      term: count,
+      logTerm: count,
+      index: count,
+      commit: count,
+      reject: boolean,
+      rejectHint: count,
+      entries: runs,
+      context: string,
+      membership,
+    },
+    "membership",
+  );
+  const kind = {
+    enum: Object.keys(raftLineTemplates),
+    description: "a kind of event that base() logs",
+  };
+  return object<Step>(
+    {
+      node,
+      sent: array(message),
+      events: array({ type: "object", properties: { kind }, required: ["kind"] }),
+      drawn: count,
+      error: stringOrNull,
+      panic: stringOrNull,
+      readStates: array(object<ReadState>({ context: string, index: count })),
+    },
+    "drawn",
+    "error",
+    "panic",
+    "readStates",
+  );
+}
+
+const validatorsBySize: ValidateFunction<Step>[] = [];
+
+/** A follower forwards these to its leader, possibly in the name of the original sender. */
+const forwardedTypes: readonly MessageType[] = ["MsgProp", "MsgTransferLeader", "MsgReadIndex"];
+
+/** Returns what is malformed in the result of a step from `before`, or null if nothing is. */
+export function findResultProblem(result: unknown, before: NodeState, rules: Rules): string | null {
+  if (result instanceof Promise) return "expected { node, sent, events }, got a promise";
+  if (typeof result !== "object" || result === null) {
+    return `expected { node, sent, events }, got ${String(result)}`;
+  }
+  const validate = (validatorsBySize[rules.members.length] ??= new Ajv2020({
+    verbose: true,
+    allowUnionTypes: true,
+    validateSchema: false,
+    meta: false,
+    code: { optimize: false },
+  }).compile<Step>(resultSchema(rules.members.length)));
+  if (!validate(result)) return describeSchemaError(validate.errors![0]!, result);
+
+  const { node, sent } = result;
+  if (node.id !== before.id) return `node.id: expected ${before.id}, got ${node.id}`;
+  if (!ascends(node.log.base.last, node.log.runs))
+    return "node.log.runs: expected ascending indexes";
+  if ((node.applied === undefined) !== (before.applied === undefined)) {
+    return "node.applied: expected it exactly if the given node has it";
+  }
+  for (const [i, { type, from, index, entries }] of sent.entries()) {
+    if (forwardedTypes.includes(type)) continue;
+    if (from !== node.id) return `sent[${i}].from: expected ${node.id}, got ${from}`;
+    if (!ascends(index, entries))
+      return `sent[${i}].entries: expected ascending indexes after ${index}`;
+  }
+  const ownProblem = findOwnStateProblem(node.own);
+  return ownProblem === null ? null : `node.${ownProblem}`;
+}
+
+function ascends(start: number, runs: readonly EntryRun[]): boolean {
+  return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
+}
+
+/** Rejects values that JSON would lose, such as a Set: different states would count as one. */
+export function findOwnStateProblem(own: unknown): string | null {
+  if (own === undefined) return null;
+  if (own === null || Object.getPrototypeOf(own) !== Object.prototype) {
+    return "own: expected a plain object";
+  }
+  for (const [key, value] of Object.entries(own)) {
+    if (Array.isArray(value) ? value.every(isScalar) : isScalar(value)) continue;
+    return `own.${key}: expected a finite number, a boolean, a string or an array of them`;
+  }
+  return null;
+}
+
+function isScalar(value: unknown): boolean {
+  return typeof value === "string" || typeof value === "boolean" || Number.isFinite(value);
+}
+
+/** Tests whether an event has all the fields that its log line prints. */
+export function isPrintableEvent(event: RaftEvent, { wording }: Rules): boolean {
+  try {
+    return formatRaftEvent(event, wording, String)?.text.includes("undefined") !== true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Lazy election timeouts for code that knows only concrete ones.
+ *
+ * The explorer represents a timeout that has not mattered yet as a range of equally likely values.
+ * A module is run for every value in that range and for every new draw. Results that differ only in
+ * the timeout are merged into ranges again. Nothing is assumed about how the module uses the
+ * timeout, so the set of executions and their probabilities are exact.
+ */
+
+import type { TimeoutBranch } from "../../model/cluster/modules.ts";
+import type { InputWithoutDraws, Step } from "../../model/raft/inputs.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+import { resultKey } from "./transition.ts";
+import type { ConcreteStep, StepCall } from "./transition.ts";
+
+/** The length of `input.draws`. No step of etcd draws more timeouts. */
+const maxDraws = 4;
+
+export interface WeightedCall extends StepCall {
+  readonly probability: number;
+}
+
+/** Calls `step` for every value of the node's timeout and of each timeout that it draws. */
+export function enumerateTimeouts(
+  step: ConcreteStep,
+  openNode: NodeState,
+  openInput: InputWithoutDraws,
+  rules: Rules,
+): WeightedCall[] {
+  const { electionTick } = rules;
+  const calls: WeightedCall[] = [];
+
+  function run(node: NodeState, draws: readonly number[]): StepCall {
+    const input = { ...openInput, draws };
+    return { node, input, rules, result: step(node, input, rules) };
+  }
+
+  /** The first `fixed` draws of `call` are chosen; the others still have their lowest value. */
+  function varyDraws(call: StepCall, fixed: number, probability: number): void {
+    if (fixed >= Math.min(call.result.drawn, maxDraws)) {
+      calls.push({ ...call, probability });
+      return;
+    }
+    for (let draw = electionTick; draw < 2 * electionTick; draw++) {
+      const next =
+        draw === electionTick ? call : run(call.node, call.input.draws.with(fixed, draw));
+      varyDraws(next, fixed + 1, probability / electionTick);
+    }
+  }
+
+  const { maxTimeout = 2 * electionTick - 1, ...node } = openNode;
+  const last = node.timeoutOpen ? maxTimeout : node.timeout;
+  const lowestDraws = new Array<number>(maxDraws).fill(electionTick);
+  for (let timeout = node.timeout; timeout <= last; timeout++) {
+    const call = run({ ...node, timeout, timeoutOpen: false }, lowestDraws);
+    varyDraws(call, 0, 1 / (last - node.timeout + 1));
+  }
+  return calls;
+}
+
+/** Groups the calls whose results differ at most in the election timeout. No group is empty. */
+export function groupByBehavior(calls: readonly WeightedCall[]): WeightedCall[][] {
+  const groups = new Map<string, WeightedCall[]>();
+  for (const call of calls) {
+    const key = resultKey({ ...call.result, node: { ...call.result.node, timeout: 0 } });
+    const group = groups.get(key) ?? [];
+    group.push(call);
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
+/** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
+export function mergeIntoRanges(group: readonly WeightedCall[]): TimeoutBranch[] {
+  const byTimeout = new Map<number, number>();
+  for (const { result, probability } of group) {
+    byTimeout.set(result.node.timeout, (byTimeout.get(result.node.timeout) ?? 0) + probability);
+  }
+  const ranges: { min: number; max: number; each: number }[] = [];
+  for (const [timeout, each] of [...byTimeout].sort(([a], [b]) => a - b)) {
+    const last = ranges.at(-1);
+    if (last?.max === timeout - 1 && Math.abs(last.each / each - 1) < 1e-9) last.max = timeout;
+    else ranges.push({ min: timeout, max: timeout, each });
+  }
+  const { result, rules } = group[0]!;
+  return ranges.map(({ min, max, each }) => {
+    let node: NodeState = { ...result.node, timeout: min, timeoutOpen: min < max };
+    if (min < max && max !== 2 * rules.electionTick - 1) node = { ...node, maxTimeout: max };
+    const step: Step = { ...result, node, drawn: 0 };
+    return { step, draws: "open", probability: each * (max - min + 1) };
+  });
+}

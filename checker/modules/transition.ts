@@ -1,0 +1,50 @@
+/** Runs of foreign code: their type, their identity, and the error that reports a faulty one. */
+
+import { messageKey, nodeKey } from "../../model/cluster/member.ts";
+import type { InputWithoutDraws, Step } from "../../model/raft/inputs.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+import { findJsonDifference } from "../../traces/schema/parse-json.ts";
+import { UsageError } from "../usage-error.ts";
+
+/** An input whose random election timeouts have been chosen. */
+export type ConcreteInput = InputWithoutDraws & { readonly draws: readonly number[] };
+
+/** A step function that neither takes nor returns an open timeout. */
+export type ConcreteStep = (node: NodeState, input: ConcreteInput, rules: Rules) => Step;
+
+/** One call of a `ConcreteStep` and its result. */
+export interface StepCall {
+  readonly node: NodeState;
+  readonly input: ConcreteInput;
+  readonly rules: Rules;
+  readonly result: Step;
+}
+
+/** A module broke its contract. The message names its file, the input and the member's state. */
+export class ModuleError extends UsageError {
+  constructor(file: string, problem: string, { node, input }: Pick<StepCall, "node" | "input">) {
+    super(`${file}: ${problem}`);
+    this.message += `\n  input: ${JSON.stringify(input)}\n  node:  ${JSON.stringify(node)}`;
+  }
+}
+
+/**
+ * Returns a string that is equal for two results exactly if no search can tell them apart. The
+ * texts of log lines and panics are left out.
+ */
+export function resultKey({ node, sent, events, panic, readStates }: Step): string {
+  if (panic !== null) return "panic";
+  const kinds = events.map(({ kind }) => kind).join();
+  return `${nodeKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
+}
+
+/** Names the first field in which two values differ, such as "node.term is 3 instead of 2". */
+export function describeDifference(actual: object, expected: object): string {
+  const difference = findJsonDifference(actual, expected);
+  if (difference === null) return "the results differ";
+  const [left, right] = [difference.left, difference.right].map(
+    (value) => JSON.stringify(value) ?? "absent",
+  );
+  return `${difference.path.replace(/^\./, "")} is ${left} instead of ${right}`;
+}

@@ -1,0 +1,60 @@
+/** The types that the author of a variant module works with. The package exports them. */
+
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeState, OwnState } from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+
+/** Replaces the model's branded numbers by plain ones, so that modules need no casts. */
+type Unbranded<T> = T extends number ? number : { readonly [Key in keyof T]: Unbranded<T[Key]> };
+
+/** The Raft state of one member, as in etcd's `raft` struct, and the module's own state. */
+export type VariantNode<Own = OwnState> = Unbranded<
+  Omit<NodeState, "own" | "timeoutOpen" | "maxTimeout">
+> & { readonly own: Own };
+
+/**
+ * A tick, a message, a client request or a restart. `draws` holds independent random election
+ * timeouts from `electionTick` to `2 * electionTick - 1`, and is the only source of randomness that
+ * a module may use: the checker tries every value of each one that is read.
+ */
+export type VariantInput = Unbranded<Input> & { readonly draws: readonly number[] };
+
+/** The rule flags of the extended variant, and the settings of the cluster. */
+export type VariantRules = Unbranded<Rules>;
+
+/** The next state of the member, the messages that it sends and the events that it logs. */
+export type VariantResult<Own = OwnState> = { readonly node: VariantNode<Own> } & Unbranded<
+  Pick<Step, "sent" | "events"> & Partial<Pick<Step, "panic" | "error" | "readStates">>
+>;
+
+/**
+ * A change to Raft. A module exports it under the name `variant`.
+ *
+ * @example
+ * export const variant: VariantModule = {
+ *   extends: "etcd-3.4",
+ *   step(node, input, rules, base) {
+ *     const isIgnored = input.kind === "deliver" && input.message.type === "MsgTimeoutNow";
+ *     return isIgnored ? { node, sent: [], events: [] } : base(node, input, rules);
+ *   },
+ * };
+ */
+export interface VariantModule<Own = OwnState> {
+  /** The built-in variant that supplies `rules`, such as "etcd-3.4". */
+  readonly extends: string;
+  /** The name in reports. It defaults to the name of the file. */
+  readonly name?: string;
+  readonly description?: string;
+  /**
+   * The initial value of `node.own`: an object of numbers, booleans, strings and arrays of them.
+   * A restart resets it. It must have finitely many values, so counters need a cap.
+   */
+  readonly own?: Own;
+  /** Applies one input to one member, as a pure function. `base` is the built-in step. */
+  step(
+    node: VariantNode<Own>,
+    input: VariantInput,
+    rules: VariantRules,
+    base: (node: VariantNode<Own>, input: VariantInput, rules: VariantRules) => VariantResult<Own>,
+  ): VariantResult<Own>;
+}

@@ -1,0 +1,85 @@
+/**
+ * The seam through which a variant module replaces the built-in `step`.
+ *
+ * Rules are plain data that is copied into traces, jobs and caches, so they identify a module only
+ * by its hash (`Rules.module`). Code enters this registry when the user names its file; looking up
+ * a hash never reads a file. `checker/modules` loads and validates the code.
+ */
+
+import type { TimeoutDraws, InputWithoutDraws, Step } from "../raft/inputs.ts";
+import type { NodeState } from "../raft/node.ts";
+import type { Rules, VersionRules } from "../raft/rules.ts";
+
+/** One of the results that an input can have, depending on the random election timeouts. */
+export interface TimeoutBranch {
+  readonly step: Step;
+  readonly draws: TimeoutDraws;
+  /** The probabilities of all branches of an input add up to 1. */
+  readonly probability: number;
+}
+
+export interface BranchOptions {
+  /** "lazy" merges results that differ only in the election timeout into ranges. */
+  readonly timeouts: "lazy" | "eager";
+  /**
+   * The scenario's initial term if the search normalizes terms and indexes, otherwise null. The
+   * assumptions of that reduction are then checked on the transition.
+   */
+  readonly normalizedFromTerm: number | null;
+}
+
+export interface ModuleTransitions {
+  /** Returns every result of an input. For a tick, `input.fires` is ignored. */
+  readonly branches: (
+    node: NodeState,
+    input: InputWithoutDraws,
+    rules: Rules,
+    options: BranchOptions,
+  ) => readonly TimeoutBranch[];
+  /** Returns the state of a member that has just restarted when a scenario begins. */
+  readonly restart: (node: NodeState, advance: number, rules: Rules) => NodeState;
+}
+
+const modulesByHash = new Map<string, ModuleTransitions>();
+
+export function registerTransitions(hash: string, transitions: ModuleTransitions): void {
+  modulesByHash.set(hash, transitions);
+}
+
+/**
+ * Returns the transitions of the module that `rules` refer to, or null for built-in rules.
+ *
+ * @throws If the module has not been loaded.
+ */
+export function findModuleTransitions(rules: VersionRules): ModuleTransitions | null {
+  if (rules.module === undefined) return null;
+  const transitions = modulesByHash.get(rules.module);
+  if (transitions === undefined) throw new Error(`variant module ${rules.module} is not loaded`);
+  return transitions;
+}
+
+function startsElection({ step }: TimeoutBranch): boolean {
+  return step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote");
+}
+
+/** Returns the probability that a tick starts an election, or 0 if it does so in every branch. */
+export function sumExpiryProbability(branches: readonly TimeoutBranch[]): number {
+  if (branches.every(startsElection)) return 0;
+  return branches.filter(startsElection).reduce((sum, { probability }) => sum + probability, 0);
+}
+
+/**
+ * Returns the branches of a tick in which the timeout expires, or those in which it does not, with
+ * conditional probabilities. As in the built-in rules, `fires` matters only if both are possible.
+ */
+export function selectTickBranches(
+  branches: readonly TimeoutBranch[],
+  fires: boolean,
+): readonly TimeoutBranch[] {
+  const expiry = sumExpiryProbability(branches);
+  if (expiry === 0) return branches;
+  const total = fires ? expiry : 1 - expiry;
+  return branches
+    .filter((branch) => startsElection(branch) === fires)
+    .map((branch) => ({ ...branch, probability: branch.probability / total }));
+}
