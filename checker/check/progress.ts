@@ -12,6 +12,7 @@ import { metricUnitNames } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { PathEdge } from "./concretize.ts";
+import { omitsRealExecutions, omittedExecutionsNote, withholdUpperBounds } from "./fidelity.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -42,6 +43,7 @@ export function evaluateProgress(
       ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
       : []),
   ];
+  if (verdict !== "violated" && omitsRealExecutions(searched.setup)) notes.push(omittedExecutionsNote);
   const trace =
     shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
   return {
@@ -86,7 +88,7 @@ function findingFor(
     return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
   }
   if (worst === null)
-    return { verdict: "unknown", worst, reason: `${counted(seen)} found so far`, shown };
+    return { verdict: "unknown", worst, reason: `at least ${counted(seen)}`, shown };
   return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
 }
 
@@ -95,9 +97,10 @@ function findingFor(
  * not exist: then nothing is known.
  */
 export function confirmProgressFindings(
-  progress: ProgressFindings,
+  findings: ProgressFindings,
   searched: FinishedSearch,
 ): ProgressFindings {
+  const progress = omitsRealExecutions(searched.setup) ? withholdUpperBounds(findings) : findings;
   if (progress.limitingBounds["farGap"] === undefined) return progress;
   const isReal = ({
     name,

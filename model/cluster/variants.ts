@@ -66,10 +66,8 @@ export const etcd36Rules: VersionRules = {
 };
 
 /**
- * hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. Differs from it: a leader
- * checks its quorum every election timeout, not every half; a follower that enters a higher term after it
- * voted for another has one to two election timeouts left, not up to three; only messages carry terms, so an
- * answer may reach a member that no longer waits for it.
+ * hashicorp/raft 1.3 (raft.go, replication.go), which Consul, Nomad and Vault use. The model lacks some
+ * of its executions; checker/README.md lists the differences.
  */
 const hashicorp13: VersionRules = {
   ...etcd34Rules,

@@ -197,7 +197,7 @@ export const nonEtcdRuleDefinitions = {
     "untilTimeout",
   ),
   refusedVote: rule(
-    "Is a request answered that a lease or a lower term forbids?",
+    "Is a vote request that a lease or a lower term forbids ignored, or answered as an RPC whose late result nobody reads?",
     "silent",
     "answered",
   ),

@@ -1,7 +1,8 @@
 // Lets a member return to clusters of the real library, again and again, and prints what each did.
 //
-//	main CLUSTERS TERMS_AHEAD HEARTBEAT_MS
+//	main CLUSTERS TERMS_AHEAD HEARTBEAT_MS DELAY_MS
 //
+// Requests to the returning member take DELAY_MS longer than others.
 // One JSON line for each cluster: how many leaders were deposed, and the milliseconds from the first
 // deposition to the election of the leader that stays.
 package main
@@ -26,6 +27,25 @@ func (nothing) Apply(*raft.Log) interface{}         { return nil }
 func (nothing) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
 func (nothing) Restore(io.ReadCloser) error         { return nil }
 
+// slowTransport delays every incoming request.
+type slowTransport struct {
+	*raft.InmemTransport
+	requests chan raft.RPC
+}
+
+func (transport slowTransport) Consumer() <-chan raft.RPC { return transport.requests }
+
+func delayRequests(inner *raft.InmemTransport, delay time.Duration) raft.Transport {
+	requests := make(chan raft.RPC)
+	go func() {
+		for request := range inner.Consumer() {
+			request := request
+			time.AfterFunc(delay, func() { requests <- request })
+		}
+	}()
+	return slowTransport{inner, requests}
+}
+
 type event struct {
 	at        time.Time
 	isElected bool
@@ -33,6 +53,7 @@ type event struct {
 
 type cluster struct {
 	heartbeat  time.Duration
+	delay      time.Duration
 	transports []*raft.InmemTransport
 	servers    []raft.Server
 	mutex      sync.Mutex
@@ -71,16 +92,20 @@ func (all *cluster) start(at int, term uint64) *raft.Raft {
 	}()
 	store, snapshots := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
 	must(raft.BootstrapCluster(config, store, store, snapshots, all.transports[at], raft.Configuration{Servers: all.servers}))
+	var transport raft.Transport = all.transports[at]
 	if term > 0 {
+		if all.delay > 0 {
+			transport = delayRequests(all.transports[at], all.delay)
+		}
 		must(store.SetUint64([]byte("CurrentTerm"), term))
 	}
-	member, err := raft.NewRaft(config, nothing{}, store, store, snapshots, all.transports[at])
+	member, err := raft.NewRaft(config, nothing{}, store, store, snapshots, transport)
 	must(err)
 	return member
 }
 
-func run(heartbeat time.Duration, termsAhead uint64) map[string]int64 {
-	all := &cluster{heartbeat: heartbeat}
+func run(heartbeat, delay time.Duration, termsAhead uint64) map[string]int64 {
+	all := &cluster{heartbeat: heartbeat, delay: delay}
 	for at := 0; at < 3; at++ {
 		address, transport := raft.NewInmemTransportWithTimeout("", heartbeat)
 		all.transports = append(all.transports, transport)
@@ -105,7 +130,15 @@ func run(heartbeat time.Duration, termsAhead uint64) map[string]int64 {
 	term, err := strconv.ParseUint(members[leader].Stats()["term"], 10, 64)
 	must(err)
 	members = append(members, all.start(2, term+termsAhead))
-	time.Sleep(10 * heartbeat)
+	// The cluster has recovered once the returning member has received an entry from a leader.
+	deadline := time.Now().Add(time.Duration(10+4*termsAhead) * heartbeat)
+	for members[2].LastIndex() <= 1 {
+		if time.Now().After(deadline) {
+			panic("the cluster did not recover")
+		}
+		time.Sleep(heartbeat / 5)
+	}
+	time.Sleep(heartbeat)
 	for _, member := range members {
 		member.Shutdown()
 	}
@@ -137,9 +170,10 @@ func main() {
 		return value
 	}
 	clusters, termsAhead, heartbeat := number(1), uint64(number(2)), time.Duration(number(3))*time.Millisecond
+	delay := time.Duration(number(4)) * time.Millisecond
 	results := make(chan map[string]int64)
 	for at := 0; at < clusters; at++ {
-		go func() { results <- run(heartbeat, termsAhead) }()
+		go func() { results <- run(heartbeat, delay, termsAhead) }()
 	}
 	for at := 0; at < clusters; at++ {
 		line, err := json.Marshal(<-results)
