@@ -1,10 +1,7 @@
 /** `quorate drill --fault late-acknowledgements`: do these servers have the stale read of etcd#20418? */
 
-import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-
 import { resolveVariant } from "../check/setup.ts";
-import { formatClientHistory, countStaleReads } from "../drill/clients.ts";
+import { countOperations, countStaleReads } from "../drill/clients.ts";
 import type { ClientOperation } from "../drill/clients.ts";
 import {
   runLateAcknowledgementFault,
@@ -13,11 +10,10 @@ import {
 import { drillMemberNames } from "../drill/network.ts";
 import { createDrillCluster } from "../drill/servers.ts";
 import type { DrillCluster, EtcdBinary, ServerSettings } from "../drill/servers.ts";
+import { UsageError } from "../usage-error.ts";
 
 interface Options {
   readonly runs: number;
-  /** The folder for what clients did. */
-  readonly out?: string | undefined;
   readonly say: (text: string) => void;
   /** The clusters that run; the caller closes them. */
   readonly started: Set<DrillCluster>;
@@ -25,7 +21,9 @@ interface Options {
 
 export interface StaleReadDrillResult {
   readonly text: string;
-  readonly stale: number;
+  /** 1 if a read was stale, 3 if no run could have shown that, otherwise 0. */
+  readonly exitCode: number;
+  readonly histories: readonly (readonly ClientOperation[])[];
 }
 
 /** One cluster after another, as each must be alone with its clock. */
@@ -34,7 +32,7 @@ export async function runStaleReadDrill(
   setting: ServerSettings,
   options: Options,
 ): Promise<StaleReadDrillResult> {
-  const { runs, out, say, started } = options;
+  const { runs, say, started } = options;
   const histories: (readonly ClientOperation[])[] = [];
   while (histories.length < runs) {
     const late = createMessageDelayer();
@@ -46,31 +44,41 @@ export async function runStaleReadDrill(
     say(`${histories.length} of ${runs} runs done`);
     cluster.close();
     started.delete(cluster);
-    const history = histories.at(-1) ?? [];
-    if (out === undefined) continue;
-    mkdirSync(out, { recursive: true });
-    writeFileSync(
-      join(out, `late-acknowledgements-${histories.length}.jsonl`),
-      formatClientHistory(history, false),
-    );
   }
-  const stale = histories.filter((history) => countStaleReads([history], false).stale > 0);
-  return { stale: stale.length, text: told(program, runs, stale).join("\n") };
+  return summarizeStaleReadDrill(program.version, setting.preVote, histories);
 }
 
-type Histories = readonly (readonly ClientOperation[])[];
-
-function told({ version }: EtcdBinary, runs: number, stale: Histories): readonly string[] {
-  const isKnown = resolveVariant(version).rules.repeatedRead === "sameId";
-  const model = isKnown
-    ? `The model has this bug too: quorate check etcd-${version} --property LinearizableReads`
-    : "By the model this version cannot do so.";
-  const [history = []] = stale;
-  return [
-    `In ${stale.length} of ${runs} runs a linearizable read of etcd ${version} returned stale data.`,
-    model,
-    ...(history.length === 0 ? [] : ["", ...history.map(lineOf)]),
+/** Reports how many of the runs' client histories contain a stale read, and shows the first. */
+export function summarizeStaleReadDrill(
+  version: string,
+  preVote: boolean,
+  histories: StaleReadDrillResult["histories"],
+): StaleReadDrillResult {
+  const stale = histories.filter((history) => countStaleReads([history], false).stale > 0);
+  const withoutWrite = histories.filter((history) => countOperations(history).writes === 0).length;
+  const lines = [
+    `In ${stale.length} of ${histories.length} runs a linearizable read of etcd ${version} returned stale data ` +
+      `(PreVote ${preVote ? "on" : "off"}).`,
+    describeModel(version),
   ];
+  if (withoutWrite > 0) lines.push(`Inconclusive: no write succeeded in ${withoutWrite} of these runs.`);
+  let exitCode = withoutWrite === histories.length ? 3 : 0;
+  if (stale[0] !== undefined) {
+    lines.push("", ...stale[0].map(lineOf));
+    exitCode = 1;
+  }
+  return { text: lines.join("\n"), exitCode, histories };
+}
+
+function describeModel(version: string): string {
+  try {
+    return resolveVariant(version).rules.repeatedRead === "sameId"
+      ? `This release retries a read with the same id (etcd#20418): quorate check etcd-${version} --property LinearizableReads`
+      : "This release is not known to have the bug (etcd#20418).";
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return `There is no model of etcd ${version} to compare with.`;
+  }
 }
 
 function lineOf({ process, type, f, value, time, member }: ClientOperation): string {

@@ -1,8 +1,8 @@
 /** `quorate drill`: makes real servers fail, and compares them with the model. */
 
 import { spawnSync } from "node:child_process";
-import { copyFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 
 import type { DrillReport, DrillRow } from "../../traces/schema/sweep.ts";
 import { makeFolder, describeSystemError, writeFileAtomic } from "../../traces/schema/write.ts";
@@ -15,7 +15,7 @@ import {
   analyzeDrillLogs,
   predictDrillOutcome,
 } from "../drill/checks.ts";
-import { formatClientHistory, countStaleReads } from "../drill/clients.ts";
+import { countOperations, formatClientHistory, countStaleReads, hasInconclusiveClients } from "../drill/clients.ts";
 import { runDrillTasks } from "../drill/clusters.ts";
 import type { DrillTask, DrillTaskResult } from "../drill/clusters.ts";
 import { faultNames, drillFaults } from "../drill/faults.ts";
@@ -48,7 +48,7 @@ export interface DrillOptions {
   readonly quiet: boolean;
 }
 
-/** 0: all is as in the model; 1: something is not; 2: no drill was possible (thrown); 3: stopped. */
+/** 0: all is as in the model; 1: something is not; 2: no drill was possible (thrown); 3: stopped or inconclusive. */
 export async function runDrillCommand(
   options: DrillOptions,
   out: (text: string) => void,
@@ -57,6 +57,13 @@ export async function runDrillCommand(
   validateDrillTiming(heartbeatMs, electionMs);
   const program = inspectEtcdBinary(options.etcd);
   const { fault } = options;
+  // A drill takes a while, so the directory is checked first.
+  if (folder !== undefined) {
+    writing(() => {
+      makeFolder(folder);
+      accessSync(`${folder}/.`, constants.W_OK);
+    });
+  }
   if (fault === "late-acknowledgements") return readsDrilled(program, options, out);
   const asked = (fault === "all" ? faultNames : [fault]).flatMap((name) =>
     resolveServerSettings(options, program, drillFaults[name]).map((setting) => ({
@@ -65,8 +72,6 @@ export async function runDrillCommand(
       setting,
     })),
   );
-  // Before anything starts, as a drill takes a while.
-  if (folder !== undefined) writing(() => makeFolder(folder));
   const progress = createProgressReporter(options.quiet);
   const [at, startMs] = [new Date().toISOString(), performance.now()];
   const relaysBecause = await whyNoMachines();
@@ -93,7 +98,8 @@ export async function runDrillCommand(
     text: () => formatDrillReport(document),
   };
   out(texts[options.format]());
-  return listFailedDrillChecks(document).length === 0 ? 0 : 1;
+  if (listFailedDrillChecks(document).length > 0) return 1;
+  return rows.some(hasInconclusiveClients) ? 3 : 0;
 }
 
 /** 1: a linearizable read returned old data. */
@@ -105,19 +111,25 @@ async function readsDrilled(
   const { runs, out: folder, format } = options;
   if (format !== "text")
     throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
-  const [setting] = resolveServerSettings(
-    { ...options, clients: true, preVote: "off" },
-    program,
-    drillFaults.pause,
-  );
-  if (setting === undefined) throw new Error("a drill needs a setting");
+  if (isOlderThanEtcd34(program)) {
+    throw new UsageError(`--fault late-acknowledgements: needs etcd 3.4 or later, not ${program.version}`);
+  }
   const progress = createProgressReporter(options.quiet);
-  const found = await whileStarted((started) =>
-    runStaleReadDrill(program, setting, { runs, out: folder, say: progress.note, started }),
-  );
-  progress.done();
-  out(found.text);
-  return found.stale > 0 ? 1 : 0;
+  const exitCodes: number[] = [];
+  for (const setting of resolveServerSettings(options, program, drillFaults.pause)) {
+    const { text, exitCode, histories } = await whileStarted((started) =>
+      runStaleReadDrill(program, setting, { runs, say: progress.note, started }),
+    );
+    progress.done();
+    out(exitCodes.length === 0 ? text : `\n${text}`);
+    exitCodes.push(exitCode);
+    if (folder === undefined) continue;
+    for (const [i, history] of histories.entries()) {
+      const name = `late-acknowledgements-${setting.variant}-${i + 1}.jsonl`;
+      unwrap(writeFileAtomic(folder, name, formatClientHistory(history, false)), "--out");
+    }
+  }
+  return exitCodes.includes(1) ? 1 : Math.max(...exitCodes);
 }
 
 /** null: members can have machines of their own here. */
@@ -248,6 +260,7 @@ function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillRow, "clients"> {
     clients: {
       linearizable: countStaleReads(histories, false),
       serializable: countStaleReads(histories, true),
+      ...countOperations(histories.flat()),
     },
   };
 }
@@ -306,6 +319,8 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
       `--etcd ${path}: does not say that it is an etcd (--version). Give another.`,
     );
   }
-  if (/^3\.([1-9]|\d\d)\./.test(version)) return { path, version };
+  // Servers run in their own directory. A bare name is looked up in PATH.
+  const absolute = path.includes("/") ? resolve(path) : path;
+  if (/^3\.([1-9]|\d\d)\./.test(version)) return { path: absolute, version };
   throw new UsageError(`--etcd ${path}: is version ${version}; a drill needs 3.1 or newer.`);
 }

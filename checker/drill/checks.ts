@@ -31,6 +31,7 @@ import {
   significanceLevel,
 } from "./ks-test.ts";
 import type { ComparableRuns } from "./ks-test.ts";
+import { hasInconclusiveClients } from "./clients.ts";
 import type { DrillFault } from "./faults.ts";
 import { electionTickOf } from "./servers.ts";
 import type { ServerSettings } from "./servers.ts";
@@ -156,7 +157,7 @@ export function compareDrillWithModel(
         ]
       : []),
     ...(odds === null ? [] : withinOdds(comparable, odds)),
-    ...(clients === undefined
+    ...(clients === undefined || hasInconclusiveClients({ clients })
       ? []
       : [
           {

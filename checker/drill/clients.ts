@@ -5,7 +5,7 @@
 
 import { request } from "node:http";
 
-import type { ReadStatistics } from "../../traces/schema/sweep.ts";
+import type { DrillRow, ReadStatistics } from "../../traces/schema/sweep.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
 
@@ -186,3 +186,14 @@ export const formatClientHistory = (
     .filter(({ f, isSerializable: isOther }) => f === "write" || isOther === isSerializable)
     .map((one) => `${JSON.stringify(one)}\n`)
     .join("");
+
+/** Counts the acknowledged writes, and the operations that were refused or timed out. */
+export function countOperations(history: readonly ClientOperation[]): { writes: number; failedWrites: number; failedReads: number } {
+  const count = (f: ClientOperation["f"], type: ClientOperation["type"]): number =>
+    history.filter((operation) => operation.f === f && operation.type === type).length;
+  return { writes: count("write", "ok"), failedWrites: count("write", "info"), failedReads: count("read", "fail") };
+}
+
+/** Without a successful write and a successful read, no read can be shown to be stale. */
+export const hasInconclusiveClients = ({ clients }: Pick<DrillRow, "clients">): boolean =>
+  clients?.linearizable.stale === 0 && (clients.writes === 0 || clients.linearizable.reads === 0);

@@ -110,6 +110,7 @@ export async function createDrillCluster(
   // From here on nothing is awaited, so that the caller can clean up, whatever happens.
   const removeFolder = createSelfCleaningFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
+  let isClosed = false;
   const running = new Map<DrillMemberName, ServerProcess>();
   const kill = async (member: DrillMemberName): Promise<void> => {
     const server = running.get(member);
@@ -132,7 +133,9 @@ export async function createDrillCluster(
       const command = network.commandOn(member, [program.path, ...args]);
       running.set(
         member,
-        spawnServer(command, folder, (text) => hear(member, text)),
+        spawnServer(command, folder, (text) => {
+// A killed server's last lines can arrive after its log directory has been removed.
+if (!isClosed) hear(member, text);}),
       );
     },
     setPaused: (member, isPaused) =>
@@ -148,6 +151,7 @@ export async function createDrillCluster(
       await Promise.all([...running.keys()].map(kill));
     },
     close: () => {
+      isClosed = true;
       for (const server of running.values()) server.process.kill("SIGKILL");
       network.close();
       removeFolder();

@@ -16,6 +16,7 @@ import {
 } from "../drill/ks-test.ts";
 import type { KsTestResult } from "../drill/ks-test.ts";
 import { pluralize } from "../../traces/timeline/narrate.ts";
+import { hasInconclusiveClients } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
 import type { Table } from "./table.ts";
 
@@ -56,6 +57,7 @@ export function formatDrillReport(document: DrillReport): string {
 function verdictOf(rows: readonly DrillRow[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
+  if (rows.some(hasInconclusiveClients)) return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
   const fewest = Math.min(...rows.map((row) => selectComparableRuns(row).runs.length));
   if (fewest === 0)
     return ["Not everything could be compared with the model, see below; the rest agrees."];
@@ -89,11 +91,18 @@ function leftOut(row: DrillRow): readonly string[] {
 const whileIdle = "Run it again while the machine is idle.";
 
 /** What clients read, each kind in a sentence. */
-const readLines = ({ fault, variant, clients }: DrillRow): readonly string[] =>
-  Object.entries(clients ?? {}).map(([kind, { reads, stale, behindMs }]) => {
+function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
+  if (clients === undefined) return [];
+  const { writes, failedWrites, failedReads } = clients;
+  const lines = [`${writes} writes succeeded; ${failedWrites} writes and ${failedReads} reads failed or timed out`];
+  for (const kind of ["linearizable", "serializable"] as const) {
+    const { reads, stale, behindMs } = clients[kind];
+    if (stale === 0 && (writes === 0 || reads === 0)) continue;
     const by = stale === 0 ? "" : `, by up to ${(behindMs / 1000).toFixed(1)} s`;
-    return `${fault}, ${variant}: ${stale} of ${reads} ${kind} reads returned stale data${by}.`;
-  });
+    lines.push(`${stale} of ${reads} ${kind} reads returned stale data${by}`);
+  }
+  return lines.map((line) => `${fault}, ${variant}: ${line}.`);
+}
 
 /* Many runs: their times beside the model's odds. */
 
