@@ -17,7 +17,7 @@ import {
 import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
 import { runProgressAnalyses, pickDecidingAnalysis, evaluateProperties } from "./evaluate.ts";
 import type { ProgressAnalysis } from "./evaluate.ts";
-import { computeOdds } from "./odds.ts";
+import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";
@@ -53,7 +53,7 @@ export async function computeProgressRow(
   );
   const [{ progress, explored: one }] = analyses;
   note("odds");
-  const odds = hasOdds(setup) ? computeOdds(setup) : noOdds;
+  const odds = computeExactOdds(setup) ?? noOdds;
   run.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
     pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);
@@ -129,11 +129,12 @@ const withSearches = (
   depth: Math.max(row.depth, ...searches.map(({ depth }) => depth)),
 });
 
-/** Odds assume no faults, no changes of membership, and appends of any size. */
-const hasOdds = ({ scenario }: ModelSetup): boolean =>
-  scenario.steps === undefined &&
-  !scenario.oneEntryPerAppend &&
-  Object.values(scenario.budgets).every((budget) => budget === 0);
+/** A table cannot qualify its figures, so it shows only exact odds. */
+function computeExactOdds(setup: ModelSetup): Odds | null {
+  if (listUnscheduledFaults(setup.scenario).length > 0) return null;
+  const odds = computeOdds(setup);
+  return areOddsExact(odds) ? odds : null;
+}
 
 const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = {
   meanTicks: null,

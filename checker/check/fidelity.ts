@@ -18,7 +18,9 @@ export function omitsRealExecutions({ variant, scenario }: ModelSetup): boolean 
 /** Turns the model's finite worst cases into lower bounds. */
 export function withholdUpperBounds(progress: ProgressFindings): ProgressFindings {
   const worst = progress.worst.map((finding) =>
-    typeof finding.worst === "number" ? { ...finding, worst: null, atLeast: finding.worst } : finding,
+    typeof finding.worst === "number"
+      ? { ...finding, worst: null, atLeast: finding.worst }
+      : finding,
   );
   return { ...progress, worst };
 }

@@ -1,11 +1,14 @@
-/** The exact distribution of the time to a stable leader, with a prompt network. */
+/** The distribution of the time to a stable leader on a synchronous network. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
 import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import { scenarioTitle } from "../../model/cluster/scenarios.ts";
+import type { Scenario } from "../../model/cluster/scenarios.ts";
+import { lastIndex } from "../../model/raft/log.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import {
   probabilityOfAtLeast,
+  probabilityTolerance,
   toTickDistribution,
   isCompleteDistribution,
   computeLastElectionDistribution,
@@ -19,6 +22,8 @@ import {
 import type { LastElectionDistribution } from "../analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../analysis/markov/chain.ts";
 import type { MarkovChainBuilder } from "../analysis/markov/chain.ts";
+import { UsageError } from "../usage-error.ts";
+import { omitsRealExecutions } from "./fidelity.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -34,8 +39,34 @@ export interface OddsOptions {
 /** How long the incident took. */
 export const incidentDurationSeconds = 13;
 
+/** Tests whether every figure is exact, up to rounding. */
+export const areOddsExact = ({ approximations = [], truncatedProbability }: Odds): boolean =>
+  approximations.length === 0 && truncatedProbability <= probabilityTolerance;
+
+/** Names the faults and operator actions that a scenario allows at any time, without a probability. */
+export function listUnscheduledFaults({ budgets, steps, unlimitedFaults }: Scenario): string[] {
+  const kinds = ["crashes", "restarts", "partitions", "heals", "transfers"] as const;
+  const faults: string[] = kinds.filter((kind) => budgets[kind] > 0);
+  if (unlimitedFaults === true) faults.push("recurring faults");
+  if (steps !== undefined) faults.push("membership changes");
+  return faults;
+}
+
+/** @throws UsageError if the scenario has faults that a Markov chain cannot represent. */
+export function assertOddsApply({ scenario }: ModelSetup): void {
+  const faults = listUnscheduledFaults(scenario);
+  if (faults.length === 0) return;
+  throw new UsageError(
+    `odds: scenario ${scenarioTitle(scenario)} allows ${faults.join(", ")} at any time, with no probability. ` +
+      'Use a scenario without fault budgets that starts after the fault, such as rejoin or a file with "condition": "down"; ' +
+      "or get the worst case with check --property TimeToStableLeader.",
+  );
+}
+
 /**
- * The odds of a setup. Its regime and faults are ignored: the schedule is prompt.
+ * Computes the distribution of the time to a stable leader, always on a synchronous network. Whatever
+ * makes the result inexact is listed in `approximations`.
+ *
  * Ticks are rounds, in which every member ticks once. An election takes as many ticks as rounds have begun
  * up to it, its own included; a start that is stable takes none. The worst case of "TimeToStableLeader"
  * (analysis/progress.ts) counts how often the slowest clock advanced before the election. That is one less,
@@ -45,7 +76,8 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds 
   const { variant, scenario } = setup;
   const { electionTick, tickMs, members, term } = scenario;
   const { atLeast: seconds = [incidentDurationSeconds] } = options;
-  const { found, states, assumptions } = solvedOrScaled(setup, options);
+  assertOddsApply(setup);
+  const { found, states, assumptions, approximations } = solvedOrScaled(setup, options);
   const distribution = toTickDistribution(found);
   const isKnown = isCompleteDistribution(found);
   return {
@@ -72,18 +104,47 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds 
       return { seconds: least, ticks, probability: probabilityOfAtLeast(distribution, ticks) };
     }),
     states,
-    assumptions: scenario.oneEntryPerAppend ? [...assumptions, batchedAppendsCaveat] : assumptions,
+    assumptions,
+    approximations: [...approximations, ...listSimplifications(setup)],
   };
 }
 
-export const batchedAppendsCaveat =
-  "Not exact: here an append holds all entries that a member lacks, not one as in this scenario. " +
-  "That matters where a leader is deposed while a member catches up.";
+/** Describes how the solved system differs from the requested one. */
+function listSimplifications(setup: ModelSetup): string[] {
+  const { oneEntryPerAppend, budgets } = setup.scenario;
+  const simplifications: string[] = [];
+  if (oneEntryPerAppend && !sendsSingleEntries(setup)) {
+    simplifications.push(
+      `The logs differ by more than ${maxSingleEntries} entries, so an append carries all missing entries instead of one.`,
+    );
+  }
+  if (budgets.proposals + (budgets.reads ?? 0) > 0) {
+    simplifications.push(
+      "The scenario's client requests are left out, because they have no probability.",
+    );
+  }
+  if (omitsRealExecutions(setup)) {
+    simplifications.push(
+      "hashicorp/raft has no ticks, and its recovery depends on which response arrives first. A slow member can take far longer.",
+    );
+  }
+  return simplifications;
+}
+
+/** Replicating more entries than this one by one, in every state of the chain, takes too long. */
+const maxSingleEntries = 50;
+
+function sendsSingleEntries(setup: ModelSetup): boolean {
+  if (!setup.scenario.oneEntryPerAppend) return false;
+  const ends = createCluster(setup).initial[0].parts.map(({ node }) => lastIndex(node.log));
+  return Math.max(...ends) - Math.min(...ends) <= maxSingleEntries;
+}
 
 interface Solved {
   readonly found: LastElectionDistribution;
   readonly states: number;
   readonly assumptions: readonly string[];
+  readonly approximations: readonly string[];
 }
 
 /** An election timeout too large to solve quickly is scaled up from this one, in ticks. */
@@ -99,7 +160,7 @@ function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const roundsWith = (ticks: number): MarkovChainBuilder => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
     return createMarkovChainBuilder(
-      promptCluster(resized),
+      createChainCluster(resized),
       options.maxStates ?? mostStatesOf(members),
     );
   };
@@ -118,11 +179,11 @@ function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const says =
     `Scaled up from an election timeout of ${scaledFrom} ticks: times may be off by about ` +
     `${(100 * error).toFixed(1)} % and ${Math.ceil(electionTick / scaledFrom)} ticks. ` +
-    "--max-states 1000000 solves it as it is.";
+    "Small probabilities may be entirely wrong. --max-states 1000000 disables the scaling.";
   return {
     ...whole,
     found: scaleDistribution(whole.found, scaledFrom, electionTick),
-    assumptions: [says, ...whole.assumptions],
+    approximations: [says, ...whole.approximations],
   };
 }
 
@@ -132,7 +193,10 @@ function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
     states: chains.reduce((sum, { transitions }) => sum + transitions.length, 0),
-    assumptions: assumptionsOf(orders.length, rounds.hits()),
+    assumptions: assumptionsOf(orders.length),
+    approximations: rounds
+      .hits()
+      .map((bound) => `Term normalization may have merged different states (${bound}).`),
   };
 }
 
@@ -146,21 +210,26 @@ export function permutations(items: readonly number[]): readonly (readonly numbe
   );
 }
 
-const assumptionsOf = (orders: number, hits: readonly string[]): readonly string[] => [
+const assumptionsOf = (orders: number): readonly string[] => [
   "Every reset draws a timeout uniformly from electionTick to 2 x electionTick - 1 ticks.",
   `In every tick all members tick once, always in one order; ${orders} orders are equally likely.`,
-  "All messages arrive, first sent first, before the next member ticks; nothing fails or is asked.",
+  "All messages arrive, first sent first, before the next member ticks; no further faults occur.",
   "The peers of a member that has just restarted connect at once.",
-  ...hits.map((bound) => `Not exact: the bound "${bound}" was hit; different states may be one.`),
 ];
 
 /**
- * The prompt schedule keeps clocks together, so their drift needs no bound, and it needs no reduction.
- * Canonical states forget how many entries a member lacks, so one append holds them all.
+ * The chain's schedule keeps the clocks together, so their skew needs no bound. Normalized states forget
+ * how many entries a member lacks, so appends of single entries need concrete indexes.
  */
-const promptCluster = ({ variant, scenario }: ModelSetup): Cluster =>
-  createCluster({
-    variant,
-    scenario: { ...scenario, budgets: noFaults, oneEntryPerAppend: false },
-    regime: overrideConfig(defaultSearchConfig, { skew: "async", por: false }),
+function createChainCluster(setup: ModelSetup): Cluster {
+  const oneEntryPerAppend = sendsSingleEntries(setup);
+  return createCluster({
+    variant: setup.variant,
+    scenario: { ...setup.scenario, budgets: noFaults, oneEntryPerAppend },
+    regime: overrideConfig(defaultSearchConfig, {
+      skew: "async",
+      por: false,
+      termNormalization: !oneEntryPerAppend,
+    }),
   });
+}

@@ -43,7 +43,8 @@ export function evaluateProgress(
       ? [`not verified, because these bounds excluded some steps: ${limitingBounds.join(", ")}`]
       : []),
   ];
-  if (verdict !== "violated" && omitsRealExecutions(searched.setup)) notes.push(omittedExecutionsNote);
+  if (verdict !== "violated" && omitsRealExecutions(searched.setup))
+    notes.push(omittedExecutionsNote);
   const trace =
     shown === null ? null : traceOf(searched, property.name, reason ?? property.description, shown);
   return {

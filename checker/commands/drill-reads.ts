@@ -61,7 +61,8 @@ export function summarizeStaleReadDrill(
       `(PreVote ${preVote ? "on" : "off"}).`,
     describeModel(version),
   ];
-  if (withoutWrite > 0) lines.push(`Inconclusive: no write succeeded in ${withoutWrite} of these runs.`);
+  if (withoutWrite > 0)
+    lines.push(`Inconclusive: no write succeeded in ${withoutWrite} of these runs.`);
   let exitCode = withoutWrite === histories.length ? 3 : 0;
   if (stale[0] !== undefined) {
     lines.push("", ...stale[0].map(lineOf));

@@ -15,7 +15,12 @@ import {
   analyzeDrillLogs,
   predictDrillOutcome,
 } from "../drill/checks.ts";
-import { countOperations, formatClientHistory, countStaleReads, hasInconclusiveClients } from "../drill/clients.ts";
+import {
+  countOperations,
+  formatClientHistory,
+  countStaleReads,
+  hasInconclusiveClients,
+} from "../drill/clients.ts";
 import { runDrillTasks } from "../drill/clusters.ts";
 import type { DrillTask, DrillTaskResult } from "../drill/clusters.ts";
 import { faultNames, drillFaults } from "../drill/faults.ts";
@@ -112,7 +117,9 @@ async function readsDrilled(
   if (format !== "text")
     throw new UsageError(`--format ${format}: late-acknowledgements has only text.`);
   if (isOlderThanEtcd34(program)) {
-    throw new UsageError(`--fault late-acknowledgements: needs etcd 3.4 or later, not ${program.version}`);
+    throw new UsageError(
+      `--fault late-acknowledgements: needs etcd 3.4 or later, not ${program.version}`,
+    );
   }
   const progress = createProgressReporter(options.quiet);
   const exitCodes: number[] = [];

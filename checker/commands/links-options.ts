@@ -31,6 +31,6 @@ export function addLinksCommand(program: Command, { out, setExitCode }: CommandC
     .addOption(createFormatOption("table", "text", "json", "md"))
     .action(async (names: string[], options: LinksOptions) => {
       const { runLinksCommand } = await import("./links.ts");
-      setExitCode(runLinksCommand(names, options, out));
+      setExitCode(await runLinksCommand(names, options, out));
     });
 }

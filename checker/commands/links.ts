@@ -3,6 +3,8 @@
  * of broken links that differs by more than members' names.
  */
 
+import { setImmediate } from "node:timers/promises";
+
 import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
@@ -14,7 +16,7 @@ import {
 } from "../analysis/markov/link-failures.ts";
 import { instant, describeNetwork, describeTiming } from "../check/network.ts";
 import { permutations } from "../check/odds.ts";
-import { createProgressReporter } from "../check/search-context.ts";
+import { runWithProgress } from "../check/search-context.ts";
 import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { parseLink } from "../check/user-files.ts";
@@ -41,12 +43,12 @@ const electionTickMax: Readonly<Record<number, number>> = { 3: 50, 5: 7 };
 /** In every scenario the third member leads (scenarios.ts). */
 const leader = 3;
 
-/** 0: every answer is proved; 3: one is not. */
-export function runLinksCommand(
+/** Prints the table, and returns exit code 3 if a search was incomplete or interrupted, otherwise 0. */
+export async function runLinksCommand(
   names: readonly string[],
   options: LinksOptions,
   out: (text: string) => void,
-): number {
+): Promise<number> {
   const { members, oneWay, format } = options;
   const electionTick = options.electionTick ?? electionTicks[members] ?? 0;
   refuseSizes(members, electionTick, oneWay);
@@ -59,14 +61,19 @@ export function runLinksCommand(
     links === undefined
       ? patternsOf(members, oneWay)
       : [links.map(({ from, to, oneWay: isOneWay }) => `${from}${isOneWay ? "->" : "--"}${to}`)];
-  const progress = createProgressReporter(options.quiet);
-  const rows = variants.flatMap((variant) =>
-    patterns.map((broken, at) => {
-      progress.note(`${variant.name}: pattern ${at + 1} of ${patterns.length}`);
-      return rowOf(variant, broken, { ...options, electionTick });
-    }),
-  );
-  progress.done();
+  const rows: LinksRow[] = [];
+  await runWithProgress(options, async ({ progress, isInterrupted }) => {
+    for (const variant of variants) {
+      for (const [i, broken] of patterns.entries()) {
+        // A search blocks the event loop, so Ctrl-C takes effect between patterns.
+        await setImmediate();
+        if (isInterrupted()) return;
+        progress.note(`${variant.name}: pattern ${i + 1} of ${patterns.length}`);
+        rows.push(rowOf(variant, broken, { ...options, electionTick }));
+      }
+    }
+  });
+  const skippedRows = variants.length * patterns.length - rows.length;
   const table: LinksTable = {
     format: "quorate-links",
     version: 2,
@@ -75,10 +82,11 @@ export function runLinksCommand(
     leader: nameOf[leader - 1] ?? "",
     names: nameOf,
     rows,
+    skippedRows,
   };
   if (format === "json") out(JSON.stringify(table, null, 1));
   else for (const line of linesOf(table, format === "md")) out(line);
-  return rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
+  return skippedRows > 0 || rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
 }
 
 /** The argument about timers (timer-abstraction.ts, link-failures.ts) is for etcd's rules, with check-quorum. */
@@ -206,11 +214,12 @@ function rowOf(
 const tickMs = 100;
 
 function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
-  const { rows, members, electionTick, leader: leading } = table;
+  const { rows, members, electionTick, leader: leading, skippedRows } = table;
   const variants = [...new Set(rows.map(({ variant }) => variant))];
-  const count = rows.length / variants.length;
-  const patterns = Array.from({ length: count }, (_, at) =>
-    variants.map((__, column) => rows[column * count + at]),
+  const patterns = [...new Set(rows.map(({ broken }) => broken.join()))].map((pattern) =>
+    variants.map((variant) =>
+      rows.find((row) => row.variant === variant && row.broken.join() === pattern),
+    ),
   );
   const isCalm = (cells: readonly (LinksRow | undefined)[]): boolean =>
     cells.every((row) => row?.outcome === "undisturbed");
@@ -230,6 +239,9 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     "",
     isMarkdown ? formatMarkdownTable(cells) : formatTerminalTable(cells),
     "",
+    ...(skippedRows > 0
+      ? [`Incomplete: interrupted after ${rows.length} of ${rows.length + skippedRows} searches.`]
+      : []),
     `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
     "∞: elections may fail again and again, which is ever less likely; ?: --max-states ended the search.",
     ...(rows.some(({ isArgued }) => isArgued === true)
@@ -255,7 +267,7 @@ function brokenIn(broken: readonly string[], members: number): string {
 }
 
 function cellOf(row: LinksRow | undefined): string {
-  if (row === undefined) return "";
+  if (row === undefined) return "not searched";
   const { outcome, worst, p99Ticks, meanTicks, lockedOut, stopReason, isArgued } = row;
   switch (outcome) {
     case "undisturbed":

@@ -4,7 +4,7 @@ import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.
 import type { Odds } from "../../traces/schema/documents.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
 import { instant, describeNetwork, describeTiming } from "../check/network.ts";
-import { computeOdds, batchedAppendsCaveat } from "../check/odds.ts";
+import { areOddsExact, computeOdds } from "../check/odds.ts";
 import { resolveSetup, toSetupOptions } from "../check/setup.ts";
 import type { FlatOptions } from "../check/setup.ts";
 
@@ -16,7 +16,7 @@ export interface OddsCommandOptions extends FlatOptions {
   readonly format: "text" | "json";
 }
 
-/** Exit code 3 if more than rounding was cut off. */
+/** Prints the odds, and returns exit code 0 if they are exact and 3 otherwise. */
 export function runOddsCommand(
   variant: string,
   options: OddsCommandOptions,
@@ -26,7 +26,7 @@ export function runOddsCommand(
   const setup = resolveSetup(variant, toSetupOptions(options));
   const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
   out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds).join("\n"));
-  return odds.truncatedProbability <= probabilityTolerance ? 0 : 3;
+  return areOddsExact(odds) ? 0 : 3;
 }
 
 function oddsLines(odds: Odds): readonly string[] {
@@ -37,8 +37,10 @@ function oddsLines(odds: Odds): readonly string[] {
     truncatedProbability,
     states = 0,
     assumptions = [],
+    approximations = [],
   } = odds;
   const isBound = truncatedProbability > probabilityTolerance;
+  const about = approximations.length > 0 ? "~" : "";
   const never = neverStableProbability > 0 ? percent(neverStableProbability) : "0";
   const start = [
     variant,
@@ -53,21 +55,19 @@ function oddsLines(odds: Odds): readonly string[] {
       : "0";
   return [
     start.join(", "),
-    ...(assumptions.includes(batchedAppendsCaveat)
-      ? ["  Not exact for this scenario: see the last assumption below."]
-      : []),
     ...(odds.atLeast ?? []).map(({ seconds, probability }) => {
       const rarity =
-        probability > 0 && probability < 0.5 ? ` (1 in ${rounded(1 / probability)})` : "";
-      const chance = `${isBound ? "at most " : ""}${percent(probability)}${rarity}`;
-      return `  ${seconds} s or more has probability ${chance}.`;
+        probability > 0 && probability < 0.5 ? ` (${about}1 in ${rounded(1 / probability)})` : "";
+      const chance = `${isBound ? "at most " : ""}${about}${percent(probability)}${rarity}`;
+      return `  ${seconds} s or more has ${about && "approximate "}probability ${chance}.`;
     }),
+    ...approximations.map((reason) => `  Not exact: ${reason}`),
     "",
-    ...histogram(odds),
+    ...histogram(odds, about),
     "",
-    ...figures(odds),
+    ...figures(odds, about),
     "",
-    `never stable: ${never}; cut off: ${cut}; not sampled, but solved on ${states} states`,
+    `never stable: ${about}${never}; cut off: ${cut}; not sampled, but solved on ${states} states`,
     "Assumed:",
     ...assumptions.map((assumption) => `  ${assumption}`),
   ];
@@ -79,7 +79,10 @@ const barWidth = 48;
 const leftOut = 0.004;
 
 /** A row is one tick, or several: then it shows the first and the last. */
-function histogram({ distribution, neverStableProbability = 0, tickMs }: Odds): readonly string[] {
+function histogram(
+  { distribution, neverStableProbability = 0, tickMs }: Odds,
+  about: string,
+): readonly string[] {
   const first = distribution[0]?.[0];
   if (first === undefined) return ["No execution was found to become stable."];
   const shareFrom = (from: number, to = Infinity): number =>
@@ -110,20 +113,23 @@ function histogram({ distribution, neverStableProbability = 0, tickMs }: Odds): 
     `${"seconds".padStart(width)}  probability of the stable leader's election`,
     ...shown.map(({ label, share }) => {
       const bar = "#".repeat(Math.round((share / most) * barWidth));
-      return `${label.padStart(width)}  ${percent(share).padStart(8)} ${bar}`.trimEnd();
+      return `${label.padStart(width)}  ${(about + percent(share)).padStart(8)} ${bar}`.trimEnd();
     }),
   ];
 }
 
-function figures({
-  meanTicks,
-  medianTicks,
-  p90Ticks,
-  p99Ticks,
-  tickMs,
-  expectedCampaigns,
-  expectedStepDowns,
-}: Odds): readonly string[] {
+function figures(
+  {
+    meanTicks,
+    medianTicks,
+    p90Ticks,
+    p99Ticks,
+    tickMs,
+    expectedCampaigns,
+    expectedStepDowns,
+  }: Odds,
+  about: string,
+): readonly string[] {
   const named = Object.entries({
     mean: meanTicks,
     median: medianTicks,
@@ -133,9 +139,9 @@ function figures({
   const row = (title: string, cells: readonly string[]): string =>
     title.padEnd(8) + cells.map((cell) => cell.padStart(10)).join("");
   const texts = (textOf: (ticks: number) => string): readonly string[] =>
-    named.map(([, ticks]) => (ticks === null ? "-" : textOf(ticks)));
+    named.map(([, ticks]) => (ticks === null ? "-" : about + textOf(ticks)));
   const amount = (expected: number | null): string =>
-    expected?.toFixed(2) ?? "an unknown number of";
+    expected === null ? "an unknown number of" : about + expected.toFixed(2);
   return [
     row(
       "",

@@ -174,12 +174,13 @@ function measuresOf(answer: JobResult): Found {
       };
     }
     case "quorate-odds": {
+      const about = stopReasonOf(answer) === null ? "" : "~";
       const seconds = (ticks: number | null): string =>
-        ticks === null ? "–" : ((ticks * answer.tickMs) / 1000).toFixed(2);
+        ticks === null ? "–" : about + ((ticks * answer.tickMs) / 1000).toFixed(2);
       return {
         "mean s": seconds(answer.meanTicks),
         "p99 s": seconds(answer.p99Ticks),
-        "P(≥ 13 s)": formatProbability(answer.atLeast?.[0]?.probability ?? null),
+        "P(≥ 13 s)": about + formatProbability(answer.atLeast?.[0]?.probability ?? null),
       };
     }
   }

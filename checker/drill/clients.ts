@@ -188,10 +188,18 @@ export const formatClientHistory = (
     .join("");
 
 /** Counts the acknowledged writes, and the operations that were refused or timed out. */
-export function countOperations(history: readonly ClientOperation[]): { writes: number; failedWrites: number; failedReads: number } {
+export function countOperations(history: readonly ClientOperation[]): {
+  writes: number;
+  failedWrites: number;
+  failedReads: number;
+} {
   const count = (f: ClientOperation["f"], type: ClientOperation["type"]): number =>
     history.filter((operation) => operation.f === f && operation.type === type).length;
-  return { writes: count("write", "ok"), failedWrites: count("write", "info"), failedReads: count("read", "fail") };
+  return {
+    writes: count("write", "ok"),
+    failedWrites: count("write", "info"),
+    failedReads: count("read", "fail"),
+  };
 }
 
 /** Without a successful write and a successful read, no read can be shown to be stale. */

@@ -134,8 +134,9 @@ export async function createDrillCluster(
       running.set(
         member,
         spawnServer(command, folder, (text) => {
-// A killed server's last lines can arrive after its log directory has been removed.
-if (!isClosed) hear(member, text);}),
+          // A killed server's last lines can arrive after its log directory has been removed.
+          if (!isClosed) hear(member, text);
+        }),
       );
     },
     setPaused: (member, isPaused) =>

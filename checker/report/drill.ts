@@ -57,7 +57,8 @@ export function formatDrillReport(document: DrillReport): string {
 function verdictOf(rows: readonly DrillRow[]): readonly string[] {
   const failed = listFailedDrillChecks({ rows });
   if (failed.length > 0) return ["Servers and model differ:", ...failed];
-  if (rows.some(hasInconclusiveClients)) return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
+  if (rows.some(hasInconclusiveClients))
+    return ["Inconclusive: reads were not checked, because no write or no read succeeded."];
   const fewest = Math.min(...rows.map((row) => selectComparableRuns(row).runs.length));
   if (fewest === 0)
     return ["Not everything could be compared with the model, see below; the rest agrees."];
@@ -94,7 +95,9 @@ const whileIdle = "Run it again while the machine is idle.";
 function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
   if (clients === undefined) return [];
   const { writes, failedWrites, failedReads } = clients;
-  const lines = [`${writes} writes succeeded; ${failedWrites} writes and ${failedReads} reads failed or timed out`];
+  const lines = [
+    `${writes} writes succeeded; ${failedWrites} writes and ${failedReads} reads failed or timed out`,
+  ];
   for (const kind of ["linearizable", "serializable"] as const) {
     const { reads, stale, behindMs } = clients[kind];
     if (stale === 0 && (writes === 0 || reads === 0)) continue;

@@ -2,7 +2,7 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
 import type {
   SweepParameters,
   SweepCellFilter,
@@ -14,7 +14,7 @@ import type {
 import { parseDocument } from "../../traces/schema/read.ts";
 import { sanitizeFileName } from "../../traces/schema/write.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
-import { computeOdds } from "../check/odds.ts";
+import { assertOddsApply, computeOdds } from "../check/odds.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
 import { resolveLimits, createTraceWriter } from "../check/search-context.ts";
@@ -56,10 +56,9 @@ export function createJob(ask: string, variant: string, options: FlatOptions & L
     pickDefined(options, limitNames) as LimitOptions,
   ];
   const asked = setupForCheck(variant, ask.split(","), toSetupOptions(flat));
-  // Odds are always for a prompt network without faults.
-  const scenario = { ...asked.scenario, budgets: noFaults };
+  if (isOdds) assertOddsApply(asked);
   const setup = isOdds
-    ? { ...asked, scenario, regime: overrideConfig(defaultSearchConfig, { delay: "sync" }) }
+    ? { ...asked, regime: overrideConfig(defaultSearchConfig, { delay: "sync" }) }
     : asked;
   const start = [
     "scenario",

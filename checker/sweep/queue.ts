@@ -10,7 +10,7 @@ import type * as BullMQ from "bullmq";
 import type { JobResult } from "../../traces/schema/sweep.ts";
 import { UsageError } from "../usage-error.ts";
 import type { Job } from "./jobs.ts";
-import { parseJobResult } from "./store.ts";
+import { isReusable, parseJobResult } from "./store.ts";
 import { createJobThread } from "./threads.ts";
 import type { JobExecutor, JobOutcome } from "./threads.ts";
 
@@ -38,20 +38,26 @@ export const createQueueExecutor =
     const queue = new Queue<Job, JobOutcome>(rules, shared(url));
     sayWhenRedisIsAway(queue, say);
     let isAlone = false;
+    /** The jobs that this sweep has seen unfinished. Any other result was left by an earlier sweep. */
+    const awaited = new Set<Job>();
     const look = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
       const known = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
       const missing = waiting.filter((_, at) => known[at] === undefined);
       await queue.addBulk(
         missing.map((data) => ({ name: "job", data, opts: { ...kept, jobId: data.id } })),
       );
-      const done = waiting.filter((_, at) => known[at]?.finishedOn !== undefined);
+      const done: Job[] = [];
       for (const [at, job] of waiting.entries()) {
         const one = known[at];
+        if (one?.finishedOn === undefined) awaited.add(job);
         if (one?.finishedOn === undefined || signal.aborted) continue;
         const { processedOn = one.finishedOn, returnvalue, failedReason } = one;
         const outcome = validateJobOutcome(job, returnvalue ?? { failed: failedReason });
-        // The next sweep asks again.
-        if (outcome.answer === null) await one.remove().catch(() => undefined);
+        if (outcome.answer === null || !isReusable(outcome.answer)) {
+          await one.remove().catch(() => undefined);
+          if (!awaited.has(job)) continue;
+        }
+        done.push(job);
         onOutcome(job, outcome, one.finishedOn - processedOn);
       }
       const wasAlone = isAlone;

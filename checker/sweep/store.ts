@@ -34,8 +34,7 @@ export function openResultCache(folder: string = usual(), rules: string): Result
       }
     },
     put: (id, answer) => {
-      const cut = stopReasonOf(answer);
-      if (cut !== null && cut !== "states") return;
+      if (!isReusable(answer)) return;
       unwrap(writeFileAtomic(own, `${id}.json`, JSON.stringify(answer)), "--store");
     },
   };
@@ -50,6 +49,13 @@ export function parseJobResult(text: string): JobResult | null {
   return null;
 }
 
+/** Tests whether a rerun would give the same answer: no search was stopped by time, memory or a signal. */
+export function isReusable(answer: JobResult): boolean {
+  if (answer.format === "quorate-odds") return true;
+  const searches = answer.format === "quorate-report" ? answer.explorations : answer.rows;
+  return searches.every(({ stopReason }) => stopReason === null || stopReason === "states");
+}
+
 /** Why its search stopped early; null: it did not. */
 export function stopReasonOf(answer: JobResult): string | null {
   switch (answer.format) {
@@ -58,6 +64,7 @@ export function stopReasonOf(answer: JobResult): string | null {
     case "quorate-report":
       return answer.explorations.find(({ stopReason }) => stopReason !== null)?.stopReason ?? null;
     case "quorate-odds":
+      if ((answer.approximations ?? []).length > 0) return "approximate";
       return answer.truncatedProbability <= 1e-9 ? null : "states";
   }
 }

@@ -326,13 +326,15 @@ export const linksTableSchema = documentSchema("quorate-links", "links", linksSa
   leader: nameSchema,
   names: Type.Array(nameSchema),
   rows: Type.Array(linksRow),
+  /** The number of rows that are missing because the command was interrupted. */
+  skippedRows: countSchema,
 });
 export type LinksTable = InferReadonly<typeof linksTableSchema>;
 
 export const oddsSchema = documentSchema(
   "quorate-odds",
   "odds",
-  "The exact distribution of the ticks until the stable leader's election.",
+  "The distribution of the ticks until the stable leader's election.",
   {
     variant: nameSchema,
     scenario: optional(nameSchema),
@@ -374,6 +376,8 @@ export const oddsSchema = documentSchema(
     /** Of all chains together. */
     states: optional(countSchema),
     assumptions: optional(Type.Array(textSchema)),
+    /** Why the figures are approximate. If empty, they are exact up to `truncatedProbability`. */
+    approximations: optional(Type.Array(textSchema)),
     run: optional(runTimingsSchema),
   },
 );

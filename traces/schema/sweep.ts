@@ -243,11 +243,17 @@ const drillRow = Type.Object({
   logger: stringEnum("zap", "capnslog"),
   runs: Type.Array(drillRun),
   /** Only with `--clients`. */
-  clients: Type.Optional(Type.Object({ linearizable: readsSeen, serializable: readsSeen,
-/** Acknowledged writes. */
-writes: countSchema,
-/** Operations that were refused or timed out. */
-failedWrites: countSchema, failedReads: countSchema })),
+  clients: Type.Optional(
+    Type.Object({
+      linearizable: readsSeen,
+      serializable: readsSeen,
+      /** Acknowledged writes. */
+      writes: countSchema,
+      /** Operations that were refused or timed out. */
+      failedWrites: countSchema,
+      failedReads: countSchema,
+    }),
+  ),
   /** Of each cluster that was started; it serves several runs. */
   logs: Type.Array(judgedLogs),
   model: drillModel,
