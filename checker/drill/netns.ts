@@ -11,10 +11,24 @@ import { execFile, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 
 import { drillMemberNames } from "./network.ts";
-import type { DrillMemberName, DrillNetwork } from "./network.ts";
+import type { DrillNetwork } from "./network.ts";
+
+/** A network of namespaces, which also supports any member names and overlapping partitions. */
+export interface NamespaceNetwork extends DrillNetwork {
+  readonly addressOf: (member: string) => string;
+  readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
+  /** Wraps `command` so that it runs on the bridge, from where it reaches every connected member. */
+  readonly commandOnBridge: (command: readonly string[]) => readonly string[];
+  /** While its interface is down, a member gets "network is unreachable". */
+  readonly setInterfaceUp: (member: string, isUp: boolean) => Promise<void>;
+  /** While a member is detached from the bridge, its packets are dropped silently. */
+  readonly setAttached: (member: string, isAttached: boolean) => Promise<void>;
+}
 
 /** Rejects, with the reason, where no namespaces can be made. */
-export async function createNamespaceNetwork(): Promise<DrillNetwork> {
+export async function createNamespaceNetwork(
+  names: readonly string[] = drillMemberNames,
+): Promise<NamespaceNetwork> {
   const held: ChildProcess[] = [];
   const hold = async (command: readonly string[], script: string): Promise<number> => {
     const holder = await holding([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
@@ -27,9 +41,9 @@ export async function createNamespaceNetwork(): Promise<DrillNetwork> {
   try {
     const bridge = await hold(
       ["unshare", "--map-root-user", "--net"],
-      "ip link add hub type bridge\nip link set hub up",
+      "ip link add hub address 02:00:00:00:00:fe type bridge\nip addr add 10.0.0.254/24 dev hub\nip link set hub up",
     );
-    return { ...(await machinesAt(bridge, hold)), close };
+    return { ...(await machinesAt(names, bridge, hold)), close };
   } catch (error) {
     close();
     throw error;
@@ -37,20 +51,25 @@ export async function createNamespaceNetwork(): Promise<DrillNetwork> {
 }
 
 /** A member, and the one with which it has no link; null: none with any. */
-type Broken = readonly [DrillMemberName, DrillMemberName | null];
+type Broken = readonly [string, string | null];
 
 /** `bridge`: the process that holds the bridge's namespace; `hold` makes one more. */
 async function machinesAt(
+  names: readonly string[],
   bridge: number,
   hold: (command: readonly string[], script: string) => Promise<number>,
-): Promise<Omit<DrillNetwork, "close">> {
-  const machines = new Map<DrillMemberName, number>();
+): Promise<Omit<NamespaceNetwork, "close">> {
+  const numberOf = (member: string): number => names.indexOf(member) + 1;
+  const portOf = (member: string): string => `port${numberOf(member)}`;
+  const addressOf = (member: string): string => `10.0.0.${numberOf(member)}`;
+  const urlOf = (member: string): string => `http://${addressOf(member)}:2380`;
+  const machines = new Map<string, number>();
   /** All lines in one shell, as each process that starts holds the drill up. */
   const run = (lines: readonly string[]): Promise<void> =>
     ended([...entering(bridge), "sh", "-ec", lines.join("\n")]);
-  const on = (member: DrillMemberName, line: string): string =>
+  const on = (member: string, line: string): string =>
     `nsenter --target ${machines.get(member)} --net ${line}`;
-  const plug = async (member: DrillMemberName, state: "up" | "down"): Promise<void> => {
+  const plug = async (member: string, state: "up" | "down"): Promise<void> => {
     const machine = await hold([...entering(bridge), "unshare", "--net"], "ip link set lo up");
     machines.set(member, machine);
     await run([
@@ -72,8 +91,13 @@ async function machinesAt(
           ),
     );
   let broken: Broken | null = null;
-  await Promise.all(drillMemberNames.map((member) => plug(member, "up")));
+  await Promise.all(names.map((member) => plug(member, "up")));
   return {
+    addressOf,
+    commandOnBridge: (command) => [...entering(bridge), ...command],
+    setInterfaceUp: (member, isUp) => setLinks([member, null], isUp),
+    setAttached: (member, isAttached) =>
+      run([`ip link set ${portOf(member)} ${isAttached ? "master hub" : "nomaster"}`]),
     urlsOf: (member) => ({ listen: urlOf(member), peer: urlOf(member) }),
     commandOn: (member, command) => [...entering(machines.get(member) ?? 0), ...command],
     breakLinks: async (member, other) => setLinks((broken = [member, other]), false),
@@ -88,11 +112,6 @@ async function machinesAt(
     },
   };
 }
-
-const numberOf = (member: DrillMemberName): number => drillMemberNames.indexOf(member) + 1;
-const portOf = (member: DrillMemberName): string => `port${numberOf(member)}`;
-const addressOf = (member: DrillMemberName): string => `10.0.0.${numberOf(member)}`;
-const urlOf = (member: DrillMemberName): string => `http://${addressOf(member)}:2380`;
 
 /** Runs the command that follows in the namespaces of a process. */
 const entering = (pid: number): readonly string[] => [

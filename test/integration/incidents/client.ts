@@ -1,0 +1,66 @@
+/** A client that writes continuously, and so measures who leads and when the cluster is unavailable. */
+
+import type { Cluster } from "./cluster.ts";
+import type { Driver } from "./products.ts";
+import type { ServicePeriod } from "./recording.ts";
+
+export interface Client {
+  readonly service: readonly ServicePeriod[];
+  /** Returns the period that is still running, or null during an outage. */
+  readonly getCurrentPeriod: () => ServicePeriod | null;
+  /** Returns the longest delay of the client's own timer since the last call: a sign of overload. */
+  readonly takeMaxStallMs: () => number;
+  readonly stop: () => void;
+}
+
+/**
+ * Probes the last known leader five times per election timeout, and all members when it does not
+ * answer. A measured outage is therefore too long by at most 0.4 election timeouts plus latency.
+ */
+export function startClient(cluster: Cluster, driver: Driver): Client {
+  const { electionMs } = cluster.schedule;
+  const intervalMs = electionMs / 5;
+  const service: { member: string; startMs: number; endMs: number }[] = [];
+  let lastTickMs = Date.now();
+  let maxStallMs = 0;
+
+  function getCurrentPeriod() {
+    const last = service.at(-1);
+    return last !== undefined && Date.now() - last.endMs < electionMs ? last : null;
+  }
+
+  async function probe(member: string): Promise<void> {
+    if (!(await driver.claimsLeadership(member))) return;
+    await driver.write(member);
+    // A deposed leader may have forwarded the write to its successor.
+    if (getCurrentPeriod()?.member !== member && !(await driver.claimsLeadership(member))) return;
+    const current = getCurrentPeriod();
+    if (current?.member === member) {
+      current.endMs = Date.now();
+      return;
+    }
+    const previous = service.at(-1);
+    cluster.note(
+      `client: ${member} leads${previous ? `, after ${Date.now() - previous.endMs} ms without a write` : ""}`,
+    );
+    service.push({ member, startMs: Date.now(), endMs: Date.now() });
+  }
+
+  const timer = setInterval(() => {
+    const last = service.at(-1);
+    const members =
+      last !== undefined && last.endMs >= lastTickMs ? [last.member] : cluster.listRunning();
+    maxStallMs = Math.max(maxStallMs, Date.now() - lastTickMs - intervalMs);
+    lastTickMs = Date.now();
+    // A failed probe shows as a gap in the service.
+    for (const member of members) probe(member).catch(() => undefined);
+  }, intervalMs);
+
+  function takeMaxStallMs(): number {
+    const stallMs = maxStallMs;
+    maxStallMs = 0;
+    return stallMs;
+  }
+
+  return { service, getCurrentPeriod, takeMaxStallMs, stop: () => clearInterval(timer) };
+}

@@ -1,0 +1,202 @@
+/** Server processes in the network namespaces of `drill`, with their logs and an HTTP client. */
+
+import { randomUUID } from "node:crypto";
+import { existsSync, mkdirSync } from "node:fs";
+import { request } from "node:http";
+import type { IncomingMessage } from "node:http";
+import { homedir, tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { text as readText } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
+import type { NamespaceNetwork } from "../../../checker/drill/netns.ts";
+import { createSelfCleaningFolder, spawnServer } from "../../../checker/drill/servers.ts";
+import type { ServerProcess } from "../../../checker/drill/servers.ts";
+import type { Log } from "./recording.ts";
+import type { Schedule } from "./schedule.ts";
+
+/** The servers did not follow the schedule, so the run has no reliable ground truth. */
+export class AmbiguousRunError extends Error {}
+
+export interface Cluster {
+  readonly schedule: Schedule;
+  readonly network: NamespaceNetwork;
+  readonly founders: readonly string[];
+  /** Names for the members that the schedule adds. */
+  readonly spares: string[];
+  readonly journal: readonly string[];
+  readonly note: (action: string) => void;
+  readonly dataFolderOf: (member: string) => string;
+  readonly spawn: (member: string, args: readonly string[]) => void;
+  readonly signal: (member: string, signal: NodeJS.Signals) => void;
+  readonly waitForExit: (member: string) => Promise<void>;
+  readonly terminate: (member: string, signal: NodeJS.Signals) => Promise<void>;
+  readonly listRunning: () => string[];
+  /** @throws AmbiguousRunError if a server exited that was not told to. */
+  readonly assertNoCrash: () => void;
+  /** Sends JSON to a member's HTTP API, and rejects unless the status is 2xx. */
+  readonly call: <Reply>(
+    member: string,
+    method: string,
+    path: string,
+    body?: object,
+    headers?: Record<string, string>,
+  ) => Promise<Reply>;
+  /** Returns the logs so far, with the temporary folder replaced by /var/lib/PRODUCT. */
+  readonly collectLogs: () => Log[];
+  readonly close: () => void;
+}
+
+const httpPorts = { etcd: 2379, consul: 8500, nomad: 4646, vault: 8200 };
+
+/** Runs on the bridge, and forwards Unix sockets, which cross namespaces, to the members. */
+const forwarderScript = `
+const { connect, createServer } = require("node:net");
+const [port, ...hosts] = process.argv.slice(1);
+for (const host of hosts) {
+  createServer((client) => {
+    const server = connect({ port, host, noDelay: true });
+    client.on("error", () => {}).on("close", () => server.destroy());
+    server.on("error", () => client.destroy());
+    client.pipe(server).pipe(client);
+  }).listen(host + ".sock");
+}`;
+
+/**
+ * Repeats `attempt` until it returns something other than false or null.
+ *
+ * @throws AmbiguousRunError after `timeoutMs`.
+ */
+export async function retry<Value>(
+  goal: string,
+  attempt: () => Promise<Value | false | null> | Value | false | null,
+  timeoutMs = 90_000,
+): Promise<Value> {
+  let lastError = "";
+  for (const deadline = Date.now() + timeoutMs; Date.now() < deadline; await sleep(250)) {
+    try {
+      const value = await attempt();
+      if (value !== false && value !== null) return value;
+    } catch (error) {
+      lastError = ` (${String(error)})`;
+    }
+  }
+  throw new AmbiguousRunError(`timed out waiting until ${goal}${lastError}`);
+}
+
+function findProgram({ product, version }: Schedule): string {
+  const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
+  const path = resolve(root, `${product}-${version}`, "bin", product);
+  if (!existsSync(path)) throw new Error(`${path}: not found; run .ci/install-servers`);
+  return path;
+}
+
+/** Creates the network and the data folders. No server runs yet. */
+export async function createCluster(schedule: Schedule): Promise<Cluster> {
+  const { product, size, faults } = schedule;
+  const program = findProgram(schedule);
+  const length = size + faults.filter(({ kind }) => kind === "addMember").length;
+  const names = Array.from(
+    { length },
+    (_, i) => `${product === "etcd" ? "kv" : "server-"}${i + 1}`,
+  );
+  const network = await createNamespaceNetwork(names);
+  const folder = join(tmpdir(), `quorate-incident-${randomUUID().slice(0, 8)}`);
+  const removeFolder = createSelfCleaningFolder(folder);
+  for (const name of names) mkdirSync(join(folder, name), { mode: 0o700 });
+  const forward = [
+    process.execPath,
+    "-e",
+    forwarderScript,
+    String(httpPorts[product]),
+    ...names.map(network.addressOf),
+  ];
+  const forwarder = spawnServer(network.commandOnBridge(forward), folder, () => undefined);
+  const running = new Map<string, ServerProcess>();
+  const logs = new Map<string, string[]>();
+  const journal: string[] = [];
+
+  const cluster: Cluster = {
+    schedule,
+    network,
+    journal,
+    founders: names.slice(0, size),
+    spares: names.slice(size),
+    note: (action) => journal.push(`${new Date().toISOString()} ${action}`),
+    dataFolderOf: (member) => join(folder, member),
+    spawn(member, args) {
+      cluster.note(`start ${member}`);
+      const lines = logs.get(member) ?? [];
+      logs.set(member, lines);
+      // Vault logs the names of its environment variables, and all products take settings from them.
+      const command = [
+        "env",
+        "-i",
+        "TZ=UTC",
+        "GOMAXPROCS=1",
+        "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+        `HOME=${folder}`,
+        program,
+        ...args,
+      ];
+      running.set(
+        member,
+        spawnServer(network.commandOn(member, command), folder, (line) => lines.push(line)),
+      );
+    },
+    signal(member, signal) {
+      cluster.note(`${signal} ${member}`);
+      running.get(member)?.process.kill(signal);
+    },
+    async waitForExit(member) {
+      await retry(`${member} exits`, () => running.get(member)?.ended() !== null);
+      running.delete(member);
+    },
+    async terminate(member, signal) {
+      cluster.signal(member, signal);
+      await cluster.waitForExit(member);
+    },
+    listRunning: () => [...running.keys()].sort(),
+    assertNoCrash() {
+      for (const [member, server] of running) {
+        if (server.ended() !== null)
+          throw new AmbiguousRunError(`${member} exited by itself: ${server.ended()}`);
+      }
+    },
+    async call<Reply>(member: string, method: string, path: string, body?: object, headers = {}) {
+      const response = await new Promise<IncomingMessage>((done, fail) => {
+        const outgoing = request({
+          method,
+          path,
+          socketPath: join(folder, `${network.addressOf(member)}.sock`),
+          headers: { "Content-Type": "application/json", ...headers },
+          // Requests with a body include slow administrative ones, such as Vault's initialization.
+          timeout: body === undefined ? 5000 : 30_000,
+        });
+        outgoing.on("response", done).on("timeout", () => outgoing.destroy());
+        outgoing.on("error", (error) =>
+          fail(new AmbiguousRunError(`${member}: ${path}: ${error.message}`)),
+        );
+        outgoing.end(JSON.stringify(body));
+      });
+      const text = await readText(response);
+      if (response.statusCode! >= 300)
+        throw new AmbiguousRunError(
+          `${member}: ${path}: status ${response.statusCode}: ${text.trim()}`,
+        );
+      return JSON.parse(text || "null") as Reply;
+    },
+    collectLogs: () =>
+      [...logs].map(([member, lines]) => ({
+        name: `${member}.log`,
+        text: `${lines.join("\n")}\n`.replaceAll(folder, `/var/lib/${product}`),
+      })),
+    close() {
+      for (const server of [forwarder, ...running.values()]) server.process.kill("SIGKILL");
+      network.close();
+      removeFolder();
+    },
+  };
+  return cluster;
+}

@@ -1,0 +1,51 @@
+/** Records a batch of incidents with consecutive seeds. See README.md. */
+
+import { randomInt } from "node:crypto";
+
+import { Command, InvalidArgumentError } from "commander";
+
+import { AmbiguousRunError } from "./cluster.ts";
+import { recordIncident } from "./record.ts";
+import { formatIncidentName, writeRecording } from "./recording.ts";
+import { generateSchedule } from "./schedule.ts";
+
+function parsePositiveInteger(text: string): number {
+  if (!/^[1-9]\d{0,8}$/.test(text))
+    throw new InvalidArgumentError("Expected a positive integer of at most 9 digits.");
+  return Number(text);
+}
+
+const command = new Command("incidents:record")
+  .argument("<folder>", "where to write the recordings")
+  .option("--seed <n>", "the first seed (default: random)", parsePositiveInteger)
+  .option("--count <n>", "incidents to keep", parsePositiveInteger, 60)
+  .option("--jobs <n>", "clusters that run at once", parsePositiveInteger, 4)
+  .parse();
+const {
+  seed = randomInt(1, 1e8),
+  count,
+  jobs,
+} = command.opts<{ seed?: number; count: number; jobs: number }>();
+
+let attempts = 0;
+let discarded = 0;
+
+/** A discarded run is replaced by the next seed, up to `count` times. */
+async function work(): Promise<void> {
+  while (attempts - discarded < count && attempts < 2 * count) {
+    const schedule = generateSchedule(seed + attempts++);
+    const name = formatIncidentName(schedule);
+    try {
+      writeRecording(command.args[0]!, await recordIncident(schedule));
+      console.log(`${name}: recorded`);
+    } catch (error) {
+      if (!(error instanceof AmbiguousRunError)) throw error;
+      discarded++;
+      console.log(`${name}: discarded: ${error.message}`);
+    }
+  }
+}
+
+await Promise.all(Array.from({ length: jobs }, work));
+console.log(`First seed ${seed}: ${attempts - discarded} recorded, ${discarded} discarded.`);
+if (attempts - discarded < count) process.exitCode = 1;

@@ -1,0 +1,218 @@
+/** Runs a schedule on real servers. */
+
+import { setTimeout as sleep } from "node:timers/promises";
+
+import { startClient } from "./client.ts";
+import type { Client } from "./client.ts";
+import { AmbiguousRunError, createCluster, retry } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
+import { drivers } from "./products.ts";
+import type { Driver } from "./products.ts";
+import type { InjectedFault, Recording } from "./recording.ts";
+import { createPicker } from "./schedule.ts";
+import type { Fault, Schedule } from "./schedule.ts";
+
+/** A cluster has settled when one leader has served for this many election timeouts. */
+const stableTimeouts = 6;
+
+/** @throws AmbiguousRunError if the run must be discarded. That decision never depends on the logs. */
+export async function recordIncident(schedule: Schedule): Promise<Recording> {
+  const cluster = await createCluster(schedule);
+  const driver = drivers[schedule.product](cluster);
+  const client = startClient(cluster, driver);
+  try {
+    return await new IncidentRun(cluster, driver, client).record();
+  } catch (error) {
+    // A crash explains a timeout better than the timeout does.
+    cluster.assertNoCrash();
+    throw error;
+  } finally {
+    client.stop();
+    cluster.close();
+  }
+}
+
+class IncidentRun {
+  private readonly partitioned = new Set<string>();
+  private readonly ids = new Map<string, string>();
+  private voterCount = 0;
+  private readonly pick;
+
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly driver: Driver,
+    private readonly client: Client,
+  ) {
+    this.pick = createPicker(~cluster.schedule.seed);
+  }
+
+  async record(): Promise<Recording> {
+    const { cluster, client } = this;
+    const { schedule } = cluster;
+    await this.start(cluster.founders);
+    let leader = await this.settle();
+    if (client.service.length > 1)
+      throw new AmbiguousRunError("the service was interrupted before the first fault");
+    // Stalls during the bootstrap do not affect any measurement.
+    client.takeMaxStallMs();
+    const startMs = Date.now();
+    const faults: InjectedFault[] = [];
+    for (const fault of schedule.faults) {
+      if (leader === null || this.listConnected().length < 2) break;
+      // Operators do not reconfigure a degraded cluster, and etcd refuses to.
+      const isMemberChange = fault.kind === "addMember" || fault.kind === "removeMember";
+      if (isMemberChange && this.listConnected().length < this.voterCount) continue;
+      const members = this.resolveTarget(fault, leader);
+      const injected = { fault, members, leaderBefore: leader, startMs: Date.now() };
+      cluster.note(`fault: ${fault.kind} ${members.join(" ")}`);
+      await this.inject(fault, members, leader);
+      leader = await this.settle();
+      faults.push({ ...injected, endMs: Date.now() });
+    }
+    const stallMs = client.takeMaxStallMs();
+    if (stallMs > schedule.electionMs / 2)
+      throw new AmbiguousRunError(`the machine stalled for ${stallMs} ms`);
+    cluster.assertNoCrash();
+    cluster.note(`end: ${leader ?? "nobody"} leads`);
+    const aliases = Object.fromEntries(
+      [...this.ids].map(([name, id]) => [name, [cluster.network.addressOf(name), id]]),
+    );
+    const truth = {
+      schedule,
+      startMs,
+      endMs: Date.now(),
+      aliases,
+      faults,
+      leader,
+      service: client.service,
+      journal: cluster.journal,
+    };
+    return { truth: structuredClone(truth), logs: cluster.collectLogs() };
+  }
+
+  private listConnected(): string[] {
+    return this.cluster.listRunning().filter((member) => !this.partitioned.has(member));
+  }
+
+  private resolveTarget(fault: Fault, leader: string): string[] {
+    if (fault.kind === "addMember") return this.cluster.spares.splice(0, 1);
+    const members = this.listConnected();
+    switch (fault.target) {
+      case "leader":
+        return [leader];
+      case "follower":
+        return [this.pick(members.filter((member) => member !== leader))];
+      case "all":
+        return members;
+      case "majority": {
+        const survivors = Math.max(1, Math.floor((this.voterCount - 1) / 2));
+        for (let i = 0; i < survivors; i++) members.splice(members.indexOf(this.pick(members)), 1);
+        return members;
+      }
+    }
+  }
+
+  private async start(members: readonly string[]): Promise<void> {
+    await Promise.all(members.map(async (member) => this.driver.start(member)));
+  }
+
+  private async terminate(members: readonly string[], signal: NodeJS.Signals): Promise<void> {
+    await Promise.all(members.map((member) => this.cluster.terminate(member, signal)));
+  }
+
+  private async setPartitioned(
+    member: string,
+    mode: "drop" | "interfaceDown",
+    isPartitioned: boolean,
+  ): Promise<void> {
+    const { setAttached, setInterfaceUp } = this.cluster.network;
+    await (mode === "drop" ? setAttached : setInterfaceUp)(member, !isPartitioned);
+    this.cluster.note(`${isPartitioned ? "isolate" : "heal"} ${member} (${mode})`);
+    if (isPartitioned) this.partitioned.add(member);
+    else this.partitioned.delete(member);
+  }
+
+  /** Injects a fault and, unless it lasts, heals it. */
+  private async inject(fault: Fault, members: readonly string[], leader: string): Promise<void> {
+    const { cluster, driver } = this;
+    const member = members[0]!;
+    const toVoter = (name: string) => ({ name, id: this.ids.get(name)! });
+    switch (fault.kind) {
+      case "kill":
+        return this.terminate(members, "SIGKILL");
+      case "stop":
+        return this.terminate(members, "SIGTERM");
+      case "restart":
+        await this.terminate(members, fault.signal);
+        await sleep(fault.holdMs);
+        return this.start(members);
+      case "rollingRestart":
+        for (const next of members) {
+          await cluster.terminate(next, "SIGTERM");
+          await sleep(fault.holdMs);
+          await driver.start(next);
+          await this.waitUntilHealthy();
+          await sleep(3000);
+        }
+        return;
+      case "pause":
+        cluster.signal(member, "SIGSTOP");
+        await sleep(fault.holdMs);
+        return cluster.signal(member, "SIGCONT");
+      case "partition":
+        await this.setPartitioned(member, fault.mode, true);
+        await sleep(fault.holdMs ?? 10_000);
+        if (fault.holdMs !== null) await this.setPartitioned(member, fault.mode, false);
+        return;
+      case "transfer":
+        await driver.transfer(
+          leader,
+          toVoter(this.pick(this.listConnected().filter((name) => name !== leader))),
+        );
+        await retry(
+          "the leader changes",
+          () => this.client.service.at(-1)?.member !== leader,
+          30_000,
+        );
+        return;
+      case "addMember":
+        await driver.announce?.(leader, member);
+        return driver.start(member);
+      case "removeMember":
+        this.voterCount--;
+        return driver.remove(leader, toVoter(member));
+    }
+  }
+
+  /** Waits until every connected member is a voter and can write. */
+  private async waitUntilHealthy(): Promise<void> {
+    await retry("all connected members vote and write", async () => {
+      const period = this.client.getCurrentPeriod();
+      if (period === null) return false;
+      const voters = await this.driver.listVoters(period.member);
+      this.voterCount = voters.length;
+      for (const member of this.listConnected()) {
+        const voter = voters.find(({ name }) => name === member);
+        if (voter === undefined) throw new Error(`${member} is not a voter`);
+        this.ids.set(member, voter.id);
+      }
+      return await Promise.all(this.listConnected().map(this.driver.write));
+    });
+  }
+
+  /** Returns the stable leader, or null if no quorum is left. */
+  private async settle(): Promise<string | null> {
+    const stableMs = stableTimeouts * this.cluster.schedule.electionMs;
+    if (this.listConnected().length <= this.voterCount / 2) {
+      await sleep(stableMs + this.pick([4000, 10_000, 25_000]));
+      // Autopilot may have shrunk the configuration, so the client has the last word.
+      if (this.client.getCurrentPeriod() === null) return null;
+    }
+    await this.waitUntilHealthy();
+    await sleep(stableMs + this.pick([0, 2000, 5000]));
+    return await retry("the leader is stable", () => {
+      const period = this.client.getCurrentPeriod();
+      return period !== null && period.endMs - period.startMs >= stableMs && period.member;
+    });
+  }
+}

@@ -1,0 +1,77 @@
+/** A recorded incident: the members' logs, and the ground truth, which is obtained without them. */
+
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import type { Fault, Schedule } from "./schedule.ts";
+
+/** Times are in milliseconds since 1970, on the clock that also stamps the logs. */
+export interface Interval {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** The interval runs from the injection until the cluster has settled. */
+export interface InjectedFault extends Interval {
+  readonly fault: Fault;
+  readonly members: readonly string[];
+  readonly leaderBefore: string;
+}
+
+/** A period in which `member` reported that it led, and acknowledged writes without a gap. */
+export interface ServicePeriod extends Interval {
+  readonly member: string;
+}
+
+/** The interval runs from the end of the bootstrap to the end of the logs. */
+export interface Truth extends Interval {
+  readonly schedule: Schedule;
+  /** The address and Raft ID of each member, by name. */
+  readonly aliases: Readonly<Record<string, readonly string[]>>;
+  /** Shorter than the schedule if the cluster lost its quorum for good. */
+  readonly faults: readonly InjectedFault[];
+  readonly service: readonly ServicePeriod[];
+  /** The leader at the end, or null if no member accepted writes. */
+  readonly leader: string | null;
+  /** Every action with its time, for people who debug a diagnosis. */
+  readonly journal: readonly string[];
+}
+
+export interface Log {
+  readonly name: string;
+  readonly text: string;
+}
+
+export interface Recording {
+  readonly truth: Truth;
+  readonly logs: readonly Log[];
+}
+
+export const formatIncidentName = ({ seed, product, version }: Schedule): string =>
+  `${seed}-${product}-${version}`;
+
+/** Lists the gaps in the service, including one that lasts to the end. */
+export function findOutages({ service, leader, endMs }: Truth): Interval[] {
+  const outages = service.map((period, i) => ({
+    startMs: period.endMs,
+    endMs: service[i + 1]?.startMs ?? endMs,
+  }));
+  return leader === null ? outages : outages.slice(0, -1);
+}
+
+/** Writes truth.json and one log per member to a subfolder of `batch`. */
+export function writeRecording(batch: string, { truth, logs }: Recording): void {
+  const folder = join(batch, formatIncidentName(truth.schedule));
+  mkdirSync(folder, { recursive: true });
+  for (const { name, text } of logs) writeFileSync(join(folder, name), text);
+  writeFileSync(join(folder, "truth.json"), `${JSON.stringify(truth, null, 2)}\n`);
+}
+
+export function readRecording(folder: string): Recording {
+  const read = (name: string): string => readFileSync(join(folder, name), "utf8");
+  const names = readdirSync(folder).filter((name) => name.endsWith(".log"));
+  return {
+    truth: JSON.parse(read("truth.json")) as Truth,
+    logs: names.sort().map((name) => ({ name, text: read(name) })),
+  };
+}

@@ -1,0 +1,141 @@
+/** Turns a seed into an incident: a server version, its settings, and up to three faults. */
+
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
+
+export type ProductName = "etcd" | "consul" | "nomad" | "vault";
+
+/** A role, which is resolved to members when the fault is injected. */
+export type Target = "leader" | "follower" | "majority" | "all";
+
+/** `kill` and `stop` last to the end of the recording, as does a `holdMs` of null. */
+export type Fault = { readonly target: Target } & (
+  | { readonly kind: "kill" | "stop" | "transfer" | "addMember" | "removeMember" }
+  | { readonly kind: "restart"; readonly signal: "SIGKILL" | "SIGTERM"; readonly holdMs: number }
+  | { readonly kind: "rollingRestart" | "pause"; readonly holdMs: number }
+  | {
+      readonly kind: "partition";
+      readonly mode: "drop" | "interfaceDown";
+      readonly holdMs: number | null;
+    }
+);
+
+export interface Schedule {
+  readonly seed: number;
+  readonly product: ProductName;
+  readonly version: string;
+  readonly size: number;
+  readonly logFormat: "text" | "json";
+  readonly electionMs: number;
+  /** etcd's `--pre-vote`. The other products run with the default of their version. */
+  readonly preVote: boolean;
+  readonly faults: readonly Fault[];
+}
+
+/** Seeds cycle through this list, so 60 consecutive seeds give 36 etcd incidents and 8 of each other product. */
+const releases: readonly (readonly [ProductName, string])[] = [
+  ["etcd", "3.4.16"],
+  ["consul", "1.7.3"],
+  ["etcd", "3.1.12"],
+  ["nomad", "1.11.3"],
+  ["etcd", "3.2.21"],
+  ["vault", "1.21.4"],
+  ["etcd", "3.3.15"],
+  ["etcd", "3.4.16"],
+  ["consul", "1.7.3"],
+  ["etcd", "3.1.12"],
+  ["nomad", "1.3.14"],
+  ["etcd", "3.4.16"],
+  ["vault", "1.21.4"],
+  ["etcd", "3.3.15"],
+  ["etcd", "3.4.16"],
+];
+
+/** Consul and Vault default to 5 s, and recommend 1 s for production. */
+const electionTimeoutsMs: Record<ProductName, readonly number[]> = {
+  etcd: [1000, 1000, 1000, 1500],
+  consul: [1000, 1000, 2000, 5000],
+  nomad: [1000, 1000, 2000],
+  vault: [1000, 1000, 2000, 5000],
+};
+
+const versionsWithoutTransfer = ["3.1.12", "3.2.21", "1.7.3", "1.3.14"];
+
+/** Returns a function that picks from non-empty lists, in the same way for the same seed. */
+export function createPicker(seed: number): <Item>(items: readonly Item[]) => Item {
+  const random = createSeededRandom(seed);
+  return (items) => {
+    const item = items[random.below(items.length)];
+    if (item === undefined) throw new Error("nothing to pick from");
+    return item;
+  };
+}
+
+/** The seed fixes the schedule. The servers' own random timers still differ between runs. */
+export function generateSchedule(seed: number): Schedule {
+  const pick = createPicker(seed);
+  const [product, version] = releases[seed % releases.length]!;
+  const electionMs = pick(electionTimeoutsMs[product]);
+  const kinds: Fault["kind"][] = [
+    "kill",
+    "kill",
+    "stop",
+    "pause",
+    "pause",
+    "partition",
+    "partition",
+    "partition",
+  ];
+  kinds.push("restart", "restart", "restart", "rollingRestart", "addMember", "removeMember");
+  if (!versionsWithoutTransfer.includes(version)) kinds.push("transfer", "transfer");
+
+  function generateFault(): Fault {
+    const kind = pick(kinds);
+    const target = pick<Target>(["leader", "follower"]);
+    const holdMs = Math.min(pick([6, 8, 10, 14, 30]) * electionMs, 35_000);
+    switch (kind) {
+      case "kill":
+      case "stop":
+        return { kind, target: pick<Target>([target, target, target, "majority"]) };
+      case "restart":
+        return {
+          kind,
+          target: pick<Target>([target, target, target, target, "majority", "all"]),
+          signal: pick(["SIGKILL", "SIGTERM"] as const),
+          holdMs: pick([1000, 3000, holdMs]),
+        };
+      case "rollingRestart":
+        return { kind, target: "all", holdMs: pick([500, 3000]) };
+      case "pause":
+        return { kind, target, holdMs };
+      case "partition":
+        return {
+          kind,
+          target,
+          mode: pick(["drop", "interfaceDown"] as const),
+          holdMs: pick([holdMs, holdMs, holdMs, null]),
+        };
+      case "transfer":
+        return { kind, target: "leader" };
+      case "addMember":
+        return { kind, target: "follower" };
+      case "removeMember":
+        return { kind, target };
+    }
+  }
+
+  const isEtcd34 = product === "etcd" && version.startsWith("3.4.");
+  const hasJson = isEtcd34 || product !== "etcd";
+  return {
+    seed,
+    product,
+    version,
+    electionMs,
+    size: pick([3, 3, 5]),
+    logFormat: hasJson ? pick(["text", "json"] as const) : "text",
+    preVote: isEtcd34 && pick([false, false, true]),
+    faults: Array.from(
+      { length: pick([0, 1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2, 3, 3, 3, 3]) },
+      generateFault,
+    ),
+  };
+}
