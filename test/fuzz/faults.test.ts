@@ -193,9 +193,9 @@ slowTest("SIGKILL leaves whole documents", async (context) => {
 test("a document that is written again and again is whole whenever its writer is killed", async (context) => {
   const out = folder(context);
   const text = JSON.stringify(lassoTrace);
-  const script = `import { writeWhole } from "./traces/formats/write.ts"; import { readFileSync } from "node:fs";
+  const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
-    for (;;) writeWhole(${JSON.stringify(out)}, "a.json", text);`;
+    for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
   for (const times of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
     const child = await running(script);
     child.stdin.end(text);

@@ -1,0 +1,41 @@
+/** Import rules; CONTRIBUTING.md describes the layers. Type-only imports count. */
+export default {
+  forbidden: [
+    { name: "no-cycles", from: {}, to: { circular: true } },
+    {
+      name: "model-is-self-contained",
+      from: { path: "^model/" },
+      to: { pathNot: ["^model/", "node_modules/(immer|es-toolkit)/"] },
+    },
+    {
+      name: "model-checker-does-not-use-log-diagnosis",
+      from: { path: "^checker/(abstraction|analysis|check|explore|modules|properties)/" },
+      to: { path: "^traces/logs/diagnosis/", reachable: true },
+    },
+    {
+      name: "properties-share-no-logic-with-the-protocol",
+      from: { path: "^checker/properties/" },
+      to: { path: "^model/raft/", dependencyTypesNot: ["type-only"] },
+    },
+    {
+      name: "explorer-does-not-know-raft",
+      from: { path: "^checker/explore/" },
+      to: { path: "^(model|traces)/" },
+    },
+    {
+      name: "traces-do-not-use-the-checker",
+      from: { path: "^traces/" },
+      to: { path: "^checker/" },
+    },
+    {
+      name: "sources-do-not-use-tests",
+      from: { path: "^(model|checker|traces)/" },
+      to: { path: "^test/" },
+    },
+  ].map((rule) => ({ ...rule, severity: "error" })),
+  options: {
+    doNotFollow: { path: "node_modules|^dist/" },
+    tsPreCompilationDeps: true,
+    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "default"] },
+  },
+};
