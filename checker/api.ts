@@ -1,10 +1,12 @@
 /**
- * quorate as a library: the questions of the command line, as functions over plain data.
- * Wrong input throws a `UsageError`, whose message says where, what, and how to fix it. Any other error is
- * a bug in quorate. Terms and log positions are numbers, times are ticks of a member unless a name says
- * otherwise, and members are given by name. Nothing is printed or written.
+ * The public library interface. Its functions take and return plain data, and never print or write files.
+ *
+ * Options have the camelCase names of the command-line flags, and the same defaults. Invalid input,
+ * including an unknown option, throws {@link UsageError}; any other error is a bug in quorate.
+ * Times are in ticks unless the field name gives a unit.
  */
 
+import type { Budgets } from "../model/cluster/config.ts";
 import { scenarios as namedScenarios } from "../model/cluster/scenarios.ts";
 import type { Explanation } from "../traces/schema/explanation.ts";
 import type {
@@ -14,7 +16,15 @@ import type {
   Trace,
   Validation,
   VariantFile,
+  CheckSummary,
 } from "../traces/schema/documents.ts";
+import type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
+import {
+  oddsOptionSchemas,
+  limitOptionSchemas,
+  modelOptionSchemas,
+  nameOrDocumentSchema,
+} from "../traces/schema/options.ts";
 import { parseDocument } from "../traces/schema/read.ts";
 import type { History, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistory } from "../traces/logs/ingest/read-files.ts";
@@ -23,24 +33,33 @@ import type { MachineState } from "../traces/trace/record.ts";
 import { evaluateProperties } from "./check/evaluate.ts";
 import { verifyTrace } from "./check/replay.ts";
 import { computeOdds } from "./check/odds.ts";
-import { validateUserProperty, resolveProperties } from "./check/user-files.ts";
-import { resolveLimits, silentProgress, createSilentContext } from "./check/search-context.ts";
+import { resolveCheck, resolveModel } from "./check/resolve.ts";
+import { validateUserProperty, loadProperties, parseVariant } from "./check/user-files.ts";
+import {
+  resolveLimits,
+  silentProgress,
+  createSilentContext,
+  allocateTimeShare,
+  startSearchClock,
+} from "./check/search-context.ts";
 import type { SearchContext } from "./check/search-context.ts";
-import { rejectUnsoundReductions } from "./check/plan.ts";
-import { resolveSetup, variantsAndMutants, setupForCheck } from "./check/setup.ts";
-import type { SetupOptions } from "./check/setup.ts";
+import { variantsAndMutants } from "./check/setup.ts";
+import { createOptionsValidator } from "./check/validate-options.ts";
 import { explainWithModel } from "./commands/explain.ts";
+import { exportTrace as renderTrace } from "./commands/export.ts";
 import { traceExporters } from "./commands/exporters.ts";
 import { validateAgainstVariants } from "./commands/validate.ts";
 import type { SearchProgress } from "./explore/explore.ts";
-import { allProperties, defaultProperties, findInvariant } from "./properties/properties.ts";
+import { allProperties, findInvariant } from "./properties/properties.ts";
 import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
-import { unwrap } from "./usage-error.ts";
+import { buildCheckSummary } from "./report/assumptions.ts";
+import { unwrap, UsageError } from "./usage-error.ts";
 
 export type { Budgets, SearchConfig } from "../model/cluster/config.ts";
 export type { Explanation } from "../traces/schema/explanation.ts";
 export type {
+  CheckSummary,
   SearchStatistics,
   Odds,
   PropertyResult,
@@ -55,7 +74,7 @@ export type {
 } from "../traces/schema/documents.ts";
 export type { History, MemberAlias } from "../traces/logs/history/history.ts";
 export type { LogSource } from "../traces/logs/ingest/read-files.ts";
-export type { SetupOptions } from "./check/setup.ts";
+export type { InitialStateOptions, ModelOptions } from "../traces/schema/options.ts";
 export type { SearchProgress } from "./explore/explore.ts";
 export type {
   EnvironmentView,
@@ -70,167 +89,372 @@ export type {
   VariantResult,
   VariantRules,
 } from "./modules/types.ts";
-export { exportTrace } from "./commands/export.ts";
 export { UsageError } from "./usage-error.ts";
 
-/** For lists and choices, with a sentence each. */
+/** A built-in variant, scenario, property or export format. */
 export interface CatalogEntry {
   readonly name: string;
   readonly description: string;
 }
 
-const named = ({ name, description }: CatalogEntry): CatalogEntry => ({ name, description });
-export const variants: readonly CatalogEntry[] = variantsAndMutants.map(named);
-export const scenarios: readonly CatalogEntry[] = namedScenarios.map(named);
-export const properties: readonly CatalogEntry[] = allProperties.map(named);
-/** The formats that `exportTrace` can write. */
-export const exportFormats: readonly CatalogEntry[] = traceExporters.map(named);
+const toCatalogEntry = ({ name, description }: CatalogEntry): CatalogEntry => ({
+  name,
+  description,
+});
 
-/** Rules, start and regime. Absent fields have the defaults of `quorate check`. */
-export interface ModelConfig extends SetupOptions {
-  /** A name (`variants`), the path of a JSON file, or the contents of one. */
+/** The built-in variants and mutants. A release such as "etcd-3.4.41" is also a valid variant name. */
+export const variants: readonly CatalogEntry[] = variantsAndMutants.map(toCatalogEntry);
+/** The built-in scenarios: an initial state, with the faults that may follow. */
+export const scenarios: readonly CatalogEntry[] = namedScenarios.map(toCatalogEntry);
+/** The built-in properties. In a name, replace ":k" or ":t" with a number, as in "ElectionRounds:8". */
+export const properties: readonly CatalogEntry[] = allProperties.map(toCatalogEntry);
+/** The formats that {@link exportTrace} can produce. */
+export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatalogEntry);
+
+/** The model to check: protocol rules, initial state, network, faults and bounds. */
+export interface ModelConfig extends ModelOptions {
+  /** A name from {@link variants}, the path of a variant file, or the contents of a JSON one. */
   readonly variant: string | VariantFile;
 }
 
+/** Limits on a search. When one is reached, undecided properties get the verdict "unknown". */
 export interface SearchOptions {
-  /** Cuts the search after so many states or seconds. */
+  /** The maximum number of states in each search. */
   readonly maxStates?: number;
+  /** The maximum duration of the whole call. */
   readonly maxSeconds?: number;
-  /** Cuts the search when it is aborted: an `AbortSignal`. */
+  /** An `AbortSignal`. Aborting returns the results so far; it does not reject the promise. */
   readonly signal?: { readonly aborted: boolean };
-  /** Called a few times a second. */
+  /** Called a few times per second. */
   readonly onProgress?: (progress: SearchProgress) => void;
 }
 
-const runOf = ({ signal, onProgress, ...limits }: SearchOptions): SearchContext => ({
-  ...createSilentContext(resolveLimits(limits)),
-  progress: { ...silentProgress, show: (_label, progress) => onProgress?.(progress) },
-  isInterrupted: () => signal?.aborted === true,
-});
-
 export interface CheckOptions extends SearchOptions {
-  /** Property names, "safety", "liveness", or your own properties. The default is that of `quorate check`. */
+  /**
+   * Names from {@link properties}, the groups "safety" and "liveness", or your own properties.
+   * Default: "safety", "EventuallyStableLeader" and "ElectionRounds"; on the async network, only "safety".
+   */
   readonly properties?: readonly (string | UserProperty)[];
 }
 
 export interface CheckResult {
-  /** In the order of the searches: built-in properties first, then your own. */
+  /** The assumptions and bounds of each model that was checked. A verdict is valid only within them. */
+  readonly checks: readonly CheckSummary[];
+  /** The verdicts, in the order in which the searches ran. */
   readonly results: readonly PropertyResult[];
-  /** The trace that shows a result, by property: a counterexample, a lasso, or a worst case. */
+  /** By property name: its counterexample, or an execution that attains its worst case. */
   readonly traces: Readonly<Record<string, Trace>>;
+  /** The size of each search, and why it stopped. */
   readonly explorations: readonly SearchStatistics[];
 }
 
-/** Explores and evaluates, as `quorate check` does. */
-export async function check(
-  { variant, ...start }: ModelConfig,
-  options: CheckOptions = {},
-): Promise<CheckResult> {
-  const names = (options.properties ?? []).map((one) => (typeof one === "string" ? one : one.name));
-  const setup = setupForCheck(variant, names, start);
-  const given = options.properties ?? defaultProperties(setup.regime.network);
-  const users = given.flatMap((one, at) =>
-    typeof one === "string"
-      ? []
-      : [adaptUserProperty(validateUserProperty(one, `properties[${at}]`), one.name)],
-  );
-  const asked = resolveProperties(
-    given.filter((one) => typeof one === "string"),
-    users,
-  );
-  rejectUnsoundReductions(asked, setup.regime, start.regime ?? {});
+const validateModelConfig = createOptionsValidator(
+  "config",
+  { variant: nameOrDocumentSchema, ...modelOptionSchemas },
+  ["variant"],
+);
+const validateCheckOptions = createOptionsValidator("options", {
+  ...limitOptionSchemas,
+  properties: { type: "array", minItems: 1, description: "an array of one or more properties" },
+  signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
+  onProgress: {},
+});
+
+/**
+ * Explores every execution of a model within its bounds and evaluates properties, like `quorate check`.
+ *
+ * @param config - The variant, and any options that differ from the defaults.
+ * @param options - The properties to check, and limits on the search.
+ * @returns The verdicts with their traces and bounds. A violation is a result, not an error.
+ * @throws {@link UsageError} if an option is unknown, invalid or without effect, or a user property throws.
+ * @example
+ * ```ts
+ * const { results, traces } = await check(
+ *   { variant: "etcd-3.1.4", network: "sync" },
+ *   { properties: ["ElectionRounds:8"] },
+ * );
+ * results[0].verdict; // "violated"
+ * traces["ElectionRounds:8"].steps; // the counterexample
+ * ```
+ */
+export async function check(config: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
+  const { variant, ...model } = validateModelConfig(config);
+  const { properties: selected = [], ...search } = validateCheckOptions(options);
+  const requests = resolveCheck(toVariant(variant), model, await loadProperties(selected));
+  const context = startSearchClock(createContext(search));
+  const checks: CheckSummary[] = [];
+  const results: PropertyResult[] = [];
+  const explorations: SearchStatistics[] = [];
   const traces: Record<string, Trace> = {};
   const keep = (trace: Trace): null => {
     traces[trace.property] = trace;
     return null;
   };
-  return { ...(await evaluateProperties(setup, asked, runOf(options), keep)), traces };
+  for (const [i, { setup, asked }] of requests.entries()) {
+    const found = await evaluateProperties(
+      setup,
+      asked,
+      allocateTimeShare(requests.length - i, context),
+      keep,
+    );
+    checks.push(buildCheckSummary(setup, asked, found.explorations));
+    results.push(...found.results);
+    explorations.push(...found.explorations);
+  }
+  return { checks, results, traces, explorations };
 }
 
-export interface OddsConfig extends Omit<ModelConfig, "budgets" | "regime"> {
-  /**
-   * Seconds for which to give the probability of "so long or longer"; default: the length of the incident.
-   */
+/** Validates an inline variant like a file, even if it lacks the `format` field. */
+const toVariant = (variant: ModelConfig["variant"]) =>
+  typeof variant === "string" ? variant : parseVariant(variant, "variant");
+
+function createContext({ signal, onProgress, ...limits }: SearchOptions): SearchContext {
+  if (onProgress !== undefined && typeof onProgress !== "function") {
+    throw new UsageError("onProgress: expected a function.");
+  }
+  return {
+    ...createSilentContext(resolveLimits(limits)),
+    progress: { ...silentProgress, show: (_label, progress) => onProgress?.(progress) },
+    isInterrupted: () => signal?.aborted === true,
+  };
+}
+
+export interface OddsConfig
+  extends InitialStateOptions, Partial<Budgets>, Pick<ModelConfig, "variant"> {
+  /** Durations for which to compute the probability of taking at least that long. Default: [13]. */
   readonly atLeastSeconds?: readonly number[];
+  /** The maximum number of states for each tick order. */
+  readonly maxStates?: number;
 }
 
-/** The exact distribution of the time to a stable leader, on a prompt network. */
-export const odds = ({ variant, atLeastSeconds, ...start }: OddsConfig): Odds =>
-  computeOdds(resolveSetup(variant, start), { atLeast: atLeastSeconds });
+const validateOddsConfig = createOptionsValidator(
+  "config",
+  {
+    variant: nameOrDocumentSchema,
+    ...oddsOptionSchemas,
+    atLeastSeconds: { type: "array", items: limitOptionSchemas.maxSeconds },
+    maxStates: limitOptionSchemas.maxStates,
+  },
+  ["variant"],
+);
+
+/**
+ * Computes the distribution of the time to a stable leader on the sync network, like `quorate odds`.
+ *
+ * @param config - The variant, initial state and timing. All fault budgets must be 0.
+ * @returns The distribution in ticks, with its mean, percentiles and assumptions.
+ * @throws {@link UsageError} if an option is unknown or invalid.
+ * @example
+ * ```ts
+ * const { meanTicks, p99Ticks, tickMs } = odds({ variant: "etcd-3.4+prevote" });
+ * ```
+ */
+export function odds(config: OddsConfig): Odds {
+  const { variant, atLeastSeconds, maxStates, ...model } = validateOddsConfig(config);
+  return computeOdds(resolveModel(toVariant(variant), model), {
+    atLeast: atLeastSeconds,
+    maxStates,
+  });
+}
 
 export interface LogOptions {
-  /** Names that replace those in the logs. */
+  /** Member names that replace those found in the logs. */
   readonly members?: readonly MemberAlias[];
-  /** The version of members whose logs do not have it, such as "3.4.9". */
+  /** The etcd version, such as "3.4.9", for members whose logs do not state it. */
   readonly etcdVersion?: string;
 }
 
-/** The logs of etcd's members: paths of files or folders, or texts with a name. */
+const stringSchema = { type: "string" };
+const validateLogSources = createOptionsValidator(
+  "parseLogs",
+  {
+    sources: {
+      type: "array",
+      items: {
+        type: ["string", "object"],
+        required: ["name"],
+        properties: { name: stringSchema, text: stringSchema },
+      },
+    },
+  },
+  ["sources"],
+);
+const validateLogOptions = createOptionsValidator("options", {
+  members: {
+    type: "array",
+    items: { type: "object", required: ["name", "id"], additionalProperties: stringSchema },
+  },
+  etcdVersion: stringSchema,
+});
+
+/**
+ * Parses the server logs of one cluster into a history.
+ *
+ * @param sources - Paths of files, archives or directories, or `{ name, text }` objects.
+ * @param options - Facts that the logs may lack.
+ * @returns The history, for {@link explain} and {@link validate}.
+ * @throws {@link UsageError} if a source cannot be read, or no source is a recognized log.
+ * @example
+ * ```ts
+ * const history = await parseLogs(["mn-0.log", "mn-1.log", "sn-2.log"]);
+ * ```
+ */
 export async function parseLogs(
   sources: readonly LogSource[],
-  { members = [], etcdVersion }: LogOptions = {},
+  options: LogOptions = {},
 ): Promise<History> {
+  validateLogSources({ sources });
+  const { members = [], etcdVersion } = validateLogOptions(options);
   const version = etcdVersion === undefined ? {} : { version: etcdVersion };
   return unwrap(await readHistory(sources, { members, ...version }));
 }
 
+function requireHistory(history: Partial<History> | undefined): void {
+  if (!Array.isArray(history?.members))
+    throw new UsageError("history: expected the awaited result of parseLogs().");
+}
+
 export interface ExplainOptions {
-  /** false: without the model's odds of each remedy. Default: true. */
+  /** Whether to run the model to estimate the effect of each recommended setting. Default: true. */
   readonly model?: boolean;
 }
 
-/** What happened, why, and what helps: each claim with the file and number of its lines. */
-export const explain = async (
+const validateExplainOptions = createOptionsValidator("options", { model: { type: "boolean" } });
+
+/**
+ * Diagnoses a history, like `quorate explain`.
+ *
+ * @param history - The result of {@link parseLogs}.
+ * @param options - Whether to include the model's estimates.
+ * @returns The cluster's status, the cause and the recommended actions, with the log lines as evidence.
+ * @throws {@link UsageError} if an argument is invalid.
+ * @example
+ * ```ts
+ * const { answer } = await explain(await parseLogs(["logs/"]));
+ * console.log(answer.summary.cause);
+ * ```
+ */
+export async function explain(
   history: History,
-  { model = true }: ExplainOptions = {},
-): Promise<Explanation> =>
-  await Promise.resolve(
+  options: ExplainOptions = {},
+): Promise<Explanation> {
+  requireHistory(history);
+  const { model = true } = validateExplainOptions(options);
+  return await Promise.resolve(
     explainWithModel(history, { gain: model, episodes: model }, silentProgress),
   );
+}
 
 export interface ValidateOptions {
-  /** A name or a file; default: "auto", the version in the logs. */
+  /** A variant name or file. Default: "auto", which selects it from the version in the logs. */
   readonly variant?: string;
-  /** If the logs do not have it. */
+  /** The election timeout in ticks, if the logs do not state it. */
   readonly electionTick?: number;
+  /** The verdict is "unknown" after this time. Default: 10. */
   readonly maxSeconds?: number;
 }
 
-/** Can the variant have produced this history? If not: the first impossible line, and what prevents it. */
+const validateValidationOptions = createOptionsValidator("options", {
+  variant: stringSchema,
+  electionTick: modelOptionSchemas.electionTick,
+  maxSeconds: limitOptionSchemas.maxSeconds,
+});
+
+/**
+ * Checks whether a history conforms to a variant's rules, like `quorate validate`.
+ *
+ * @param history - The result of {@link parseLogs}.
+ * @param options - The variant, and facts that the logs may lack.
+ * @returns The verdict. If the history does not conform, also the first impossible line and the rule it breaks.
+ * @throws {@link UsageError} if an argument is invalid or the variant is unknown.
+ * @example
+ * ```ts
+ * const { validation } = validate(await parseLogs(["logs/"]), { variant: "etcd-3.4" });
+ * console.log(validation.verdict, validation.firstUnexplained);
+ * ```
+ */
 export function validate(
   history: History,
-  { variant = "auto", maxSeconds = 10, ...options }: ValidateOptions = {},
+  options: ValidateOptions = {},
 ): { readonly validation: Validation } {
+  requireHistory(history);
+  const { variant = "auto", maxSeconds = 10, ...settings } = validateValidationOptions(options);
   const endMs = Date.now() + maxSeconds * 1000;
   return {
-    validation: validateAgainstVariants(history, { variant, ...options }, () => Date.now() > endMs),
+    validation: validateAgainstVariants(
+      history,
+      { variant, ...settings },
+      () => Date.now() > endMs,
+    ),
   };
 }
 
-/** A trace from its JSON, checked against the schema. */
-export const parseTrace = (text: string): Trace => unwrap(parseDocument("quorate-trace", text));
+/**
+ * Parses a trace and validates it against its schema. Use {@link replay} to verify its steps.
+ *
+ * @param text - The contents of a `.trace.json` file.
+ * @returns The trace.
+ * @throws {@link UsageError} if the text is not a trace of the current format version.
+ * @example
+ * ```ts
+ * const trace = parseTrace(readFileSync("traces/examples/incident.trace.json", "utf8"));
+ * ```
+ */
+export function parseTrace(text: string): Trace {
+  if (typeof text !== "string") throw new UsageError("trace: expected JSON text.");
+  return unwrap(parseDocument("quorate-trace", text));
+}
+
+/**
+ * Renders a trace in another format, like `quorate export`.
+ *
+ * @param trace - A trace from {@link check} or {@link parseTrace}.
+ * @param format - A name from {@link exportFormats}.
+ * @returns The contents of the exported file.
+ * @throws {@link UsageError} if the format is unknown or the trace is invalid.
+ * @example
+ * ```ts
+ * writeFileSync("trace.html", await exportTrace(trace, "html"));
+ * ```
+ */
+export async function exportTrace(trace: Trace, format: string): Promise<string> {
+  return await renderTrace(parseTrace(JSON.stringify(trace)), format);
+}
 
 export type ReplayResult =
-  /** The first state, and one after each step. */
+  /** `states` holds the initial state and the state after each step. */
   | { readonly ok: true; readonly states: readonly StateView[] }
-  /** The index of the step that does not fit (-1: something before the first step), and why. */
+  /** `step` is the index of the first step that differs from the model, or -1 if no single step is at fault. */
   | { readonly ok: false; readonly step: number; readonly why: string };
 
 /**
- * Replays a trace in the model: every state, message and log line must fit, and a counterexample must
- * violate its property at the end. Your own property is evaluated if it is given.
+ * Re-executes a trace in the model, like `quorate replay`. Every state, message and log line must
+ * match, and a counterexample must violate its property.
+ *
+ * @param trace - A trace from {@link check} or {@link parseTrace}.
+ * @param property - Your own property, if the trace is about one. Without it, only the steps are verified.
+ * @returns The states of the execution, or the first mismatch.
+ * @throws {@link UsageError} if the trace or the property is malformed.
+ * @example
+ * ```ts
+ * const result = replay(trace);
+ * if (result.ok) console.log(result.states.at(-1).members.map(({ role }) => role));
+ * ```
  */
 export function replay(trace: Trace, property: UserProperty | null = null): ReplayResult {
   const own =
     property === null
       ? null
       : adaptUserProperty(validateUserProperty(property, "the property"), property.name);
-  const found = verifyTrace(trace, own ?? findInvariant(trace.property));
+  const found = verifyTrace(
+    parseTrace(JSON.stringify(trace)),
+    own ?? findInvariant(trace.property),
+  );
   if (!found.ok) return found;
-  return { ok: true, states: found.states.map((state) => viewOf(state, trace.members)) };
+  return { ok: true, states: found.states.map((state) => toStateView(state, trace.members)) };
 }
 
-const viewOf = ({ parts, shared }: MachineState, members: Trace["members"]): StateView => ({
+const toStateView = ({ parts, shared }: MachineState, members: Trace["members"]): StateView => ({
   members: parts.map((part) => toMemberView(part, members)),
   environment: toEnvironmentView(shared),
 });

@@ -24,7 +24,6 @@ import type {
 } from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
 import type { Violation } from "../explore/explore.ts";
-import { linearizableReads } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { worstCaseMetrics } from "../properties/properties.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
@@ -41,7 +40,6 @@ import { startSearchClock, remainingLimits, allocateTimeShare } from "./search-c
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { planSearches, withConcreteTerms } from "./plan.ts";
 import type { RequestedProperties } from "./plan.ts";
-import { UsageError } from "../usage-error.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
@@ -58,12 +56,6 @@ export async function evaluateProperties(
   given: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
-  if (asked.properties.includes(linearizableReads) && (setup.scenario.budgets.reads ?? 0) === 0) {
-    const { scenario } = setup;
-    throw new UsageError(
-      `LinearizableReads: nobody reads in ${scenarioTitle(scenario)}. Add --reads 2, or use --scenario reads.`,
-    );
-  }
   const all = startSearchClock(given);
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
@@ -336,7 +328,7 @@ function resultOf(
   relevant: number,
   furtherNotes: readonly string[],
 ): PropertyResult {
-  const limitingBounds = trace === null ? hidingBounds(explored, property.name) : [];
+  const limitingBounds = trace === null ? hidingBounds(explored) : [];
   const isComplete = explored.stopReason === null && limitingBounds.length === 0;
   const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "unknown";
   const notes = [
@@ -356,15 +348,8 @@ function resultOf(
 }
 
 /** Bounds of the search, not of the question, that refused steps which might lead to a violation. */
-const hidingBounds = (
-  explored: ClusterSearchResult,
-  property: string,
-): readonly SearchBoundName[] =>
-  searchBoundNames.filter((bound) => {
-    // ElectionRounds:k is violated one campaign before its own bound refuses any.
-    const isItsOwn = bound === "campaigns" && property.startsWith("ElectionRounds:");
-    return (explored.boundHits[bound] ?? 0) > 0 && !isItsOwn;
-  });
+const hidingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
+  searchBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
 
 function hidingNote(
   bound: SearchBoundName,

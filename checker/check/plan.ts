@@ -5,11 +5,10 @@
 
 import { overrideConfig } from "../../model/cluster/config.ts";
 import type { ConfigOverrides, SearchConfig } from "../../model/cluster/config.ts";
-import { linearizableReads } from "../properties/invariants.ts";
-import type { ClusterProperty } from "../properties/invariants.ts";
-import { counterLimitsFor, safetyProperties } from "../properties/properties.ts";
+import type { ClusterProperty, InvariantKind } from "../properties/invariants.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
-import { isUserProperty } from "../properties/user-property.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
+import type { ModelSetup } from "./setup.ts";
 import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -58,49 +57,48 @@ export const withConcreteTerms = (regime: SearchConfig): SearchConfig =>
     maxCampaigns: regime.bounds.maxCampaigns ?? 4,
   });
 
-/** Counting multiplies the states, so each property that counts gets its own search. */
+/** Counts one event more than the property allows. A lower `--max-campaigns` stays in force. */
+function withCounter(
+  regime: SearchConfig,
+  { counter, max }: NonNullable<ClusterProperty["bound"]>,
+): SearchConfig {
+  if (counter === "stepDowns") return overrideConfig(regime, { countedStepDowns: max + 1 });
+  return overrideConfig(regime, {
+    maxCampaigns: Math.min(max + 1, regime.bounds.maxCampaigns ?? Infinity),
+  });
+}
+
+/** Groups the properties into searches, and chooses the reductions of each. */
 export function planSearches(
   { properties, progress }: RequestedProperties,
   regime: SearchConfig,
 ): readonly PlannedSearch[] {
-  const isSafety = (property: ClusterProperty): boolean => safetyProperties.includes(property);
-  const ofReads = properties.filter((property) => property === linearizableReads);
-  const safety = properties.filter(isSafety);
-  const users = properties.filter(isUserProperty);
-  const counted = properties.filter(
-    (property) => !isSafety(property) && !isUserProperty(property) && !ofReads.includes(property),
+  const searches: PlannedSearch[] = [];
+  const add = (asked: Partial<RequestedProperties>, config: SearchConfig): void => {
+    const search = { properties: [], progress: [], ...asked, regime: config };
+    if (search.properties.length + search.progress.length > 0) searches.push(search);
+  };
+  const ofKind = (kind: InvariantKind) => properties.filter((property) => property.kind === kind);
+  const aboutLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
+
+  add({ properties: ofKind("safety") }, withSafetyReductions(regime));
+  add({ properties: ofKind("reads") }, forReads(regime));
+  add(
+    { progress: progress.filter((property) => !aboutLogs.includes(property)) },
+    withProgressReductions(regime),
   );
-  const ofLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
-  const ofLeaders = progress.filter((one) => !ofLogs.includes(one));
-  const search = (asked: Partial<RequestedProperties>, own: SearchConfig): PlannedSearch => ({
-    properties: [],
-    progress: [],
-    ...asked,
-    regime: own,
-  });
-  return [
-    ...(safety.length > 0 ? [search({ properties: safety }, withSafetyReductions(regime))] : []),
-    ...(ofReads.length > 0 ? [search({ properties: ofReads }, forReads(regime))] : []),
-    ...(ofLeaders.length > 0
-      ? [search({ progress: ofLeaders }, withProgressReductions(regime))]
-      : []),
-    // `abstraction: "progress"` would merge settled clusters with different logs.
-    ...(ofLogs.length > 0
-      ? [
-          search(
-            { progress: ofLogs },
-            overrideConfig(withProgressReductions(regime), { abstraction: "none" }),
-          ),
-        ]
-      : []),
-    ...counted.map((property) =>
-      search(
-        { properties: [property] },
-        overrideConfig(forCounts(regime), counterLimitsFor(property.name)),
-      ),
-    ),
-    ...(users.length > 0 ? [search({ properties: users }, withoutReductions(regime))] : []),
-  ];
+  // The progress abstraction would merge stable clusters whose logs differ.
+  add(
+    { progress: aboutLogs },
+    overrideConfig(withProgressReductions(regime), { abstraction: "none" }),
+  );
+  // A counter multiplies the number of states, so each gets its own search.
+  for (const property of properties) {
+    if (property.bound !== undefined)
+      add({ properties: [property] }, withCounter(forCounts(regime), property.bound));
+  }
+  add({ properties: ofKind("user") }, withoutReductions(regime));
+  return searches;
 }
 
 /** The regime without any reduction that could hide something from a user's property. */
@@ -110,8 +108,8 @@ export const withoutReductions = (regime: SearchConfig): SearchConfig =>
 /** Throws if the user asks for a reduction that could hide what a search looks for. */
 export function rejectUnsoundReductions(
   asked: RequestedProperties,
-  regime: SearchConfig,
-  given: ConfigOverrides,
+  { regime }: ModelSetup,
+  given: ModelOptions,
 ): void {
   for (const { properties, progress, regime: own } of planSearches(asked, regime)) {
     for (const name of ["termNormalization", "por", "symmetry"] as const) {

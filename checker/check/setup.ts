@@ -10,13 +10,7 @@ import {
   variants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
-import {
-  faultBudgetDescriptions,
-  defaultSearchConfig,
-  overrideConfig,
-  readBudgetDescriptions,
-  regimeSays,
-} from "../../model/cluster/config.ts";
+import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
 import type {
   Budgets,
   ConfigOverrides,
@@ -40,6 +34,7 @@ import { currentVariantName } from "../../traces/schema/upgrade.ts";
 import {
   isJsonFile,
   parseLink,
+  parseMember,
   readScenarioFile,
   parseScenario,
   readVariantFile,
@@ -72,6 +67,7 @@ export interface SetupOptions {
   readonly budgets?: Partial<Budgets>;
   /** Links that are broken from the start, and links that break and heal for ever; such as "1--2", "1->2". */
   readonly broken?: readonly string[] | undefined;
+  readonly targets?: readonly string[] | undefined;
   readonly flapping?: readonly string[] | undefined;
   /** A target is stalled for so many ticks instead of cut off. */
   readonly pauseTicks?: number | undefined;
@@ -87,6 +83,7 @@ export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVa
 export function resolveSetup(
   given: string | VariantFile | Variant,
   options: SetupOptions = {},
+  defaultDelay = defaultSearchConfig.network.delay,
 ): ModelSetup {
   const variant = withPreVote(variantGiven(given), options.preVote);
   const scenario = scenarioGiven(options.scenario ?? ownScenario(variant) ?? "rejoin");
@@ -96,9 +93,20 @@ export function resolveSetup(
     electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
   const { electionTick = ticks } = options;
   refuseNumbers(scenario, options, { members, term, electionTick });
-  const asked = { ...scenario.budgets, ...options.budgets };
-  const regime = regimeOf(options.regime ?? {}, asked);
-  const budgets = regime.network.timers === "free" ? { expiries: 1, ...asked } : asked;
+  if (electionTimeout !== undefined && electionTick !== ticks) {
+    throw new UsageError(
+      `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
+        `(${ticks} ticks of ${tickMs} ms): expected one of the two`,
+    );
+  }
+  const budgets = { ...scenario.budgets, ...options.budgets };
+  // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
+  const isOwnScenario = options.scenario === undefined && ownScenario(variant) !== undefined;
+  const delay = scenario.defaultNetwork ?? (isOwnScenario ? 0 : defaultDelay);
+  const regime = buildSearchConfig({ delay, ...options.regime }, budgets);
+  const names = defaultMemberIdentities(members).map(({ name }) => name);
+  const targets =
+    options.targets?.map((name) => parseMember(name, names, "--targets")) ?? scenario.targets;
   // As hashicorp/raft has it, whose reads have other rules.
   if (variant.rules.followersTimer === "runsOn" && (budgets.reads ?? 0) > 0)
     throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);
@@ -111,6 +119,7 @@ export function resolveSetup(
       term,
       tickMs,
       budgets,
+      targets: targets.filter((id) => id <= members),
       ...(options.changes && { steps: options.changes }),
       ...breakagesAsked(options, members),
     },
@@ -244,97 +253,13 @@ function refuseNumbers(
 /** With absolute labels terms grow without end, so campaigns are bounded by default. */
 const campaignsOfAbsoluteLabels = 4;
 
-function regimeOf(given: ConfigOverrides, { reads = 0 }: Budgets): SearchConfig {
+function buildSearchConfig(given: ConfigOverrides, { expiries }: Budgets): SearchConfig {
   const maxCampaigns = given.termNormalization === false ? campaignsOfAbsoluteLabels : null;
-  const regime = overrideConfig(defaultSearchConfig, { maxCampaigns, ...given });
-  const isTimeless = regime.network.delay === "async" && regime.network.skew === "async";
-  return reads > 0 && isTimeless ? overrideConfig(regime, { timers: "free" }) : regime;
-}
-
-/** Applies the defaults of `check`: all properties share one network model, synchronous unless one is given. */
-export function setupForCheck(
-  variant: string | VariantFile,
-  properties: readonly string[],
-  options: SetupOptions,
-): ModelSetup {
-  const { regime = {}, ...start } = withReadsFor(properties, options);
-  // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
-  const isOwnScenario =
-    start.scenario === undefined && mutants.some(({ name }) => name === variant);
-  return resolveSetup(variant, {
-    ...start,
-    regime: { ...regime, delay: regime.delay ?? (isOwnScenario ? 0 : "sync") },
-  });
-}
-
-/** By default reads are asked about where clients read, and messages and clocks may take any time. */
-export function withReadsFor(properties: readonly string[], options: SetupOptions): SetupOptions {
-  if (!properties.includes("LinearizableReads") || options.scenario !== undefined) return options;
-  const { regime = {} } = options;
-  const hasNetwork = ["delay", "skew"].some((name) => name in regime);
-  const anyTime: ConfigOverrides = hasNetwork ? {} : { delay: "async", skew: "async" };
-  return { ...options, scenario: "reads", regime: { ...regime, ...anyTime } };
-}
-
-/** The same options for the command line and for plans of sweeps: flat, with words for some values. */
-export interface FlatOptions
-  extends
-    Omit<SetupOptions, "scenario" | "budgets" | "regime">,
-    Partial<Budgets>,
-    Omit<ConfigOverrides, "abstraction" | "countedStepDowns"> {
-  readonly scenario?: string;
-  readonly network?: "sync" | "async" | undefined;
-  readonly abstraction?: boolean;
-  readonly skew?: number | "async";
-}
-
-const startOptions = [
-  "scenario",
-  "members",
-  "term",
-  "electionTick",
-  "tickMs",
-  "electionTimeout",
-  "preVote",
-  "broken",
-  "flapping",
-  "pauseTicks",
-  "changes",
-];
-const regimeOptions = Object.keys(regimeSays);
-const budgetOptions = [
-  ...Object.keys(faultBudgetDescriptions),
-  ...Object.keys(readBudgetDescriptions),
-];
-
-/** The options with one of these names and a value. */
-export const pickDefined = (options: object, names: readonly string[]): object =>
-  Object.fromEntries(
-    Object.entries(options).filter(([name, value]) => names.includes(name) && value !== undefined),
-  );
-
-/** The options of a setup, out of all options of a command. */
-export const pickSetupOptions = (options: FlatOptions): FlatOptions =>
-  pickDefined(options, [...startOptions, "network", ...regimeOptions, ...budgetOptions]);
-
-export function toSetupOptions(flat: FlatOptions): SetupOptions {
-  const { network, delay = network, skew, abstraction, ...options } = flat;
-  if (network !== undefined && delay !== network) {
-    throw new UsageError(
-      `--network ${network} conflicts with --delay ${delay}: expected one of the two`,
-    );
-  }
-  const isAsync = skew === "async" || (skew === undefined && delay === "async");
-  return {
-    ...pickDefined(options, startOptions),
-    budgets: pickDefined(options, budgetOptions),
-    regime: {
-      ...pickDefined(options, regimeOptions),
-      ...(delay !== undefined && { delay }),
-      ...(abstraction === false && { abstraction: "none" }),
-      ...(isAsync ? { skew: "async" } : skew === undefined ? {} : { skew }),
-    },
-  };
+  const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
+  const config = overrideConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
+  // Free timers bound the number of timeouts, so they are used only if that bound was stated.
+  const hasFreeTimers = given.delay === "async" && skew === "async" && expiries !== undefined;
+  return hasFreeTimers ? overrideConfig(config, { timers: "free" }) : config;
 }
 
 /** The regime in a few words: what messages may do, and what differs from the defaults. */

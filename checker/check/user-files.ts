@@ -140,6 +140,13 @@ function breakagesOf(
   };
 }
 
+/** Returns the number of the member that `text` identifies by name or by number. */
+export function parseMember(text: string, names: readonly string[], where: string): number {
+  return /^[1-9]$/.test(text) && Number(text) <= names.length
+    ? Number(text)
+    : numberOf(text, names, where);
+}
+
 /** `a--b` is broken both ways, `a->b` only from a to b; members by name or number. */
 export function parseLink(text: string, names: readonly string[], where: string): Link {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
@@ -149,11 +156,7 @@ export function parseLink(text: string, names: readonly string[], where: string)
       `${where}: "${text}" is no link. Give one as ${example}, or with -> for one way.`,
     );
   }
-  const [one, other] = [from, to].map((name) =>
-    /^[1-9]$/.test(name) && Number(name) <= names.length
-      ? Number(name)
-      : numberOf(name, names, where),
-  );
+  const [one, other] = [from, to].map((name) => parseMember(name, names, where));
   if (one === other)
     throw new UsageError(`${where}: "${text}" links a member with itself; give ${example}.`);
   return { from: asNodeId(one ?? 0), to: asNodeId(other ?? 0), oneWay: arrow === "->" };
@@ -258,29 +261,33 @@ function refuseTaken(
 
 /* Properties. */
 
-/** `given`: names, files, or "safety" for all of safety, which is the default. */
-export async function loadProperties(given: readonly string[]): Promise<RequestedProperties> {
-  const files = given.filter(isModule);
-  const found = await Promise.all(
-    files.map(async (path) =>
-      (await importUserProperties(path)).map((property) => adaptUserProperty(property, path)),
-    ),
+/** Resolves property names, groups, module paths and property objects. Returns null if there are none. */
+export async function loadProperties(
+  given: readonly (string | UserProperty)[],
+): Promise<RequestedProperties | null> {
+  if (given.length === 0) return null;
+  const names: string[] = [];
+  const users: AdaptedUserProperty[] = [];
+  for (const [i, entry] of given.entries()) {
+    if (typeof entry !== "string") {
+      users.push(adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name));
+    } else if (isModule(entry)) {
+      for (const property of await importUserProperties(entry))
+        users.push(adaptUserProperty(property, entry));
+    } else names.push(entry);
+  }
+  const duplicate = users.find(
+    ({ name }, i) => users.findIndex((user) => user.name === name) !== i,
   );
-  const users = found.flat();
-  const twice = users.find(
-    ({ name }, at) => users.findIndex((other) => other.name === name) !== at,
-  );
-  if (twice !== undefined) {
+  if (duplicate !== undefined) {
     throw new UsageError(
-      `${twice.from}: name: "${twice.name}" is given twice; give each property its own.`,
+      `${duplicate.from}: name: "${duplicate.name}" is given twice; property names must be unique.`,
     );
   }
-  return resolveProperties(
-    given.length === 0 ? ["safety"] : given.filter((name) => !isModule(name)),
-    users,
-  );
+  return resolveProperties(names, users);
 }
 
+/** Looks up built-in properties and groups by name, and appends the user's own properties. */
 export function resolveProperties(
   given: readonly string[],
   users: readonly AdaptedUserProperty[] = [],
@@ -309,7 +316,7 @@ export function resolveProperties(
     name === "safety" ? safetyProperties : [findInvariant(name)],
   );
   return {
-    properties: [...builtIn.filter((property) => property !== null), ...users],
+    properties: [...new Set(builtIn.filter((property) => property !== null)), ...users],
     progress: names.map(findProgressProperty).filter((property) => property !== null),
   };
 }

@@ -1,15 +1,14 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
 import type { CheckReport, PropertyResult, Trace } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
+import type { CheckRequest } from "../check/resolve.ts";
+import { pickModelOptions, resolveCheck } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
 import { startSearchClock, allocateTimeShare, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
-import { rejectUnsoundReductions } from "../check/plan.ts";
 import type { RequestedProperties } from "../check/plan.ts";
-import { setupForCheck, toSetupOptions } from "../check/setup.ts";
-import type { FlatOptions, ModelSetup } from "../check/setup.ts";
-import { defaultProperties } from "../properties/properties.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import { formatCheckReport } from "../report/check.ts";
 import type { CheckSection } from "../report/check.ts";
@@ -18,7 +17,7 @@ import { formatGithub } from "../report/github.ts";
 import { formatJunit } from "../report/junit.ts";
 import { TraceFiles } from "../report/trace-files.ts";
 
-export interface CheckCommandOptions extends FlatOptions, LimitOptions {
+export interface CheckCommandOptions extends ModelOptions, LimitOptions {
   readonly property: readonly string[];
   readonly expect: readonly string[];
   /** The directory for traces; false saves none. */
@@ -34,7 +33,10 @@ export async function runCheckCommand(
   options: CheckCommandOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const questions = await Promise.all(names.map((name) => questionOf(name, options)));
+  const properties = await loadProperties(options.property);
+  const questions = names.flatMap((name) =>
+    resolveCheck(name, pickModelOptions(options), properties),
+  );
   const asked = questions.flatMap((one) => [...one.asked.properties, ...one.asked.progress]);
   const expectations = parseExpectations(
     options.expect,
@@ -70,7 +72,7 @@ export async function runCheckCommand(
 
 /** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
 async function checkVariant(
-  { name, setup, asked }: CheckRequest,
+  { setup, asked }: CheckRequest,
   options: CheckCommandOptions,
   run: SearchContext,
   files: TraceFiles,
@@ -80,7 +82,7 @@ async function checkVariant(
     if (verdict === "violated") counterexamples.push(trace);
     return verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
   };
-  const onViolation = violationReporter(name, asked, run);
+  const onViolation = violationReporter(setup.variant.name, asked, run);
   const found = await evaluateProperties(setup, asked, { ...run, onViolation }, save);
   const results: PropertyResult[] = [];
   for (const result of found.results) {
@@ -115,20 +117,6 @@ function buildReport(
   };
 }
 
-interface CheckRequest {
-  readonly name: string;
-  readonly setup: ModelSetup;
-  readonly asked: RequestedProperties;
-}
-
-async function questionOf(name: string, options: CheckCommandOptions): Promise<CheckRequest> {
-  const given = toSetupOptions(options);
-  const setup = setupForCheck(name, options.property, given);
-  const asked = await loadProperties(propertiesFor(setup, options.property));
-  rejectUnsoundReductions(asked, setup.regime, given.regime ?? {});
-  return { name, setup, asked };
-}
-
 /** Announces a violation while the search for the other properties continues. */
 function violationReporter(
   name: string,
@@ -139,13 +127,4 @@ function violationReporter(
     if (properties.length > 1)
       progress.say(`${name}: ${property} is violated. Still searching; Ctrl-C prints the report.`);
   };
-}
-
-/** A mutant is checked for the property that catches it, unless others are given. */
-function propertiesFor(
-  { variant, regime }: ModelSetup,
-  properties: readonly string[],
-): readonly string[] {
-  if (properties.length > 0) return properties;
-  return variant.caughtBy === null ? defaultProperties(regime.network) : [variant.caughtBy];
 }

@@ -7,11 +7,12 @@ import type {
   CheckReport,
   PropertyResult,
 } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
+import { pickModelOptions, resolveModel } from "../check/resolve.ts";
 import { startSearchClock, createTraceWriter, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
-import { pickSetupOptions, resolveSetup, toSetupOptions, resolveVariant } from "../check/setup.ts";
-import type { FlatOptions } from "../check/setup.ts";
+import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { UsageError } from "../usage-error.ts";
 import { fitTableToWidth, formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
@@ -26,7 +27,7 @@ export interface CompareReadsOptions extends LimitOptions {
 
 interface Network {
   readonly title: string;
-  readonly options: FlatOptions;
+  readonly options: ModelOptions;
 }
 
 /** One read is enough where ticks are counted. */
@@ -62,7 +63,7 @@ export async function compareReads(
       const cells: string[] = [];
       for (const network of networks) {
         const found = await evaluateProperties(
-          resolveSetup(variant, toSetupOptions(network.options)),
+          resolveModel(variant, network.options),
           asked,
           run,
           write,
@@ -118,7 +119,7 @@ function refuseOthers({ property, ...others }: CompareReadsOptions): void {
     );
   }
   const options: object = others;
-  const [name] = Object.keys(pickSetupOptions(options));
+  const [name] = Object.keys(pickModelOptions(options));
   if (name !== undefined) {
     const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
     throw new UsageError(

@@ -3,11 +3,11 @@
 import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import type { Comparison, ComparisonRow } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { JobResult } from "../../traces/schema/sweep.ts";
 import { withSafetyVerdict } from "../check/comparison.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
-import type { FlatOptions } from "../check/setup.ts";
 import { cartesianProduct, createJob } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
@@ -29,13 +29,13 @@ import { colours, getTerminalWidth } from "../report/terminal.ts";
 /** These options take several values, and each value gets its own rows. */
 interface Swept {
   readonly electionTick?: readonly number[];
-  readonly network?: readonly NonNullable<FlatOptions["network"]>[];
-  readonly delay?: readonly NonNullable<FlatOptions["delay"]>[];
-  readonly order?: readonly NonNullable<FlatOptions["order"]>[];
+  readonly network?: readonly NonNullable<ModelOptions["network"]>[];
+  readonly delay?: readonly NonNullable<ModelOptions["delay"]>[];
+  readonly order?: readonly NonNullable<ModelOptions["order"]>[];
   readonly loss?: readonly number[];
 }
 
-export interface CompareOptions extends Omit<FlatOptions, keyof Swept>, LimitOptions, Swept {
+export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOptions, Swept {
   /** Only this; see compare-reads.ts. */
   readonly property?: string;
   readonly out?: string;
@@ -93,8 +93,8 @@ export function createComparisonJobs(
     all === undefined ? [] : [[field, all] as const],
   );
   return cartesianProduct(Object.fromEntries(values)).map(({ name: variant, ...varied }) => {
-    const own = { ...options, network: undefined, ...(varied as FlatOptions) };
-    return createJob("compare", String(variant), own as FlatOptions & LimitOptions);
+    const own = { ...options, network: undefined, ...(varied as ModelOptions) };
+    return createJob("compare", String(variant), own as ModelOptions & LimitOptions);
   });
 }
 

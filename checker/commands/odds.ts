@@ -2,13 +2,13 @@
 
 import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
 import { instant, describeNetwork, describeTiming } from "../check/network.ts";
 import { areOddsExact, computeOdds } from "../check/odds.ts";
-import { resolveSetup, toSetupOptions } from "../check/setup.ts";
-import type { FlatOptions } from "../check/setup.ts";
+import { pickModelOptions, resolveModel } from "../check/resolve.ts";
 
-export interface OddsCommandOptions extends FlatOptions {
+export interface OddsCommandOptions extends ModelOptions {
   /** seconds */
   readonly atLeast: readonly number[];
   /** For one order of ticks. */
@@ -23,7 +23,7 @@ export function runOddsCommand(
   out: (text: string) => void,
 ): number {
   const { maxStates, atLeast: seconds, format } = options;
-  const setup = resolveSetup(variant, toSetupOptions(options));
+  const setup = resolveModel(variant, pickModelOptions(options));
   const odds = computeOdds(setup, { maxStates, atLeast: seconds.length > 0 ? seconds : undefined });
   out(format === "json" ? JSON.stringify(odds, null, 1) : oddsLines(odds).join("\n"));
   return areOddsExact(odds) ? 0 : 3;

@@ -204,6 +204,11 @@ const withFaultOptions = (command: Command): Command => {
   }
   command
     .option(
+      "--targets <members>",
+      "members that may fail, by name or number; default: all, unless the scenario names some",
+      listParser(String),
+    )
+    .option(
       "--pause-ticks <n>",
       "pause a member for this many ticks instead of isolating it",
       integerParser(1),

@@ -1,18 +1,20 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
 import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import {
   substituteMemberNames,
   createStateMachine,
   checkStepViolation,
 } from "../check/concretize.ts";
+import { toFlagName } from "../check/flags.ts";
+import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
 import { runWithProgress } from "../check/search-context.ts";
-import { createCluster, resolveSetup, toSetupOptions } from "../check/setup.ts";
-import type { FlatOptions, ModelSetup } from "../check/setup.ts";
+import { createCluster } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { findInvariant, safetyProperties } from "../properties/properties.ts";
 import { shrink, simulate } from "../check/simulate.ts";
@@ -30,7 +32,7 @@ import { formatCounterexample } from "../report/counterexample.ts";
 import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
 import { TraceFiles } from "../report/trace-files.ts";
 
-export interface SimulateOptions extends FlatOptions {
+export interface SimulateOptions extends ModelOptions {
   readonly seed: number;
   readonly walks: number;
   readonly steps: number;
@@ -147,28 +149,26 @@ export async function runSimulateCommand(
 const isReported = ({ verdict, expected }: SimulationResult): boolean =>
   verdict === "violated" || expected !== undefined;
 
-const allMayFail = uniformBudgets(unlimitedBudget);
-
-/** Safety must hold whatever network and clocks do. */
-const anythingGoes: ConfigOverrides = {
-  delay: "async",
-  skew: "async",
+/** Safety must hold under every fault, so whatever the user does not bound is unlimited. */
+const simulationDefaults: ModelOptions = {
+  ...uniformBudgets(unlimitedBudget),
+  network: "async",
   order: "any",
   loss: unlimitedBudget,
   dup: unlimitedBudget,
   capacity: 64,
 };
 
-/** What the user does not set may fail without limit; any member may crash and be cut off. */
 function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
-  const { budgets, regime, ...start } = toSetupOptions(options);
-  const setup = resolveSetup(name, {
-    ...start,
-    budgets: { ...allMayFail, ...budgets },
-    regime: { ...anythingGoes, ...regime },
-  });
-  const targets = Array.from({ length: setup.scenario.members }, (_, at) => at + 1);
-  return { ...setup, scenario: { ...setup.scenario, targets } };
+  const [reduction] = Object.keys(
+    pickDefined(options, ["termNormalization", "por", "symmetry", "abstraction"]),
+  );
+  if (reduction !== undefined) {
+    throw new UsageError(
+      `--[no-]${toFlagName(reduction)} has no effect: a simulation does not use this reduction.`,
+    );
+  }
+  return resolveModel(name, pickModelOptions(options), simulationDefaults);
 }
 
 function propertiesAsked(names: readonly string[]): readonly ClusterProperty[] {

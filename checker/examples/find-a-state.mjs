@@ -3,7 +3,7 @@
 import { check, exportTrace } from "quorate";
 
 const { traces } = await check(
-  { variant: "etcd-3.4+prevote", regime: { delay: "sync" } },
+  { variant: "etcd-3.4+prevote", network: "sync" },
   {
     properties: [
       {

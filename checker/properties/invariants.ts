@@ -8,7 +8,14 @@ import type { Property } from "../explore/system.ts";
 import type { Log } from "../../model/raft/node.ts";
 import type { Member, MemberObservation } from "../../model/cluster/member.ts";
 
-export type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
+/** What an invariant observes. This decides which reductions are sound for it; its name is only a label. */
+export type InvariantKind = "safety" | "reads" | "counter" | "user";
+
+export interface ClusterProperty extends Property<MemberObservation, EnvironmentObservation> {
+  readonly kind: InvariantKind;
+  /** For a counter: the events that the environment must count, and how many are allowed. */
+  readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
+}
 
 const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "leader";
 
@@ -32,6 +39,7 @@ const hasPair = (
 ): boolean => firstOfPairs(members, (one, other) => (isPair(one, other) ? "" : null)) !== null;
 
 export const electionSafety: ClusterProperty = {
+  kind: "safety",
   name: "ElectionSafety",
   description: "At most one member leads in any one term.",
   source: "Raft §5.2, Figure 3",
@@ -46,6 +54,7 @@ export const electionSafety: ClusterProperty = {
 };
 
 export const leaderAppendOnly: ClusterProperty = {
+  kind: "safety",
   name: "LeaderAppendOnly",
   description:
     "While it leads, a leader's log only grows: it never overwrites or deletes an entry.",
@@ -77,6 +86,7 @@ function lostUpTo(before: MemberObservation, after: MemberObservation, to: numbe
  * they may not agree at one index and disagree at an earlier one.
  */
 export const logMatching: ClusterProperty = {
+  kind: "safety",
   name: "LogMatching",
   description: "Logs that hold an entry of the same index and term are the same up to there.",
   source: "Raft §5.3, Figure 3",
@@ -109,6 +119,7 @@ export const logMatching: ClusterProperty = {
  * lower must hold it; one of the very same term made the commit itself.
  */
 export const leaderCompleteness: ClusterProperty = {
+  kind: "safety",
   name: "LeaderCompleteness",
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
   source: "Raft §5.4, Figure 3",
@@ -145,6 +156,7 @@ function missedBy(leader: MemberObservation, member: MemberObservation): string 
 
 /** A member applies what it knows as committed, in order; so what is committed must agree. */
 export const stateMachineSafety: ClusterProperty = {
+  kind: "safety",
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
@@ -168,6 +180,7 @@ export const stateMachineSafety: ClusterProperty = {
 const nobody = 0;
 
 export const voteOncePerTerm: ClusterProperty = {
+  kind: "safety",
   name: "VoteOncePerTerm",
   description: "A vote, once cast, is neither changed nor forgotten within its term.",
   source: "Raft §5.2, Figure 2 (votedFor)",
@@ -182,6 +195,7 @@ export const voteOncePerTerm: ClusterProperty = {
 };
 
 export const termMonotonic: ClusterProperty = {
+  kind: "safety",
   name: "TermMonotonic",
   description: "A member's term never falls.",
   source: "Raft §5.1, Figure 2 (currentTerm)",
@@ -194,6 +208,7 @@ export const termMonotonic: ClusterProperty = {
 };
 
 export const commitMonotonic: ClusterProperty = {
+  kind: "safety",
   name: "CommitMonotonic",
   description: "A member's commit index never falls.",
   source: "Raft Figure 2 (commitIndex); etcd keeps it over a restart (HardState)",
@@ -206,6 +221,7 @@ export const commitMonotonic: ClusterProperty = {
 };
 
 export const committedEntriesSurvive: ClusterProperty = {
+  kind: "safety",
   name: "CommittedEntriesSurvive",
   description: "What a member knows as committed stays in its log as it is.",
   source: "Raft §5.3 (appends), §5.4",
@@ -219,6 +235,7 @@ export const committedEntriesSurvive: ClusterProperty = {
 };
 
 export const noPanic: ClusterProperty = {
+  kind: "safety",
   name: "NoPanic",
   description: "The library never panics.",
   source: "raft.go, log.go (calls of Panicf)",
@@ -235,6 +252,7 @@ export const noPanic: ClusterProperty = {
  * linearizable. Not among Raft's own, since only scenarios with reads exercise it.
  */
 export const linearizableReads: ClusterProperty = {
+  kind: "reads",
   name: "LinearizableReads",
   description: "A linearizable read sees at least what was committed when it was asked.",
   source: "Raft dissertation §6.4",

@@ -1,6 +1,5 @@
 /** Every property by name: invariants, bounds on counts, and progress. */
 
-import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
 import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterProperty } from "./invariants.ts";
@@ -24,7 +23,7 @@ interface Bound {
   readonly name: "ElectionRounds" | "StepDowns";
   readonly description: string;
   readonly source: string;
-  readonly count: (environment: EnvironmentObservation) => number;
+  readonly counter: "campaigns" | "stepDowns";
   readonly reason: (count: number) => string;
 }
 
@@ -33,7 +32,7 @@ const bounds: readonly Bound[] = [
     name: "ElectionRounds",
     description: "The campaigns of an execution are at most k.",
     source: "the incident, whose cluster campaigned nine times in 13 seconds",
-    count: ({ campaigns }) => campaigns,
+    counter: "campaigns",
     reason: (count) =>
       count === 1 ? "there has been 1 campaign" : `there have been ${count} campaigns`,
   },
@@ -41,21 +40,24 @@ const bounds: readonly Bound[] = [
     name: "StepDowns",
     description: "The step-downs of leaders in an execution are at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
-    count: ({ stepDowns }) => stepDowns,
+    counter: "stepDowns",
     reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
   },
 ];
 
 const bounded = (
-  { name, description, source, count, reason }: Bound,
+  { name, description, source, counter, reason }: Bound,
   most: number,
 ): ClusterProperty => ({
+  kind: "counter",
+  bound: { counter, max: most },
   name: `${name}:${most}`,
   description: description.replace(/k\.$/, `${most}.`),
   source,
-  checkState: ({ shared }) => (count(shared) > most ? reason(count(shared)) : null),
+  checkState: ({ shared }) => (shared[counter] > most ? reason(shared[counter]) : null),
   checkTransition: null,
-  relevant: ({ shared }) => count(shared) > 0,
+  relevant: ({ parts }) =>
+    parts.some(({ up, role }) => up && (counter === "campaigns" || role === "leader")),
 });
 
 /** The parts of a name such as ElectionRounds:3; null: it has no number. */
@@ -74,16 +76,6 @@ export function findInvariant(name: string): ClusterProperty | null {
       (property) => property.name === name,
     ) ?? null
   );
-}
-
-/** How far the environment must count: one more than the property allows. */
-export function counterLimitsFor(name: string): {
-  maxCampaigns?: number;
-  countedStepDowns?: number;
-} {
-  const { family, max = 0 } = numbered(name) ?? {};
-  if (family === "ElectionRounds") return { maxCampaigns: max + 1 };
-  return family === "StepDowns" ? { countedStepDowns: max + 1 } : {};
 }
 
 /* Progress properties are computed from the whole graph of an exploration. */

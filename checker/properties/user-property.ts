@@ -93,7 +93,7 @@ export interface AdaptedUserProperty extends ClusterProperty {
 }
 
 export const isUserProperty = (property: ClusterProperty): property is AdaptedUserProperty =>
-  "from" in property;
+  property.kind === "user";
 
 /** If a function of the property throws or returns nonsense, a `UsageError` names it. */
 export function adaptUserProperty(property: UserProperty, from: string): AdaptedUserProperty {
@@ -117,6 +117,7 @@ export function adaptUserProperty(property: UserProperty, from: string): Adapted
   return {
     name,
     description,
+    kind: "user",
     source: from,
     from,
     checkState:

@@ -2,7 +2,9 @@
 
 import { dirname, isAbsolute, join } from "node:path";
 
-import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
+import { oddsOptionSchemas } from "../../traces/schema/options.ts";
+import { isJsonEqual } from "../../traces/schema/parse-json.ts";
 import type {
   SweepParameters,
   SweepCellFilter,
@@ -15,19 +17,14 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { sanitizeFileName } from "../../traces/schema/write.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { assertOddsApply, computeOdds } from "../check/odds.ts";
+import { pickDefined, pickModelOptions, resolveCheck, resolveModel } from "../check/resolve.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
 import { resolveLimits, createTraceWriter } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext } from "../check/search-context.ts";
 import { toCliArguments } from "../check/flags.ts";
-import {
-  pickSetupOptions,
-  pickDefined,
-  summarizeNetwork,
-  toSetupOptions,
-  setupForCheck,
-} from "../check/setup.ts";
-import type { FlatOptions, ModelSetup } from "../check/setup.ts";
+import { summarizeNetwork } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
 
@@ -48,37 +45,39 @@ export interface Job {
 const limitNames = ["maxStates", "maxSeconds"];
 
 /** `options`: those of the command line. */
-export function createJob(ask: string, variant: string, options: FlatOptions & LimitOptions): Job {
-  const isOdds = ask === "odds";
-  if (!isOdds && ask !== "compare") resolveProperties(ask.split(","));
-  const [flat, limits] = [
-    pickSetupOptions(options),
-    pickDefined(options, limitNames) as LimitOptions,
-  ];
-  const asked = setupForCheck(variant, ask.split(","), toSetupOptions(flat));
-  if (isOdds) assertOddsApply(asked);
-  const setup = isOdds
-    ? { ...asked, regime: overrideConfig(defaultSearchConfig, { delay: "sync" }) }
-    : asked;
-  const start = [
-    "scenario",
-    "members",
-    "term",
-    "electionTick",
-    "tickMs",
-    "electionTimeout",
-    "preVote",
-  ];
+export function createJob(ask: string, variant: string, options: ModelOptions & LimitOptions): Job {
+  const model = pickModelOptions(options);
+  const limits: LimitOptions = pickDefined(options, limitNames);
+  const setup = resolveJobSetup(ask, variant, model);
+  const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];
   const words = [
-    ...(isOdds || ask === "compare" ? [ask, variant] : ["check", variant, "--property", ask]),
-    ...toCliArguments(
-      isOdds ? pickDefined(options, [...start, "maxStates"]) : { ...flat, ...limits },
-    ),
+    ...(ask === "odds" || ask === "compare"
+      ? [ask, variant]
+      : ["check", variant, "--property", ask]),
+    ...toCliArguments(ask === "odds" ? pickDefined(options, oddsFlags) : { ...model, ...limits }),
   ];
   const command = words
     .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
     .join(" ");
   return { id: contentHash(canonicalJson({ ask, setup, limits })), ask, setup, limits, command };
+}
+
+function resolveJobSetup(ask: string, variant: string, options: ModelOptions): ModelSetup {
+  if (ask === "odds") {
+    const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
+    const setup = resolveModel(variant, initialState);
+    assertOddsApply(setup);
+    if (isJsonEqual(setup, resolveModel(variant, options))) return setup;
+    throw new UsageError(
+      `odds take no network or search options: exclude the cell with ${toCliArguments(options).join(" ")}.`,
+    );
+  }
+  const properties = resolveProperties(ask === "compare" ? ["safety", "liveness"] : ask.split(","));
+  const [request, ...others] = resolveCheck(variant, options, properties);
+  if (request !== undefined && others.length === 0) return request.setup;
+  throw new UsageError(
+    `ask: "${ask}" mixes properties with different default scenarios; split it, or set "scenario".`,
+  );
 }
 
 export interface RunJobOptions {
@@ -161,7 +160,7 @@ export function expandSweepPlan(plan: SweepPlan, folder: string): readonly Sweep
     const { variant = "", ask = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };
     const own = overrides.findLast(({ match }) => fits(fields, match))?.limits ?? limits;
-    return { ...createJob(ask, found(variant), { ...options, ...own } as FlatOptions), fields };
+    return { ...createJob(ask, found(variant), { ...options, ...own } as ModelOptions), fields };
   });
   if (cells.length === 0)
     throw new UsageError("the plan has no cell: exclude less, or include some.");

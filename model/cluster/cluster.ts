@@ -90,7 +90,7 @@ export function createUnreducedCluster(
     observe: (_slot, member) => observeMember(member),
     observeShared: observeEnvironment,
     actionKinds: kindsIn(scenario),
-    bounds: hasClients ? boundNamesWithReads : boundNames,
+    bounds: hasClients || regime.network.timers === "free" ? boundNamesWithReads : boundNames,
     steps,
     carries: isLinkUp,
     hasHeard: hasHeardLeaderOrCandidate,

@@ -100,9 +100,8 @@ export const environmentKey = (environment: Environment): string => {
   const { clocks, left, campaigns, stepDowns, inFlight } = environment;
   const spent = spendings.map((name) => left[name]).join();
   const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
-  return environment.clients === undefined
-    ? key
-    : `${key} ${clientsKey(environment.clients, left)}`;
+  if (environment.clients !== undefined) return `${key} ${clientsKey(environment.clients, left)}`;
+  return left.expiries === undefined ? key : `${key} ${left.expiries} ${left.heartbeats}`;
 };
 
 const clientsKey = ({ committed, floors, stale }: ClientReadState, left: RemainingBudget): string =>

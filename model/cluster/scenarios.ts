@@ -65,6 +65,8 @@ export interface Scenario extends FaultConfig {
   /** The members that the environment may crash, cut and restart, by number. */
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
+  /** The network to use unless the user chooses one. Absent: the synchronous network. */
+  readonly defaultNetwork?: "async";
   /** Rules and settings in which single members differ, by number. */
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** Absent: the membership never changes. */
@@ -104,6 +106,8 @@ const coarse = { electionTick: 2, tickMs: 500 };
 /** With the incident's own timing. */
 const incident = { term: 151, electionTick: 5, tickMs: 300, members: 3, oneEntryPerAppend: false };
 
+const everyMember = [1, 2, 3, 4, 5, 6, 7];
+
 export const scenarios: readonly Scenario[] = [
   {
     ...incident,
@@ -111,7 +115,7 @@ export const scenarios: readonly Scenario[] = [
     description:
       "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
     budgets: noFaults,
-    targets: [],
+    targets: everyMember,
   },
   {
     ...incident,
@@ -119,7 +123,7 @@ export const scenarios: readonly Scenario[] = [
     description:
       "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
     budgets: noFaults,
-    targets: [],
+    targets: everyMember,
   },
   {
     ...incident,
@@ -145,7 +149,7 @@ export const scenarios: readonly Scenario[] = [
     term: 0,
     ...coarse,
     budgets: { ...noFaults, crashes: 1, restarts: 1 },
-    targets: [1, 2, 3, 4, 5],
+    targets: everyMember,
   },
   {
     ...incident,
@@ -155,7 +159,7 @@ export const scenarios: readonly Scenario[] = [
     term: 4,
     ...coarse,
     budgets: { ...noFaults, proposals: 1 },
-    targets: [1],
+    targets: everyMember,
     oneEntryPerAppend: true,
   },
   {
@@ -166,7 +170,7 @@ export const scenarios: readonly Scenario[] = [
     members: 4,
     electionTick: 3,
     budgets: { ...noFaults, crashes: 1 },
-    targets: [1, 2, 3, 4, 5, 6, 7],
+    targets: everyMember,
     steps: ["learner", "promote", "remove"],
   },
   {
@@ -176,7 +180,7 @@ export const scenarios: readonly Scenario[] = [
     members: 4,
     electionTick: 3,
     budgets: noFaults,
-    targets: [],
+    targets: everyMember,
     steps: ["learner", "promote", "remove"],
   },
   {
@@ -185,7 +189,8 @@ export const scenarios: readonly Scenario[] = [
     description:
       "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
     budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
-    targets: [3],
+    targets: everyMember,
+    defaultNetwork: "async",
   },
 ];
 

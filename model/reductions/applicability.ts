@@ -123,6 +123,7 @@ type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionNa
 type StartFields =
   | "name"
   | "own"
+  | "defaultNetwork"
   | "description"
   | "members"
   | "term"

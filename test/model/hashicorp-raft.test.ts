@@ -8,7 +8,7 @@ import { returning } from "../integration/hashicorp-raft/scenario.ts";
 
 const worst = async (property: string, termsAhead: number): Promise<unknown> => {
   const start = { variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick: 3 };
-  const asked = { ...start, regime: { delay: "sync" } as const };
+  const asked = { ...start, delay: "sync" as const };
   const {
     results: [result],
   } = await check(asked, { properties: [property] });

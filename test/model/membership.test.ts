@@ -7,14 +7,14 @@ import { check } from "../../checker/api.ts";
 import type { ReplacementStep } from "../../model/cluster/config.ts";
 
 const dead = { scenario: "replace-dead-member" };
-const alone = { scenario: "replace-member", members: 2, budgets: { crashes: 0 } };
+const alone = { scenario: "replace-member", members: 2, crashes: 0 };
 
 /** Whether every execution keeps or regains a leader, and whether one stays possible. */
 async function leaderWhile(
   changes: readonly ReplacementStep[],
   start = dead,
 ): Promise<readonly string[]> {
-  const setup = { variant: "etcd-3.5", changes, regime: { delay: "sync" }, ...start } as const;
+  const setup = { variant: "etcd-3.5", changes, delay: "sync", ...start } as const;
   const { results } = await check(setup, {
     properties: ["EventuallyStableLeader", "StableLeaderReachable"],
   });

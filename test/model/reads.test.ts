@@ -13,9 +13,9 @@ import { isSlowSuite, slowTest } from "../support/suite.ts";
 
 const asked = (
   variant: ModelConfig["variant"],
-  budgets: ModelConfig["budgets"] = {},
-  regime: ModelConfig["regime"] = {},
-) => check({ variant, budgets, regime }, { properties: ["LinearizableReads"] });
+  budgets: Partial<ModelConfig> = {},
+  regime: Partial<ModelConfig> = {},
+) => check({ variant, ...budgets, ...regime }, { properties: ["LinearizableReads"] });
 
 const withRules = (rules: Partial<VersionRules>) =>
   ({ format: "quorate-variant", version: 2, name: "other", extends: "etcd-3.4", rules }) as const;
@@ -72,7 +72,7 @@ slowTest("a comparison says which way to read is safe in which network", async (
 });
 
 test("lease reads are fresh while clocks stay less than half an election timeout apart", async () => {
-  const start = { variant: "etcd-3.4.42+lease-reads", budgets: { reads: 1, readRetries: 0 } };
+  const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
   for (const electionTick of isSlowSuite ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [
@@ -82,7 +82,7 @@ test("lease reads are fresh while clocks stay less than half an election timeout
       const regime = { delay: "sync", skew } as const;
       assert.match(
         verdictOf(
-          await check({ ...start, electionTick, regime }, { properties: ["LinearizableReads"] }),
+          await check({ ...start, electionTick, ...regime }, { properties: ["LinearizableReads"] }),
         ),
         verdict,
       );
@@ -97,7 +97,7 @@ test("reductions change no verdict about reads", async () => {
     skew: "async",
     termNormalization: false,
     symmetry: false,
-    abstraction: "none",
+    abstraction: false,
   } as const;
   for (const [rules, verdict] of [
     [{}, "holds"],

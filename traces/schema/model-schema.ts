@@ -196,6 +196,7 @@ export const scenarioSchema = whole<Scenario>({
   budgets: whole<Budgets>(budgetFieldSchemas),
   targets: Type.Array(node, { maxItems: maxMembers }),
   oneEntryPerAppend: boolean,
+  defaultNetwork: optional(Type.Literal("async")),
   broken: optional(links),
   flappingLinks: optional(links),
   pauseTicks: optional(pauseTicksSchema),

@@ -193,8 +193,12 @@ function invalidRole(member: InitialMemberSpec, own: number, members: number): s
 
 /* The errors of ajv as one sentence: where, what, and how to fix it. */
 
-export function describeSchemaError(error: ErrorObject, value: unknown): string {
-  const where = pathOf(error.instancePath, value);
+export function describeSchemaError(
+  error: ErrorObject,
+  value: unknown,
+  root = "the document",
+): string {
+  const where = error.instancePath === "" ? root : pathOf(error.instancePath, value);
   const params: Readonly<Record<string, unknown>> = error.params;
   switch (error.keyword) {
     case "required":
@@ -231,7 +235,6 @@ const oneOf = (values: readonly unknown[]): string =>
 
 /** A JSON pointer in a readable form: `steps[3].action.kind`; numbers are indexes of arrays. */
 function pathOf(pointer: string, value: unknown): string {
-  if (pointer === "") return "the document";
   let at = value;
   let path = "";
   for (const part of pointer.slice(1).split("/")) {

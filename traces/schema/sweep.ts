@@ -3,7 +3,7 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
+import { limitOptionSchemas, scalarOptionSchemas } from "./options.ts";
 import { comparisonSchema, oddsSchema, reportSchema } from "./documents.ts";
 import type { Comparison, Odds, CheckReport } from "./documents.ts";
 import {
@@ -11,7 +11,6 @@ import {
   noAdditionalProperties,
   countSchema,
   documentSchema,
-  mapKeysToConstant,
   nameSchema,
   nullableNameSchema,
   runTimingsSchema,
@@ -24,6 +23,7 @@ import type { InferReadonly } from "./shared-types.ts";
 
 /** What a plan may set, under the names of the command line's options. */
 const fields = {
+  ...scalarOptionSchemas,
   variant: nameSchema,
   scenario: nameSchema,
   ask: Type.String({
@@ -31,32 +31,16 @@ const fields = {
     minLength: 1,
     maxLength: 1000,
   }),
-  members: countSchema,
-  term: countSchema,
-  electionTick: countSchema,
-  tickMs: countSchema,
-  network: stringEnum("sync", "async"),
-  delay: Type.Union([countSchema, stringEnum("async", "sync")], {
-    description: 'ticks, "sync" or "async"',
-  }),
-  order: stringEnum("fifo", "any"),
-  loss: countSchema,
-  dup: countSchema,
-  skew: Type.Union([countSchema, stringEnum("async")], { description: 'ticks from 1, or "async"' }),
-  capacity: countSchema,
-  maxCampaigns: countSchema,
-  timeouts: stringEnum("lazy", "eager"),
-  termNormalization: Type.Boolean(),
-  por: Type.Boolean(),
-  abstraction: Type.Boolean(),
-  symmetry: Type.Boolean(),
-  ...mapKeysToConstant({ ...faultBudgetDescriptions, ...readBudgetDescriptions }, countSchema),
 };
 
 export type SweepParameterName = keyof typeof fields;
 export type SweepParameterValue = string | number | boolean;
 
-const cellFields = Type.Partial(Type.Object(fields), noAdditionalProperties);
+const cellFields = Type.Unsafe<
+  Partial<
+    Record<SweepParameterName, SweepParameterValue> & Record<"variant" | "scenario" | "ask", string>
+  >
+>(Type.Partial(Type.Object(fields), noAdditionalProperties));
 export type SweepParameters = InferReadonly<typeof cellFields>;
 
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
@@ -95,19 +79,7 @@ const match = Type.Unsafe<
 );
 export type SweepCellFilter = InferReadonly<typeof match>;
 
-const limits = strictObject({
-  maxStates: Type.Optional(
-    Type.Integer({
-      description: "a whole number from 1",
-      minimum: 1,
-      maximum: Number.MAX_SAFE_INTEGER,
-    }),
-  ),
-  /** The answer then depends on the machine, so the next sweep computes it again. */
-  maxSeconds: Type.Optional(
-    Type.Number({ description: "seconds, more than 0", exclusiveMinimum: 0 }),
-  ),
-});
+const limits = Type.Partial(Type.Object(limitOptionSchemas), noAdditionalProperties);
 
 export const sweepPlanSchema = documentSchema(
   "quorate-sweep-plan",

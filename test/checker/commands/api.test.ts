@@ -10,7 +10,7 @@ import { UsageError } from "../../../checker/api.ts";
 import { root } from "../../support/figures.ts";
 
 const incident = join(root, "test", "traces", "logs", "samples", "incident.txt");
-const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
+const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, delay: "sync" } as const;
 
 test("check gives results, what shows them, and what was explored", async () => {
   const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];

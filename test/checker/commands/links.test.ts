@@ -32,10 +32,7 @@ async function judged(
   properties: readonly string[],
 ): Promise<Readonly<Record<string, string | number>>> {
   const scenario = { ...healthy, ...change } as ScenarioFile;
-  const found = await check(
-    { variant, scenario, regime: { delay: "sync" } },
-    { properties, maxStates },
-  );
+  const found = await check({ variant, scenario, delay: "sync" }, { properties, maxStates });
   for (const trace of Object.values(found.traces)) assert.ok(replay(trace).ok, trace.property);
   return Object.fromEntries(found.results.map((one) => [one.property, one.worst ?? one.verdict]));
 }

@@ -20,7 +20,7 @@ import {
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 
-const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, regime: { delay: "sync" } } as const;
+const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, delay: "sync" } as const;
 
 const own = (
   name: string,
@@ -56,7 +56,7 @@ async function finds(property: UserProperty, regime: SearchConfig): Promise<bool
 }
 
 test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
-  const { regime } = resolveSetup(prompt.variant, { budgets: {}, regime: prompt.regime });
+  const { regime } = resolveSetup(prompt.variant, { regime: { delay: prompt.delay } });
   const full = withoutReductions(regime);
   assert.equal(
     await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
@@ -78,7 +78,7 @@ test("a property of one's own is judged where a reduction would have hidden what
 test("a reduction that is asked for together with a property of one's own is refused", async () => {
   const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
-    const asking = { ...prompt, regime: { delay: "sync", ...reduction } } as const;
+    const asking = { ...prompt, delay: "sync", ...reduction } as const;
     await assert.rejects(
       check(asking, { properties: [oneAnswer] }),
       /could hide what OneAnswerAtATime asks/,
@@ -105,7 +105,8 @@ test("a verdict that a bound on campaigns limits says so", async () => {
   const asking = {
     ...prompt,
     variant: "etcd-3.1.4",
-    regime: { delay: "sync", maxCampaigns: 1 },
+    delay: "sync",
+    maxCampaigns: 1,
   } as const;
   const { results } = await check(asking, { properties: [calm] });
   assert.equal(results[0]?.verdict, "unknown");

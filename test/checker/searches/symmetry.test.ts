@@ -8,6 +8,7 @@ import fc from "fast-check";
 import { evaluateInvariants } from "../../../checker/check/evaluate.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { createStateMachine, concretizePath } from "../../../checker/check/concretize.ts";
+import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
 import { adaptUserProperty } from "../../../checker/properties/user-property.ts";
 import {
   canonicalize,
@@ -20,7 +21,6 @@ import {
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import type { Property } from "../../../checker/explore/system.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
@@ -35,7 +35,6 @@ import {
   listSymmetryPermutations,
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
-import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replaySteps } from "../../../traces/trace/record.ts";
 import { exploring } from "./exploring.ts";
@@ -43,7 +42,6 @@ import { forQuestions, withRegime } from "./random-questions.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
-type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
 
 const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
@@ -227,6 +225,7 @@ const seenSteps = fc
 
 /** It names a member, as a property for this reduction must not. */
 const firstLeads: ClusterProperty = {
+  kind: "user",
   name: "The first member leads only in term 2",
   description: "",
   source: "",
@@ -309,7 +308,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
   ]) {
     const given = { symmetry: true } as const;
     assert.throws(
-      () => rejectUnsoundReductions(asked, defaultSearchConfig, given),
+      () => rejectUnsoundReductions(asked, bootstrap("etcd-3.4"), given),
       /--symmetry: .* could hide what/,
     );
     assert.ok(

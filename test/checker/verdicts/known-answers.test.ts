@@ -5,6 +5,7 @@ import test from "node:test";
 
 import { check, odds } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile, Trace } from "../../../checker/api.ts";
+import { resolveModel } from "../../../checker/check/resolve.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { createStateMachine } from "../../../checker/check/concretize.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
@@ -35,8 +36,7 @@ const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[numbe
 const leader = member("sn-2", { role: "leader" });
 
 async function answers(asked: ModelConfig, ...properties: readonly string[]): Promise<object> {
-  const regime = { delay: "sync", ...asked.regime } as const;
-  const { results, traces } = await check({ ...asked, regime }, { properties, maxStates: 10_000 });
+  const { results, traces } = await check(asked, { properties, maxStates: 10_000 });
   for (const trace of Object.values(traces)) {
     const found = verifyTrace(trace, findInvariant(trace.property));
     assert.ok(found.ok, found.ok ? "" : found.why);
@@ -81,7 +81,7 @@ test("a voter and a learner are not exchanged", async () => {
   const cluster = [member("mn-0", { condition: "restarted" }), member("mn-1"), leader];
   const voters = ["mn-0", "sn-2"];
   const own = scenario({ cluster, voters, electionTick: 3 });
-  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
+  const asked = { variant: "etcd-3.4", scenario: own, maxCampaigns: 2 };
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
@@ -108,21 +108,21 @@ test("where terms so far apart count as one that no steps lead to a violation, i
     broken: ["mn-1--mn-0"],
     budgets: { restarts: 1 },
   });
-  const asked = { variant: "etcd-3.4", scenario: own, regime: { maxCampaigns: 2 } };
+  const asked = { variant: "etcd-3.4", scenario: own, maxCampaigns: 2 };
   assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
 });
 
 test("members that stand still in turn, for ever, leave no bound on the ticks", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
   const own = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
-  const asked = { variant: "etcd-3.5", scenario: own, regime: { skew: 2 } };
+  const asked = { variant: "etcd-3.5", scenario: own, skew: 2 };
   assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
 });
 
 test("ticks under a leader that would stay do not count, in a trace as in its search", async () => {
   const others = [member("mn-0"), member("mn-1", { condition: "down" })];
   const own = scenario({ cluster: [...others, leader], electionTick: 3 });
-  const asked = { variant: "mutant:minority-quorum", scenario: own, regime: { loss: 1 } };
+  const asked = { variant: "mutant:minority-quorum", scenario: own, loss: 1 };
   assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: 1 });
 });
 
@@ -135,7 +135,8 @@ test("where only a network that has no losses left is reduced, a trace shows mem
   const asked = {
     variant: "etcd-3.1.4+lead-fix",
     scenario: own,
-    regime: { loss: 1, order: "any" },
+    loss: 1,
+    order: "any",
   } as const;
   assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
@@ -177,7 +178,7 @@ test("odds say that they are not exact where an append holds one entry", () => {
 });
 
 test("a timeout of thousands of ticks is searched as any other", async () => {
-  const asked = { variant: "etcd-3.4", electionTick: 20_000, regime: { delay: "sync" } } as const;
+  const asked = { variant: "etcd-3.4", electionTick: 20_000, delay: "sync" } as const;
   const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
@@ -187,10 +188,12 @@ test("a timeout of thousands of ticks is searched as any other", async () => {
 
 /** A healthy cluster of which one lap of heartbeats claims to break something for ever. */
 function forged(property: string, reason: string): Trace {
-  const healthy = { scenario: "leader-crash", electionTick: 3, regime: { delay: "sync" } } as const;
-  const setup = resolveSetup("etcd-3.5", {
+  const healthy = { scenario: "leader-crash", electionTick: 3, delay: "sync" } as const;
+  const setup = resolveModel("etcd-3.5", {
     ...healthy,
-    budgets: { crashes: 0, restarts: 0, proposals: 0 },
+    crashes: 0,
+    restarts: 0,
+    proposals: 0,
   });
   const machine = createStateMachine(createCluster(setup));
   const isCalm = ({ events }: MachineStep): boolean =>

@@ -19,7 +19,7 @@ for (const scenario of ["rejoin", "rejoin-far-behind"]) {
   test(`3.4 with PreVote, 3.5 and 3.6 give the same answers from ${scenario}`, async () => {
     const answers = [];
     for (const variant of versions) {
-      const setup = { variant, scenario, electionTick: 3, regime: { delay: "sync" } } as const;
+      const setup = { variant, scenario, electionTick: 3, delay: "sync" } as const;
       const { results } = await check(setup, { properties: asked });
       const { distribution } = odds({ variant, scenario, electionTick: 3 });
       answers.push([results.map(({ verdict, worst }) => [verdict, worst]), distribution]);

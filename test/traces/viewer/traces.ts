@@ -6,10 +6,7 @@ import { withoutLoop } from "../../../traces/viewer/live-panel.tsx";
 
 /** How a variant violates a property after the incident. */
 export async function foundFrom(variant: string, property: string): Promise<Trace> {
-  const { traces } = await check(
-    { variant, regime: { delay: "sync" } },
-    { properties: [property] },
-  );
+  const { traces } = await check({ variant, delay: "sync" }, { properties: [property] });
   const trace = traces[property];
   if (trace === undefined) throw new Error(`${variant} does not violate ${property}`);
   return trace;

@@ -1,0 +1,153 @@
+/** Rejects configurations that are well-formed but would not check what they appear to check. */
+
+import type { Budgets } from "../../model/cluster/config.ts";
+import {
+  clusterSettingsOf,
+  createInitialState,
+  resolveMemberRules,
+  scenarios,
+} from "../../model/cluster/scenarios.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
+import { UsageError } from "../usage-error.ts";
+import { toFlagName } from "./flags.ts";
+import type { RequestedProperties } from "./plan.ts";
+import type { ModelSetup } from "./setup.ts";
+
+/**
+ * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
+ * Inherited budgets are exempt, so `--crashes 0` is valid although it leaves a restart unused.
+ */
+export function rejectIneffectiveOptions(
+  setup: ModelSetup,
+  given: ModelOptions,
+  defaults: ModelOptions,
+): void {
+  const { scenario } = setup;
+  const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
+  const reject = (name: string, problem: string): never => {
+    const location =
+      name in given
+        ? `--${toFlagName(name)}`
+        : `scenario ${scenario.own ?? scenario.name}: ${name}`;
+    throw new UsageError(`${location} has no effect: ${problem}.`);
+  };
+
+  const inherited = {
+    ...scenarios.find(({ name }) => name === scenario.name)?.budgets,
+    ...defaults,
+  };
+  for (const [name, problem] of findUnusableBudgets(setup)) {
+    const count = budgets[name] ?? 0;
+    if (count > 0 && count !== inherited[name]) reject(name, problem);
+  }
+  if (unlimitedFaults && flappingLinks.length > 0 && budgets.partitions > 0 && targets.length > 0) {
+    throw new UsageError(
+      "flapping links cannot be combined with partitions of whole members: add --partitions 0.",
+    );
+  }
+  const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : budgets.partitions > 0;
+  if (pauseTicks !== undefined && (!mayPartition || targets.length === 0)) {
+    reject("pauseTicks", "a pause replaces a partition, and there is none; add --partitions 1");
+  }
+  if (
+    given.targets !== undefined &&
+    !mayPartition &&
+    budgets.crashes + budgets.restarts + budgets.heals === 0
+  ) {
+    reject("targets", "no fault is budgeted; add --crashes or --partitions");
+  }
+  if (unlimitedFaults && targets.length + flappingLinks.length === 0) {
+    reject("unlimitedFaults", "expected targets or flappingLinks");
+  }
+  if (!unlimitedFaults && flappingLinks.length > 0 && budgets.partitions + budgets.heals === 0) {
+    reject("flappingLinks", "expected unlimitedFaults, or a budget for partitions or heals");
+  }
+  if (given.preVote !== undefined) {
+    const overrides = Object.values(scenario.memberOverrides ?? {});
+    if (overrides.filter(({ preVote }) => preVote === !given.preVote).length === scenario.members) {
+      reject("preVote", "the scenario overrides it for every member");
+    }
+  }
+}
+
+/** Returns the budgets that no execution can spend, each with the reason. */
+export function findUnusableBudgets({
+  variant,
+  scenario,
+  regime,
+}: ModelSetup): Map<keyof Budgets, string> {
+  const {
+    budgets,
+    pauseTicks,
+    broken = [],
+    flappingLinks = [],
+    unlimitedFaults = false,
+  } = scenario;
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const members = createInitialState(rules, scenario, regime).parts;
+  const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
+  // A member that is about to be added starts without spending a restart.
+  const mayStart =
+    budgets.restarts > 0 ||
+    (scenario.steps !== undefined && scenario.targets.includes(scenario.members));
+  const hasRunningTarget = targets.some(({ up }) => up || mayStart);
+  const mayIsolate =
+    hasRunningTarget && pauseTicks === undefined && (budgets.partitions > 0 || unlimitedFaults);
+  const mayHealLink = flappingLinks.length > 0 && budgets.partitions + broken.length > 0;
+
+  const unusable = new Map<keyof Budgets, string>();
+  if (!hasRunningTarget) {
+    const problem = "no running member is a target; choose some with --targets";
+    unusable.set("crashes", problem);
+    if (flappingLinks.length === 0) unusable.set("partitions", problem);
+  }
+  if (!targets.some(({ up }) => !up || budgets.crashes > 0)) {
+    unusable.set("restarts", "no target is ever down; add --crashes");
+  }
+  if (!mayIsolate && !mayHealLink && !targets.some(({ cut }) => cut)) {
+    unusable.set("heals", "only partitions and flapping links heal, and there are none");
+  }
+  if (!mayIsolate && !members.some(({ cut }) => cut)) {
+    unusable.set("soloCampaigns", "no member is ever partitioned; add --partitions");
+  }
+  if (unlimitedFaults) {
+    for (const name of ["partitions", "heals"] as const) {
+      unusable.set(
+        name,
+        "with --flapping or unlimitedFaults, partitions and heals are not counted",
+      );
+    }
+  }
+  if ((budgets.reads ?? 0) === 0) unusable.set("readRetries", "no client reads; add --reads");
+  else if (
+    resolveMemberRules(rules, scenario).every(({ repeatedRead }) => repeatedRead === "none")
+  ) {
+    unusable.set("readRetries", `${variant.name} never retries a read`);
+  }
+  if (regime.network.timers !== "free") {
+    unusable.set(
+      "expiries",
+      "clocks decide when timers expire, except with --network async and unbounded skew",
+    );
+    unusable.set("heartbeats", "heartbeats are only counted with --network async and --expiries");
+  }
+  return unusable;
+}
+
+/** Throws `UsageError` if the model lacks what a property is about: client reads, or the passing of time. */
+export function rejectUndecidableProperties(
+  { scenario, regime }: ModelSetup,
+  asked: RequestedProperties,
+): void {
+  const aboutReads = asked.properties.find(({ kind }) => kind === "reads");
+  if (aboutReads !== undefined && (scenario.budgets.reads ?? 0) === 0) {
+    throw new UsageError(`${aboutReads.name}: no client reads in this scenario. Add --reads 2.`);
+  }
+  const [aboutProgress] = asked.progress;
+  if (aboutProgress !== undefined && regime.network.skew === "async") {
+    throw new UsageError(
+      `${aboutProgress.name} cannot be checked with unbounded clock skew, because time is not counted. ` +
+        "Use --network sync or --delay N, without --skew async.",
+    );
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * Turns user input into the models to check. The command line, the library and sweeps all enter
+ * here, so they share one schema and one set of defaults. An option takes effect or is a usage error.
+ */
+
+import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import type { Variant } from "../../model/cluster/variants.ts";
+import type { VariantFile } from "../../traces/schema/documents.ts";
+import { budgetFieldSchemas } from "../../traces/schema/model-schema.ts";
+import { modelOptionSchemas } from "../../traces/schema/options.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
+import { defaultProperties } from "../properties/properties.ts";
+import { UsageError } from "../usage-error.ts";
+import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./consistency.ts";
+import { rejectUnsoundReductions } from "./plan.ts";
+import type { RequestedProperties } from "./plan.ts";
+import { resolveSetup } from "./setup.ts";
+import type { ModelSetup } from "./setup.ts";
+import { resolveProperties } from "./user-files.ts";
+import { createOptionsValidator } from "./validate-options.ts";
+
+/** A model and the properties to check on it. */
+export interface CheckRequest {
+  readonly setup: ModelSetup;
+  readonly asked: RequestedProperties;
+}
+
+const validateModelOptions = createOptionsValidator("options", modelOptionSchemas);
+
+/** Returns the fields of `options` that are among `names` and have a value. */
+export const pickDefined = (options: object, names: readonly string[]): object =>
+  Object.fromEntries(
+    Object.entries(options).filter(([name, value]) => names.includes(name) && value !== undefined),
+  );
+
+/** Separates the model options from a command's other flags, such as `--format`. */
+export const pickModelOptions = (options: object): ModelOptions =>
+  pickDefined(options, Object.keys(modelOptionSchemas));
+
+/**
+ * Validates the options and applies them to the variant and the scenario.
+ *
+ * @param defaults - A command's own defaults. They override the scenario and need not take effect.
+ * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
+ */
+export function resolveModel(
+  variant: string | VariantFile | Variant,
+  options: ModelOptions,
+  defaults: ModelOptions = {},
+): ModelSetup {
+  const given = validateModelOptions(options);
+  if (given.network !== undefined && given.delay !== undefined && given.network !== given.delay) {
+    throw new UsageError(
+      `--network ${given.network} conflicts with --delay ${given.delay}: expected one of the two`,
+    );
+  }
+  const merged = { ...defaults, ...given };
+  const delay = given.delay ?? given.network ?? defaults.delay ?? defaults.network;
+  const regime: ConfigOverrides = {
+    ...pickDefined(merged, ["order", "loss", "dup", "skew", "capacity", "maxCampaigns"]),
+    ...pickDefined(merged, ["timeouts", "termNormalization", "por", "symmetry"]),
+    ...(delay !== undefined && { delay }),
+    ...(merged.abstraction === false && { abstraction: "none" }),
+  };
+  const budgets = pickDefined(merged, Object.keys(budgetFieldSchemas));
+  const setup = resolveSetup(variant, { ...merged, budgets, regime }, "sync");
+  rejectIneffectiveOptions(setup, given, defaults);
+  return setup;
+}
+
+/**
+ * Resolves a check into one request per model. Each property gets the model that it would get alone:
+ * without an explicit scenario, read properties use "reads" and all others the default scenario.
+ *
+ * @param properties - Null selects the default properties.
+ * @throws UsageError if the options are invalid, or a property cannot be decided under them.
+ */
+export function resolveCheck(
+  variant: string | VariantFile | Variant,
+  options: ModelOptions,
+  properties: RequestedProperties | null,
+): CheckRequest[] {
+  const request = (
+    asked: RequestedProperties | null,
+    defaults: ModelOptions = {},
+  ): CheckRequest => {
+    const setup = resolveModel(variant, options, defaults);
+    const { caughtBy } = setup.variant;
+    asked ??= resolveProperties(
+      caughtBy === null ? defaultProperties(setup.regime.network) : [caughtBy],
+    );
+    rejectUndecidableProperties(setup, asked);
+    rejectUnsoundReductions(asked, setup, options);
+    return { setup, asked };
+  };
+  if (properties === null || options.scenario !== undefined) return [request(properties)];
+
+  const { progress } = properties;
+  const reads = properties.properties.filter(({ kind }) => kind === "reads");
+  const others = properties.properties.filter(({ kind }) => kind !== "reads");
+  const requests: CheckRequest[] = [];
+  if (others.length + progress.length > 0) requests.push(request({ properties: others, progress }));
+  if (reads.length > 0)
+    requests.push(request({ properties: reads, progress: [] }, { scenario: "reads" }));
+  return requests;
+}

@@ -1,0 +1,40 @@
+/** Validates option objects with ajv and reports the first problem as a usage error. */
+
+import { Ajv2020 } from "ajv/dist/2020.js";
+import type { ValidateFunction } from "ajv/dist/2020.js";
+
+import { describeSchemaError } from "../../traces/schema/read.ts";
+import { UsageError } from "../usage-error.ts";
+
+/**
+ * Creates a validator for an object with the given fields and no others. The schema is compiled on
+ * first use.
+ *
+ * @param label - Names the object in error messages.
+ * @returns A function that throws `UsageError`, or returns its argument without undefined fields.
+ */
+export function createOptionsValidator(
+  label: string,
+  properties: Readonly<Record<string, object>>,
+  required: readonly string[] = [],
+): <Options extends object>(options: Options) => Options {
+  let validate: ValidateFunction | undefined;
+  return (options) => {
+    validate ??= new Ajv2020({
+      allowUnionTypes: true,
+      verbose: true,
+      validateSchema: false,
+    }).compile({
+      type: "object",
+      properties,
+      required,
+      additionalProperties: false,
+    });
+    validate(options);
+    const error = validate.errors?.at(-1);
+    if (error !== undefined) throw new UsageError(describeSchemaError(error, options, label));
+    return Object.fromEntries(
+      Object.entries(options).filter(([, value]) => value !== undefined),
+    ) as typeof options;
+  };
+}

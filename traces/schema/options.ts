@@ -1,0 +1,147 @@
+/**
+ * The options of a model check. The command line, the library and sweep plans share this schema;
+ * each name is the camelCase form of its flag.
+ */
+
+import Type from "typebox";
+import type { TSchema } from "typebox";
+
+import type { Budgets, ReplacementStep } from "../../model/cluster/config.ts";
+import type { ScenarioFile } from "./documents.ts";
+import {
+  budgetFieldSchemas,
+  clusterSizeSchema,
+  electionTickSchema,
+  pauseTicksSchema,
+  replacementStepSchema,
+  tickMsSchema,
+} from "./model-schema.ts";
+import { countSchema, integerSchema, nameSchema, stringEnum } from "./shared-types.ts";
+
+/** Options that select the initial state and the timing. Omitted values come from the scenario. */
+export interface InitialStateOptions {
+  /** A built-in scenario, the path of a scenario file, or its contents. Default: "rejoin". */
+  readonly scenario?: string | ScenarioFile;
+  /** The cluster size: 3 or 5, or 2 to 7 when a member is replaced. */
+  readonly members?: number;
+  /** The initial term. */
+  readonly term?: number;
+  /** Overrides the variant's PreVote setting. */
+  readonly preVote?: boolean;
+  /** The length of a tick (etcd's heartbeat interval), in milliseconds. */
+  readonly tickMs?: number;
+  /** The base election timeout, in ticks. */
+  readonly electionTick?: number;
+  /** The base election timeout, in milliseconds. It is rounded down to whole ticks, as in etcd. */
+  readonly electionTimeout?: number;
+}
+
+/** All options of a model check. Budgets such as `crashes` are maximums per execution. */
+export interface ModelOptions extends InitialStateOptions, Partial<Budgets> {
+  /** Default: "sync", or "async" in the scenario "reads". */
+  readonly network?: "sync" | "async";
+  /** Bounded delay in ticks of the receiver, instead of `network`. Also accepts the values of `network`. */
+  readonly delay?: number | "sync" | "async";
+  /** Delivery order on each link. Default: "fifo". */
+  readonly order?: "fifo" | "any";
+  /** The number of messages that may be lost. Default: 0. */
+  readonly loss?: number;
+  /** The number of messages that may be duplicated. Default: 0. */
+  readonly dup?: number;
+  /** The maximum clock difference in ticks. Default: 1, or "async" on the async network. */
+  readonly skew?: number | "async";
+  /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
+  readonly targets?: readonly string[];
+  /** Links that are broken from the start: "mn-0--sn-2" (both ways) or "1->3" (one way). */
+  readonly broken?: readonly string[];
+  /** Links that break and heal any number of times. */
+  readonly flapping?: readonly string[];
+  /** Replaces each partition with a pause of this many ticks. */
+  readonly pauseTicks?: number;
+  /** The steps that replace a member, in the scenarios that replace one. */
+  readonly changes?: readonly ReplacementStep[];
+  /** Search bound: messages per channel. Default: 8. */
+  readonly capacity?: number;
+  /** Search bound: campaigns per execution. Default: unlimited, or 4 without term normalization. */
+  readonly maxCampaigns?: number;
+  /** "eager" draws each random timeout at its reset, which enlarges the search. Default: "lazy". */
+  readonly timeouts?: "lazy" | "eager";
+  /** False disables this reduction and true requires it. By default it is used wherever it is sound. */
+  readonly termNormalization?: boolean;
+  /** Partial-order reduction; see `termNormalization` for the values. */
+  readonly por?: boolean;
+  /** Symmetry reduction; see `termNormalization` for the values. */
+  readonly symmetry?: boolean;
+  /** Property-specific state abstraction; see `termNormalization` for the values. */
+  readonly abstraction?: boolean;
+}
+
+const positiveInteger = integerSchema("a whole number from 1", 1);
+
+const listOf = (item: TSchema, noun: string): TSchema =>
+  Type.Array(item, {
+    description: `a list of 1 to 20 distinct ${noun}`,
+    minItems: 1,
+    maxItems: 20,
+    uniqueItems: true,
+  });
+
+/** A name or an inline document. The document is validated against its own schema when it is read. */
+export const nameOrDocumentSchema = Type.Unsafe({
+  type: ["string", "object"],
+  description: "a name, a file path, or the contents of a file",
+});
+
+const initialStateOptionSchemas: Record<keyof InitialStateOptions, TSchema> = {
+  scenario: nameOrDocumentSchema,
+  members: clusterSizeSchema,
+  term: countSchema,
+  preVote: Type.Boolean(),
+  tickMs: tickMsSchema,
+  electionTick: electionTickSchema,
+  electionTimeout: integerSchema("a whole number of milliseconds from 1", 1),
+};
+
+const reductionOptionSchemas = {
+  timeouts: stringEnum("lazy", "eager"),
+  termNormalization: Type.Boolean(),
+  por: Type.Boolean(),
+  symmetry: Type.Boolean(),
+  abstraction: Type.Boolean(),
+};
+
+/** The options with a single value. These can be axes of a sweep. */
+export const scalarOptionSchemas = {
+  ...initialStateOptionSchemas,
+  network: stringEnum("sync", "async"),
+  delay: Type.Union([countSchema, stringEnum("sync", "async")], {
+    description: 'ticks, "sync" or "async"',
+  }),
+  order: stringEnum("fifo", "any"),
+  loss: countSchema,
+  dup: countSchema,
+  skew: Type.Union([positiveInteger, stringEnum("async")], {
+    description: 'ticks from 1, or "async"',
+  }),
+  ...budgetFieldSchemas,
+  pauseTicks: pauseTicksSchema,
+  capacity: positiveInteger,
+  maxCampaigns: countSchema,
+  ...reductionOptionSchemas,
+};
+
+export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
+  ...scalarOptionSchemas,
+  targets: listOf(nameSchema, "members"),
+  broken: listOf(nameSchema, "links"),
+  flapping: listOf(nameSchema, "links"),
+  changes: listOf(replacementStepSchema, "steps"),
+};
+
+/** Odds exclude faults, so they accept budgets only to let a user set those of a scenario to 0. */
+export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldSchemas };
+
+export const limitOptionSchemas = {
+  maxStates: positiveInteger,
+  maxSeconds: Type.Number({ description: "seconds, more than 0", exclusiveMinimum: 0 }),
+};
