@@ -34,7 +34,10 @@ export function listNextSteps({
   };
 }
 
-function stateAfter({ loop, loopIterations, ...trace }: Trace, after: number): MachineState {
+function stateAfter(
+  { loop, loopIterations, history, ...trace }: Trace,
+  after: number,
+): MachineState {
   const begun: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = createStateMachine(createClusterForTrace(trace));
   const replayed = replaySteps(begun, machine);

@@ -53,9 +53,15 @@ export async function runReplayCommand(
   const { property: name, propertyFrom, reason, steps, loop, kind } = trace;
   const lap = loop === undefined ? "" : `, the cycle from step ${loop + 1} twice`;
   out(`${path}: ${steps.length} steps replayed${lap}; every state, message and log line matches.`);
+  if (trace.history !== undefined)
+    out("Not checked: that it matches the original logs (use quorate validate).");
+  if (kind === "witness")
+    out(`Not checked: the verdict on ${name}, which needs a search (use quorate check).`);
+  if (kind === "walk") out("Not checked: any property, because the trace is a plain execution.");
   if (kind !== "counterexample") return 0;
-  const unknown = `${name} is of ${propertyFrom}, and was not judged again: give it with --property ${propertyFrom}.`;
-  out(property === null ? unknown : `${name} is broken at the end: ${reason}`);
+  const violatingStep = (trace.violatedAt ?? steps.length - 1) + 1;
+  const unknown = `${name} is defined in ${propertyFrom} and was not checked: add --property ${propertyFrom}.`;
+  out(property === null ? unknown : `${name} is violated at step ${violatingStep}: ${reason}`);
   return 0;
 }
 

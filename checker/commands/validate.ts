@@ -1,5 +1,7 @@
 /** `quorate validate`: could a variant have written these logs? */
 
+import { existsSync, readdirSync } from "node:fs";
+
 import { step } from "../../model/raft/step.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
@@ -12,8 +14,9 @@ import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import { inferElectionTick, validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
-import { splitIntoEpisodes } from "../validate/episodes.ts";
-import { formatReproduction, formatValidation } from "../validate/report.ts";
+import { listLinesOutsideEpisodes, splitIntoEpisodes } from "../validate/episodes.ts";
+import type { LogEpisode } from "../validate/episodes.ts";
+import { formatNote, formatReproduction, formatValidation } from "../validate/report.ts";
 import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
 
@@ -63,14 +66,21 @@ export async function runValidateCommand(
   let exitCode: number = exitCodes[validation.verdict];
   if (options.out !== undefined) {
     const variant = options.variant === "auto" ? validation.variant : options.variant;
+    const logEpisodes = splitIntoEpisodes(history);
     const episodes = await writeMatchingTraces(
       history,
+      logEpisodes,
       { ...options, variant },
       options.out,
       isTimeUp,
       print,
     );
-    validation = { ...validation, episodes };
+    const notes = [
+      describeSkippedLines(history, logEpisodes),
+      describeStaleTraces(options.out, episodes),
+    ].filter((note) => note !== null);
+    for (const note of notes) print(`\n${formatNote(note)}`);
+    validation = { ...validation, episodes, notes: [...(validation.notes ?? []), ...notes] };
     const isReproduced =
       episodes.length > 0 && episodes.every(({ stopReason }) => stopReason === null);
     if (exitCode === 0 && !isReproduced) exitCode = exitCodes.unknown;
@@ -89,12 +99,12 @@ export async function runValidateCommand(
 /** Reproduces each episode, and saves and reports its trace before it starts on the next. */
 async function writeMatchingTraces(
   history: History,
+  episodes: readonly LogEpisode[],
   options: ValidateCommandOptions,
   directory: string,
   isTimeUp: () => boolean,
   print: (text: string) => void,
 ): Promise<EpisodeMatch[]> {
-  const episodes = splitIntoEpisodes(history);
   const size = episodes[0]?.members.length;
   if (size === undefined) {
     print("\nNo trace: the logs contain no election or rejoin after the cluster's bootstrap.");
@@ -125,6 +135,29 @@ async function writeMatchingTraces(
   const reproduced = matches.filter(({ stopReason }) => stopReason === null).length;
   if (episodes.length > 1) print(`\nReproduced ${reproduced} of ${episodes.length} episodes.`);
   return matches;
+}
+
+/** Names the election lines for which no trace is searched, or returns null if there are none. */
+function describeSkippedLines(history: History, episodes: readonly LogEpisode[]): string | null {
+  const skipped = listLinesOutsideEpisodes(history, episodes);
+  const place = skipped.at(-1)?.line.place;
+  if (place === undefined) return null;
+  return (
+    `no trace covers ${skipped.length} of the election lines, such as ${place.file}:${place.line}; ` +
+    "the search skips the bootstrap and periods in which no leader changes"
+  );
+}
+
+/** Names the traces in the directory that could be mistaken for results of this run, if any. */
+function describeStaleTraces(directory: string, matches: readonly EpisodeMatch[]): string | null {
+  const isDirectory = existsSync(`${directory}/.`);
+  const stale = (isDirectory ? readdirSync(directory) : []).filter(
+    (name) =>
+      /^episode-\d+(\.prefix)?\.trace\.json$/.test(name) &&
+      matches.every(({ trace }) => trace !== name),
+  );
+  if (stale.length === 0) return null;
+  return `${directory} also contains results of an earlier run: ${stale.join(", ")}`;
 }
 
 /** Takes each timer setting from the options, the startup lines, an estimate or etcd's default. */
@@ -169,6 +202,12 @@ export function validateAgainstVariants(
   const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);
   const [found] = asked.toSorted((a, b) => worth(b) - worth(a));
   if (found === undefined) throw new Error("no variant was asked");
+  if (found.lines.raft === 0) {
+    throw new UsageError(
+      "the logs contain no Raft line about terms, votes or leaders, so there is nothing to validate: " +
+        "give info-level logs that include a restart or an election",
+    );
+  }
   const others = variants.filter(({ name }) => name !== found.variant && !isTimeUp());
   const explainedBy = others.filter(({ name }) => explainsAsWell(ask(name), found));
   return { ...found, explainedBy: explainedBy.map(({ name }) => name) };

@@ -191,6 +191,22 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
 export const episodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
   members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
 
+/** Returns the election lines that belong to none of the episodes, member by member. */
+export function listLinesOutsideEpisodes(
+  history: History,
+  episodes: readonly LogEpisode[],
+): ExpectedLine[] {
+  const covered = new Set(
+    episodes
+      .flatMap(({ members }) => members)
+      .flatMap(({ lines, restartLines }) => [...restartLines, ...(lines ?? [])])
+      .map(({ line }) => line),
+  );
+  return listObservedMembers(history)
+    .flatMap(({ lines }) => lines ?? [])
+    .filter(({ kind, line }) => electionLineKinds.has(kind) && !covered.has(line));
+}
+
 /** Returns the member whose restart begins the episode, if any. */
 export const restartedMember = ({ members }: LogEpisode): EpisodeMember | undefined =>
   members.find(({ restartLines }) => restartLines.length > 0);

@@ -8,6 +8,9 @@ import type { Reproduction } from "./reproduce.ts";
 const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
   `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
 
+export const formatNote = (note: string): string =>
+  wrapped(`Note: ${note}.`, "", "  ", 79).join("\n");
+
 /** Formats whether each member's log, taken on its own, conforms to the variant. */
 export function formatValidation(validation: Validation): string {
   const { verdict, variant, lines, firstUnexplained, nearMisses, refutedBy, explainedBy } =
@@ -42,7 +45,7 @@ export function formatValidation(validation: Validation): string {
     const label = verdict === "explained" ? "They also conform to" : "They conform to";
     output.push(...wrapped(`${label}: ${explainedBy.join(", ")}.`, "", "  ", 79));
   }
-  for (const note of validation.notes ?? []) output.push(`Note: ${note}.`);
+  for (const note of validation.notes ?? []) output.push(formatNote(note));
   return output.join("\n");
 }
 
@@ -92,6 +95,10 @@ export function formatReproduction(
   }
   add("Network", describeNetwork(trace));
   add("Assumed", describeAssumptions(trace));
+  if (match.membersWithoutLog.length > 0) {
+    const names = match.membersWithoutLog.join(", ");
+    add("No log", `${names}: the search chose their steps, including any election rounds`);
+  }
   add(
     "Timers",
     `heartbeat ${tickMs} ms, election timeout ${tickMs * electionTick} ms (${timerSource})`,

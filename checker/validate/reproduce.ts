@@ -79,13 +79,21 @@ export function reproduceEpisode(
   const blocking = lines.find((line) => pending.includes(line));
   const restarted = restartedMember(episode);
   const [leader] = best.state.parts
+    .filter(({ up, cut }) => up && !cut)
     .map(({ node }) => node)
     .filter(({ role }) => role === "leader")
     .sort((a, b) => b.term - a.term);
+  const electedAt = path.findLastIndex(
+    ({ action, events }) =>
+      action.member === leader?.id && events.some(({ kind }) => kind === "becameLeader"),
+  );
   return {
     trace: { ...trace, history },
     match: {
       restarted: restarted?.name ?? null,
+      membersWithoutLog: episode.members
+        .filter((member) => member.lines === null)
+        .map(({ name }) => name),
       firstLine: cite(restarted?.restartLines[0] ?? lines[0]!),
       lines: lines.length,
       matchedLines: best.matchedLines,
@@ -93,7 +101,7 @@ export function reproduceEpisode(
       tickMs: timers.tickMs,
       electionTick: timers.electionTick,
       electionRounds,
-      durationMs: history.stepTimesMs.at(-1) ?? 0,
+      durationMs: history.stepTimesMs[electedAt] ?? history.stepTimesMs.at(-1) ?? 0,
       leader:
         leader === undefined
           ? null

@@ -394,6 +394,8 @@ const unexplainedLine = strictObject({
 const episodeMatch = strictObject({
   /** The member whose restart begins the episode, or null. */
   restarted: nullableNameSchema,
+  /** The members whose steps no log confirms. */
+  membersWithoutLog: Type.Array(nameSchema),
   firstLine: unexplainedLine,
   lines: countSchema,
   matchedLines: countSchema,
@@ -402,8 +404,9 @@ const episodeMatch = strictObject({
   tickMs: countSchema,
   electionTick: countSchema,
   electionRounds: countSchema,
+  /** The time until `leader` was elected or, without such an election, until the last step. */
   durationMs: countSchema,
-  /** The leader at the end of the execution. */
+  /** The leader at the end of the execution, unless it is stopped or partitioned. */
   leader: Type.Union([strictObject({ member: nameSchema, term: countSchema }), Type.Null()]),
   states: countSchema,
   /** Why the search gave up, or null if it matched every line. */

@@ -242,7 +242,32 @@ export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResu
   }
   const cycle = invalidCycle(trace, machine, states);
   if (cycle !== null) return { ok: false, ...cycle };
+  const historyError = findHistoryError(trace);
+  if (historyError !== null) return { ok: false, step: -1, why: historyError };
   return { ok: true, steps: trace.steps.length, states };
+}
+
+/** Returns how `history` contradicts the steps, or null. Reports take their times and titles from it. */
+function findHistoryError({ history, steps, members, scenarioSettings }: Trace): string | null {
+  if (history === undefined) return null;
+  const { matchedLines, lines, stepTimesMs, toleranceMs } = history;
+  if (matchedLines !== lines.length)
+    return `history.matchedLines: is ${matchedLines}, but history.lines has ${lines.length} entries.`;
+  const unprinted = lines.findIndex(({ step }) => step >= steps.length);
+  if (unprinted !== -1) return `history.lines[${unprinted}].step: the trace has no such step.`;
+  if (stepTimesMs.length !== steps.length)
+    return `history.stepTimesMs: has ${stepTimesMs.length} times for ${steps.length} steps.`;
+  const backwards = stepTimesMs.findIndex((ms, i) => ms < (stepTimesMs[i - 1] ?? 0));
+  if (backwards !== -1) return `history.stepTimesMs[${backwards}]: is before the previous step.`;
+  const { tickMs } = scenarioSettings;
+  for (const { name } of members) {
+    const phases = stepTimesMs
+      .filter((_, i) => steps[i]?.member === name && steps[i].action.kind === "tick")
+      .map((ms, tick) => ms - tick * tickMs);
+    if (phases.some((phase) => Math.abs(phase - phases[0]!) > toleranceMs))
+      return `history.stepTimesMs: ${name} does not tick every ${tickMs} ms.`;
+  }
+  return null;
 }
 
 function invalidStart(

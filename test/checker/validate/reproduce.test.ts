@@ -53,6 +53,8 @@ test("reproduces the last of several rejoins, which took 13 seconds, without fau
   const { match, trace } = reproduce(history, { episode: 3 });
   assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
   assert.equal(Math.round(match.durationMs / 1000), 13);
+  const electedAt = trace.steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+  assert.equal(match.durationMs, trace.history!.stepTimesMs[electedAt]);
   assert.deepEqual([trace.network.delay, trace.scenarioSettings.targets], ["sync", []]);
 });
 
@@ -96,7 +98,8 @@ test("reproduces an episode when one member's log is missing", async () => {
     .filter(({ name }) => name === "mn-1")
     .map(({ name, id }) => ({ name, id }));
   const members = history.members.filter(({ name }) => name !== "mn-1");
-  assert.equal(reproduce({ ...history, members, absent }).match.stopReason, null);
+  const { match } = reproduce({ ...history, members, absent });
+  assert.deepEqual([match.stopReason, match.membersWithoutLog], [null, ["mn-1"]]);
 });
 
 test("reports the longest prefix and the blocking line, and exits 3", async (context) => {

@@ -1,0 +1,69 @@
+/** `validate` and `replay` must not claim more than they have checked. */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import type { Trace } from "../../../traces/schema/documents.ts";
+import { quorate } from "../commands/in-process.ts";
+
+const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
+const incidentLines = read("../../traces/logs/samples/incident.txt").split("\n");
+const readExample = (name: string): Trace =>
+  JSON.parse(read(`../../../traces/examples/${name}.trace.json`)) as Trace;
+
+function writeInput(context: TestContext, text: string): { directory: string; path: string } {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, "input");
+  writeFileSync(path, text);
+  return { directory, path };
+}
+
+const replay = (context: TestContext, trace: Trace) =>
+  quorate("replay", writeInput(context, JSON.stringify(trace)).path);
+
+test("validate rejects etcd logs without Raft lines", async (context) => {
+  const lines = incidentLines.filter((line) => /Version|active|^..-.: /.test(line));
+  const { code, err } = await quorate("validate", writeInput(context, lines.join("\n")).path);
+  assert.equal(code, 2);
+  assert.match(err, /nothing to validate/);
+});
+
+test("validate names skipped lines and the traces of an earlier run", async (context) => {
+  const { directory, path } = writeInput(context, incidentLines.slice(0, 82).join("\n"));
+  writeFileSync(join(directory, "episode-2.trace.json"), "{}");
+  const timers = ["--heartbeat-interval", "300", "--election-tick", "5"];
+  const { code, out } = await quorate("validate", path, "--out", directory, ...timers);
+  assert.equal(code, 0);
+  const text = out.replaceAll(/\s+/g, " ");
+  assert.match(text, /no trace covers 6 of the election lines/);
+  assert.match(text, /earlier run: episode-2\.trace\.json\./);
+});
+
+test("replay names the violating step and what it did not check", async (context) => {
+  const trace = readExample("incident");
+  const { out } = await replay(context, trace);
+  assert.ok(out.includes(`ElectionRounds:8 is violated at step ${trace.violatedAt! + 1}:`), out);
+  assert.match(out, /Not checked: that it matches the original logs/);
+  assert.match((await replay(context, readExample("prevote"))).out, /Not checked: the verdict/);
+});
+
+test("replay rejects a history that contradicts the steps", async (context) => {
+  const trace = readExample("incident");
+  const history = trace.history!;
+  for (const [forged, expected] of [
+    [{ matchedLines: 9999 }, /matchedLines: is 9999/],
+    [{ lines: history.lines.map((line) => ({ ...line, step: 9999 })) }, /no such step/],
+    [{ stepTimesMs: [1, 5] }, /has 2 times/],
+    [{ stepTimesMs: history.stepTimesMs.toReversed() }, /before the previous step/],
+    [{ stepTimesMs: history.stepTimesMs.map((ms) => ms * 10) }, /does not tick every 300 ms/],
+  ] as const) {
+    const { code, out } = await replay(context, { ...trace, history: { ...history, ...forged } });
+    assert.equal(code, 1);
+    assert.match(out, expected);
+  }
+});
