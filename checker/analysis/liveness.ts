@@ -44,6 +44,7 @@ export function checkAlwaysEventually(
   good: Uint8Array,
   options: EventuallyOptions,
 ): EventuallyResult {
+  if (!good.includes(0)) return { kind: "holds" };
   const { time, faults } = options;
   const components = findSccs(graph, { without: faults, avoid: good });
   const lasso = lassoInTime(graph, components.componentOf, options);
@@ -71,6 +72,7 @@ export function checkAlwaysReachable(
   good: Uint8Array,
   { without }: { readonly without: number },
 ): ReachabilityResult {
+  if (!good.includes(0)) return { kind: "holds" };
   const components = findSccsCached(graph, without);
   const flags = flagStatesWithEdge(graph, without, (_marks, target) => target >= graph.states);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
@@ -147,12 +149,11 @@ export function findStableStates(
   hasLeader: Uint8Array,
   { restless, faults }: StableStateOptions,
 ): Uint8Array {
-  const components = findSccsCached(graph, faults);
   const flags = flagStatesWithEdge(graph, faults, (bits) => (bits & restless) !== 0);
   for (let state = 0; state < graph.states; state += 1) {
     if (hasLeader[state] === 0) flags[state] = 1;
   }
-  flagBackwardReachable(graph, components, faults, flags);
+  if (flags.includes(1)) flagBackwardReachable(graph, findSccsCached(graph, faults), faults, flags);
   for (let state = 0; state < graph.states; state += 1) flags[state] = flags[state] === 0 ? 1 : 0;
   return flags;
 }

@@ -104,6 +104,7 @@ export class BfsPathFinder {
     let length = 1;
     let levelEnd = 1;
     for (let at = 0; at < reached; at += 1) {
+      if ((at & 0xffff) === 0) this.#graph.throwIfAborted?.();
       const source = queue[at] as number;
       const end = starts[source + 1] as number;
       for (let edge = starts[source] as number; edge < end; edge += 1) {

@@ -11,7 +11,8 @@ import type { StateGraph } from "../explore/graph.ts";
 import { weightsForEdgeLabels, findWorstCase } from "./worst-case.ts";
 import type { EdgeWeights, WorstCasePath } from "./worst-case.ts";
 import { checkAlwaysEventually, checkAlwaysReachable, findStableStates } from "./liveness.ts";
-import { BfsPathFinder, isFullyExplored } from "./paths.ts";
+import { unionOfEdgeLabels } from "./scc.ts";
+import { BfsPathFinder, emptyPath, isFullyExplored } from "./paths.ts";
 import type { Lasso, GraphPath } from "./paths.ts";
 import {
   hasLeaderWithQuorum,
@@ -58,10 +59,19 @@ export interface ProgressFindings {
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
-/** `asked`: which findings about all members to compute, as these look at every state. */
+export type FindingName = WorstCaseMetric | LivenessName;
+
+/** All findings except those about every member, which must unpack each state. */
+export const standardFindings: readonly FindingName[] = [
+  ...worstCaseMetrics,
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+];
+
+/** Computes the requested findings. The graph may be partial; nothing "holds" then. */
 export function analyzeProgress(
   explored: ClusterSearchResult,
-  asked: readonly string[] = [],
+  asked: readonly FindingName[] = standardFindings,
 ): ProgressFindings {
   const { graph } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
@@ -69,23 +79,28 @@ export function analyzeProgress(
     const count = explored.boundHits[name] ?? 0;
     return count > 0 ? [[name, count]] : [];
   });
-  const isWhole = explored.stopReason === null && limitingBounds.length === 0;
+  const isWhole = explored.frontier === 0 && limitingBounds.length === 0;
   const hasLeader = statesWithLeader(explored);
   const stable = stableIn(graph, hasLeader);
   // Leaders that stay for ever, but might not, show less than a cluster without one.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
+  const options = { isWhole, isTelling: isLeaderless };
+  const liveness: LivenessFinding[] = [];
+  if (asked.includes("EventuallyStableLeader"))
+    liveness.push(afOf("EventuallyStableLeader", graph, stable, options));
+  if (asked.includes("StableLeaderReachable"))
+    liveness.push(stableLeaderReachable(graph, stable, options, limitingBounds.length > 0));
+  for (const goal of allMemberLivenessGoals) {
+    if (asked.includes(goal.name)) liveness.push(afOfEveryone(goal, explored, graph, isWhole));
+  }
   return {
     limitingBounds: Object.fromEntries(limitingBounds),
-    worst: worstCaseMetrics.map((name) =>
-      worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
-    ),
-    liveness: [
-      afOf("EventuallyStableLeader", graph, stable, { isWhole, isTelling: isLeaderless }),
-      stableLeaderReachable(graph, stable, { isWhole, isTelling: isLeaderless }),
-      ...allMemberLivenessGoals
-        .filter(({ name }) => asked.includes(name))
-        .map((one) => afOfEveryone(one, explored, graph, isWhole)),
-    ],
+    worst: worstCaseMetrics
+      .filter((name) => asked.includes(name))
+      .map((name) =>
+        worstFinding(name, worstOf(name, graph, { stable, isLeaderless }, explored), isWhole),
+      ),
+    liveness,
     stableStates: stable.reduce((sum, flag) => sum + flag, 0),
   };
 }
@@ -123,12 +138,15 @@ const restless = edgeLabelBits.election | edgeLabelBits.deposition;
  * 1 for each state with a leader that has its quorum. If every member is well, a leader has one: a quorum
  * elected it, and a member that leaves its term deposes it.
  */
-function statesWithLeader({ flagStates, stateAt }: ClusterSearchResult): Uint8Array {
+function statesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
   const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
   const isUnwell = flagStates((_slot, { up, cut, broken }) => !up || cut || broken !== undefined);
-  return hasLeader.map((flag, state) =>
-    flag === 0 || isUnwell[state] === 0 || hasLeaderWithQuorum(stateAt(state).parts) ? flag : 0,
-  );
+  for (let state = 0; state < hasLeader.length; state += 1) {
+    if ((state & 0xffff) === 0) graph?.throwIfAborted?.();
+    if (hasLeader[state] === 0 || isUnwell[state] === 0) continue;
+    if (!hasLeaderWithQuorum(stateAt(state).parts)) hasLeader[state] = 0;
+  }
+  return hasLeader;
 }
 
 interface Leaderships {
@@ -142,16 +160,22 @@ function worstOf(
   { stable, isLeaderless }: Leaderships,
   explored: ClusterSearchResult,
 ): WorstCasePath {
-  const counting = (weights: EdgeWeights): WorstCasePath =>
-    findWorstCase(graph, { weights, until: null, endsWith: 0 });
+  const labels = unionOfEdgeLabels(graph);
+  const zero = { kind: "bounded", worst: 0, path: emptyPath } as const;
+  const counting = (
+    label: number,
+    weights: EdgeWeights = weightsForEdgeLabels(label),
+  ): WorstCasePath =>
+    (labels & label) === 0 ? zero : findWorstCase(graph, { weights, until: null, endsWith: 0 });
   switch (name) {
     case "ElectionRounds":
-      return counting(weightsForEdgeLabels(edgeLabelBits.campaign));
+      return counting(edgeLabelBits.campaign);
     case "Elections":
-      return counting(weightsForEdgeLabels(edgeLabelBits.election));
+      return counting(edgeLabelBits.election);
     case "StepDowns":
-      return counting(weightsForEdgeLabels(edgeLabelBits.deposition));
+      return counting(edgeLabelBits.deposition);
     case "TimeToStableLeader":
+      if ((labels & edgeLabelBits.election) === 0 && !stable.includes(0)) return zero;
       return findWorstCase(graph, {
         weights: weightsForEdgeLabels(edgeLabelBits.time),
         until: stable,
@@ -159,7 +183,7 @@ function worstOf(
         isTelling: isLeaderless,
       });
     case "Disruptions":
-      return counting(disruptions(graph, explored));
+      return counting(edgeLabelBits.deposition, disruptions(graph, explored));
   }
 }
 
@@ -209,9 +233,10 @@ function afOfEveryone(
   graph: StateGraph,
   isWhole: boolean,
 ): LivenessFinding {
-  const good = Uint8Array.from({ length: graph.states }, (_, at) =>
-    isTrue(stateAt(at).parts) ? 1 : 0,
-  );
+  const good = Uint8Array.from({ length: graph.states }, (_, at) => {
+    if ((at & 0xffff) === 0) graph.throwIfAborted?.();
+    return isTrue(stateAt(at).parts) ? 1 : 0;
+  });
   return afOf(name, graph, good, { isWhole, never });
 }
 
@@ -256,6 +281,7 @@ function stableLeaderReachable(
   graph: StateGraph,
   stable: Uint8Array,
   { isWhole, isTelling }: AfOptions,
+  isBoundHit: boolean,
 ): LivenessFinding {
   const found = checkAlwaysReachable(graph, stable, { without: edgeLabelBits.fault });
   const name = "StableLeaderReachable";
@@ -263,7 +289,8 @@ function stableLeaderReachable(
     return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
   }
   const reason = `no stable leader is reachable from ${found.path.edges.length === 0 ? "the initial state" : "some states"}`;
-  const verdict = isWhole ? "violated" : "unknown";
+  // Unexplored states count as a way out, but a step that a bound excluded might have been one too.
+  const verdict = isBoundHit ? "unknown" : "violated";
   // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a
   // cycle of them. There is none only if time cannot pass, for example because every member is down.
   const trapped = checkAlwaysEventually(graph, found.canReach, {

@@ -45,11 +45,18 @@ const shared = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
 export function findSccsCached(graph: StateGraph, without: number): SccDecomposition {
   const known = shared.get(graph) ?? new Map<number, SccDecomposition>();
   shared.set(graph, known);
-  const leavesOut = without !== 0 && graph.marks.some((bits) => (bits & without) !== 0);
+  const leavesOut = without !== 0 && (unionOfEdgeLabels(graph) & without) !== 0;
   const key = leavesOut ? without : 0;
   const components = known.get(key) ?? findSccs(graph, { without: key, avoid: null });
   known.set(key, components);
   return components;
+}
+
+/** Returns the label bits that occur on at least one edge. */
+export function unionOfEdgeLabels({ marks }: StateGraph): number {
+  let union = 0;
+  for (let edge = 0; edge < marks.length; edge += 1) union |= marks[edge] as number;
+  return union;
 }
 
 const unvisited = 0;
@@ -144,6 +151,7 @@ class Tarjan {
 
   /** Puts a state at the end of the path; returns the first of its edges. */
   #begin(state: number, depth: number): number {
+    if ((this.#index & 0xffff) === 1) this.#graph.throwIfAborted?.();
     this.#found[state] = this.#index;
     this.#index += 1;
     this.#path[depth] = state;
@@ -192,6 +200,7 @@ export function flagBackwardReachable(
   flags: Uint8Array,
 ): void {
   for (let at = 0; at < order.length;) {
+    if ((at & 0xffff) === 0) graph.throwIfAborted?.();
     const first = at;
     const component = componentOf[order[at] as number] as number;
     let isFlagged = false;

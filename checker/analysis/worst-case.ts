@@ -105,6 +105,7 @@ function fillLongest(
     const component = componentOf[order[at] as number] as number;
     longest[component] = nothing;
     for (; at < order.length && componentOf[order[at] as number] === component; at += 1) {
+      if ((at & 0xffff) === 0) graph.throwIfAborted?.();
       const most = mostFrom(graph, order[at] as number, componentOf, longest, counting);
       if (most === Infinity) return false;
       if (most > 0x7fffffff) throw new RangeError("a worst case beyond 2^31 - 1");

@@ -15,9 +15,10 @@ import {
   worstCaseMetrics,
 } from "../properties/properties.ts";
 import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
-import { runProgressAnalyses, pickDecidingAnalysis, evaluateProperties } from "./evaluate.ts";
-import type { ProgressAnalysis } from "./evaluate.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
+import { evaluateProperties } from "./evaluate.ts";
+import { runProgressAnalyses, pickDecidingAnalysis } from "./progress-search.ts";
+import type { ProgressAnalysis } from "./progress-search.ts";
 import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";

@@ -2,7 +2,7 @@
 
 import { basename } from "node:path";
 
-import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
+import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
@@ -16,17 +16,11 @@ import type {
   Verdict,
 } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
-import { analyzeProgress, searchBoundNames } from "../analysis/progress.ts";
-import type {
-  ClusterSearchResult,
-  ProgressFindings,
-  SearchBoundName,
-} from "../analysis/progress.ts";
+import { searchBoundNames } from "../analysis/progress.ts";
+import type { ClusterSearchResult, SearchBoundName } from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
 import type { Violation } from "../explore/explore.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
-import { worstCaseMetrics } from "../properties/properties.ts";
-import type { ProgressProperty } from "../properties/properties.ts";
 import { isUserProperty, withFullStateObservation } from "../properties/user-property.ts";
 import {
   substituteMemberNames,
@@ -34,8 +28,9 @@ import {
   checkStepViolation,
   concretizePath,
 } from "./concretize.ts";
-import { confirmProgressFindings, evaluateProgress } from "./progress.ts";
+import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
+import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
 import { startSearchClock, remainingLimits, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { planSearches, withConcreteTerms } from "./plan.ts";
@@ -74,7 +69,11 @@ export async function evaluateProperties(
           )
         : [];
     run.progress.done();
-    explorations.push(...[found ?? [], ...analyses].flat().map(({ exploration }) => exploration));
+    explorations.push(
+      ...[found ?? [], ...analyses]
+        .flat()
+        .map((search) => explorationOf(search.setup, search.explored)),
+    );
     const evaluated = [
       ...(found?.evaluated ?? []),
       ...progress.map((one) => {
@@ -89,84 +88,6 @@ export async function evaluateProperties(
   }
   return { results, explorations };
 }
-
-/** A whole graph, and what progress its analysis found. */
-export interface ProgressAnalysis extends SearchEvaluation {
-  readonly progress: ProgressFindings;
-}
-
-/**
- * Analyses the graph of a setup. If that leaves open whether something can go on for ever, a second one
- * follows, of the same cluster on the strictest network: there no message waits, overtakes or is lost. All
- * its executions are possible here too, so what never ends there never ends here.
- */
-export async function runProgressAnalyses(
-  setup: ModelSetup,
-  run: SearchContext,
-  findings: readonly ProgressProperty["finding"][] = [],
-): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
-  const all = startSearchClock(run);
-  // An analysis takes about as long as its search.
-  const analysed = async (regime: SearchConfig, parts: number): Promise<ProgressAnalysis> => {
-    const found = await evaluateInvariants(
-      { ...setup, regime },
-      [],
-      true,
-      allocateTimeShare(parts, all),
-    );
-    run.progress.note(
-      `${setup.variant.name}: analysing ${found.explored.states.toLocaleString("en")} states`,
-    );
-    return {
-      ...found,
-      progress: confirmProgressFindings(analyzeProgress(found.explored, findings), found),
-    };
-  };
-  const { regime } = setup;
-  const hasMore =
-    (maxDelayTicks(regime.network) ?? 0) > 0 ||
-    regime.network.order === "any" ||
-    regime.network.loss > 0 ||
-    regime.network.dup > 0;
-  const isLoose = hasMore && regime.network.delay !== "lockstep";
-  const own = await analysed(regime, isLoose ? 3 : 2);
-  const isOpen = [...worstCaseMetrics, "EventuallyStableLeader" as const].some((name) =>
-    isUndecided(name, own.progress),
-  );
-  if (!isOpen || !isLoose || run.isInterrupted()) return [own];
-  const delay = regime.network.delay === "sync" ? "sync" : 0;
-  return [
-    own,
-    await analysed(overrideConfig(regime, { delay, order: "fifo", loss: 0, dup: 0 }), 2),
-  ];
-}
-
-/** The analysis that decides a finding: the first, unless only the second one has a lasso for it. */
-export function pickDecidingAnalysis(
-  name: ProgressProperty["finding"],
-  [own, strict]: readonly ProgressAnalysis[],
-): ProgressAnalysis {
-  if (own === undefined) throw new Error(`nothing was analysed for ${name}`);
-  if (strict === undefined || !isUndecided(name, own.progress)) return own;
-  return isEndless(name, strict.progress) ? strict : own;
-}
-
-const isUndecided = (
-  name: ProgressProperty["finding"],
-  { worst, liveness }: ProgressFindings,
-): boolean =>
-  worst.some((one) => one.name === name && one.worst === null) ||
-  liveness.some((one) => one.name === name && one.verdict === "unknown");
-
-/** "StableLeaderReachable" is no such question: a looser network may have a way out. */
-const isEndless = (
-  name: ProgressProperty["finding"],
-  { worst, liveness }: ProgressFindings,
-): boolean =>
-  worst.some((one) => one.name === name && one.worst === "unbounded") ||
-  liveness.some(
-    (one) => one.name === name && name !== "StableLeaderReachable" && one.verdict === "violated",
-  );
 
 /** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */
 export async function evaluateInvariants(
@@ -217,10 +138,7 @@ export async function evaluateInvariants(
   }
   const evaluated = properties.map((property, at): ResultWithTrace => {
     const trace = traces[at] ?? null;
-    const notes = [
-      ...(shortest[at]?.isShortest === false ? [mayBeLonger] : []),
-      ...(explored.stopReason === "memory" && keepsGraph ? [graphInMemory] : []),
-    ];
+    const notes = shortest[at]?.isShortest === false ? [mayBeLonger] : [];
     return {
       result: resultOf(searched, property, trace, explored.relevant[at] ?? 0, notes),
       trace,
@@ -233,9 +151,6 @@ const clusterFor = (setup: ModelSetup, properties: readonly ClusterProperty[]): 
   properties.some(isUserProperty)
     ? withFullStateObservation(createCluster(setup))
     : createCluster(setup);
-
-const graphInMemory =
-  "progress needs the whole graph in memory; safety alone (--property safety) needs less";
 
 const mayBeLonger =
   "the counterexample may not be the shortest; --no-por finds that, but takes longer";
@@ -391,6 +306,7 @@ function explorationOf(
     actions,
     frontier,
     endedEarly: explored.isDecided,
+    ...(explored.memoryLimit && { memoryLimit: explored.memoryLimit }),
     stopReason,
   };
 }

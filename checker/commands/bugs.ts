@@ -236,12 +236,13 @@ const isCure = ({ exhibit, result }: KnownBugResult): boolean =>
 
 /** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
 function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
-  if (shown.some(({ result }) => result.verdict === "unknown")) return 3;
   const isAsWanted = (one: KnownBugResult): boolean =>
     isOwn
       ? one.result.verdict === "holds" || one.exhibit.fix === null
       : one.result.verdict === (isCure(one) ? "holds" : "violated");
-  return shown.every(isAsWanted) ? 0 : 1;
+  const decided = shown.filter(({ result }) => result.verdict !== "unknown");
+  if (!decided.every(isAsWanted)) return 1;
+  return decided.length < shown.length ? 3 : 0;
 }
 
 interface TextOptions {

@@ -1,43 +1,29 @@
 /**
- * Breadth-first search of a system. States are numbered as they are found, so each has its least depth, and
- * the frontier is the end of the list.
+ * Breadth-first search of a transition system. States are numbered in order of discovery, so each has its
+ * least depth, and the frontier is the end of the list.
  */
 
-import { inflateSync, strFromU8 } from "fflate";
-
-import { KernelHost, IdOverflowError } from "./kernel-host.ts";
+import { ChunkedArray } from "./chunked-array.ts";
 import { GraphBuilder } from "./graph.ts";
-import { binaries } from "./kernel/binaries.ts";
+import { KernelHost, IdOverflowError } from "./kernel-host.ts";
 import * as at from "./kernel/layout.ts";
-import { chooseStateBitLayout } from "./packing.ts";
+import { loadKernel } from "./load-kernel.ts";
+import type { Kernel } from "./load-kernel.ts";
+import { chooseStateBitLayout, maxIdBits } from "./packing.ts";
 import type { StateBitLayout } from "./packing.ts";
 import type { Property, TransitionSystem, GlobalState } from "./system.ts";
 
-/** The kernel's functions and counters (kernel/kernel.ts). */
-interface Kernel {
-  readonly packAs: (partBits: number, sharedShift: number, sharedBits: number) => void;
-  readonly start: (slots: number, canonical: boolean, properties: number, graph: boolean) => void;
-  readonly emit: (state: number, source: number, label: number, violated: number) => void;
-  readonly settle: () => void;
-  readonly expand: (sources: number) => number;
-  readonly unpack: (from: number, to: number) => void;
-  readonly bytes: () => number;
-  readonly found: WebAssembly.Global<"i32">;
-  readonly emitted: WebAssembly.Global<"i32">;
-  readonly isFull: WebAssembly.Global<"i32">;
-}
-
 /** The first step that violates a property, or leads to a state that does. */
 export interface FoundViolation<LocalState, Shared> {
-  /** Steps to `to`. */
+  /** The number of steps to `to`. */
   readonly depth: number;
-  /** The number of the state before it; -1: `to` is an initial state. */
+  /** The number of the preceding state, or -1 if `to` is an initial state. */
   readonly from: number;
   readonly to: GlobalState<LocalState, Shared>;
 }
 
-/** What is kept of states once they are expanded. */
-export type StateRetention = "nothing" | "paths" | "graph";
+/** While the model itself runs often, a full batch takes about a second, which would delay interrupts. */
+const smallBatch = 256;
 
 export class BreadthFirstSearch<
   LocalState,
@@ -48,52 +34,28 @@ export class BreadthFirstSearch<
   Observation,
   SharedObservation,
 > {
-  readonly system: TransitionSystem<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >;
-  readonly properties: readonly Property<Observation, SharedObservation>[];
-  readonly answers: KernelHost<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  >;
+  readonly host;
   readonly edges: GraphBuilder | null;
   readonly violations: (FoundViolation<LocalState, Shared> | null)[];
   transitions = 0;
-  /** Of the deepest state found. */
+  /** The depth of the deepest state found. */
   depth = 0;
-  /** States whose successors are all known. */
+  /** The number of states whose successors are known. */
   expanded = 0;
-  isOutOfMemory = false;
-  readonly #keeps: StateRetention;
-  readonly #packing: StateBitLayout;
-  readonly #words: number;
-  readonly #states: ChunkedArray;
-  /** Per state, the one from which it was found; -1: it is initial. */
-  readonly #sources = new ChunkedArray(1);
-  readonly #kernel: Kernel;
-  #again: BreadthFirstSearch<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  > | null = null;
+  /** Whether a table has outgrown the kernel's 4 GiB address space. The search cannot continue then. */
+  isFull = false;
+  readonly #system;
+  readonly #maxCacheSlots: number | undefined;
+  /** For each state, the state from which it was discovered, or -1. */
+  readonly #parents = new ChunkedArray(1);
+  #states: ChunkedArray;
+  #layout: StateBitLayout;
+  #kernel: Kernel;
   #levelStart = 0;
   #levelEnd = 0;
+  #hostCallsInBatch = 0;
 
+  /** @param maxCacheSlots - Limits the kernel's cache of model results; by default it fills its memory region. */
   constructor(
     system: TransitionSystem<
       LocalState,
@@ -105,29 +67,25 @@ export class BreadthFirstSearch<
       SharedObservation
     >,
     properties: readonly Property<Observation, SharedObservation>[],
-    keeps: StateRetention,
-    packing = chooseStateBitLayout(system.slots),
+    keepsGraph: boolean,
+    maxCacheSlots?: number,
   ) {
-    if (packing === null) throw new Error(`more slots than a search has room for: ${system.slots}`);
-    this.system = system;
-    this.properties = properties;
-    this.answers = new KernelHost(system, properties, packing);
-    this.edges = keeps === "graph" ? new GraphBuilder() : null;
+    const layout = chooseStateBitLayout(system.slots);
+    if (layout === null) throw new Error(`more slots than a search has room for: ${system.slots}`);
+    this.#system = system;
+    this.#maxCacheSlots = maxCacheSlots;
+    this.host = new KernelHost(system, properties, layout);
+    this.edges = keepsGraph ? new GraphBuilder() : null;
     this.violations = properties.map(() => null);
-    this.#keeps = keeps;
-    this.#packing = packing;
-    this.#words = packing.words;
-    this.#states = new ChunkedArray(2 * packing.words);
-    this.#kernel = this.#instantiate();
-    const hasCanonical = system.canonical !== null;
-    this.#kernel.packAs(packing.partBits, packing.sharedShift, packing.sharedBits);
-    this.#kernel.start(system.slots, hasCanonical, properties.length, keeps === "graph");
+    this.#layout = layout;
+    this.#states = new ChunkedArray(2 * layout.words);
+    this.#kernel = this.#startKernel(layout);
     for (const state of system.initial) {
-      this.answers.draft(state);
+      this.host.draft(state);
       this.#kernel.emit(at.draftAt, -1, 0, 0);
     }
     this.#kernel.settle();
-    this.#collect();
+    this.#collectNewStates();
     this.#levelEnd = this.count;
   }
 
@@ -139,226 +97,176 @@ export class BreadthFirstSearch<
     return this.count - this.expanded;
   }
 
-  /** Is a level complete, and the next one not begun? */
+  /** Whether a level is complete and the next one has not begun. */
   get isLevelDone(): boolean {
     return this.expanded === this.#levelStart;
   }
 
   get bytes(): number {
     return (
-      this.#kernel.bytes() + this.#states.bytes + this.#sources.bytes + (this.edges?.bytes ?? 0)
+      this.#kernel.bytes() + this.#states.bytes + this.#parents.bytes + (this.edges?.bytes ?? 0)
     );
   }
 
   get isAllViolated(): boolean {
-    return this.violations.length > 0 && this.violations.every((found) => found !== null);
+    return this.violations.length > 0 && !this.violations.includes(null);
   }
 
-  /**
-   * Expands some states of the frontier, all of one level. If numbers no longer fit into a packed state, it
-   * returns a new search that starts again with wider ones.
-   */
-  advance(): BreadthFirstSearch<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  > {
-    try {
-      this.#expand();
-    } catch (error) {
-      if (!(error instanceof IdOverflowError)) throw error;
-      const { partBits, sharedBits } = this.#packing;
-      const more = [
-        partBits + (error.of === "part" ? 1 : 0),
-        sharedBits + (error.of === "shared" ? 1 : 0),
-      ];
-      const wider = error.of === "rules" ? null : chooseStateBitLayout(this.system.slots, ...more);
-      if (wider !== null)
-        return new BreadthFirstSearch(this.system, this.properties, this.#keeps, wider);
-      this.isOutOfMemory = true;
-    }
-    return this;
-  }
-
-  #expand(): void {
-    const most = Math.min(at.sourcesMax, this.#levelEnd - this.expanded);
-    const sources = this.#states.read(this.expanded, most);
-    this.answers.words.set(sources, at.sourcesAt >>> 2);
-    const expanded = this.#kernel.expand(sources.length / (2 * this.#words));
-    if (this.#kernel.isFull.value !== 0) {
-      this.isOutOfMemory = true;
+  /** Expands a batch of frontier states, all of one level, or else widens the packed states for that batch. */
+  advance(): void {
+    const batchSize = this.#hostCallsInBatch > smallBatch ? smallBatch : at.sourcesMax;
+    this.#hostCallsInBatch = 0;
+    const sources = this.#loadStates(
+      this.expanded,
+      Math.min(batchSize, this.#levelEnd - this.expanded),
+    );
+    const expanded = this.#tryExpand(sources);
+    if (expanded instanceof IdOverflowError) {
+      this.#recoverFromOverflow(expanded, sources);
       return;
     }
+    this.isFull = this.#kernel.isFull.value !== 0;
+    if (this.isFull) return;
     const emitted = this.#kernel.emitted.value;
     this.transitions += emitted;
-    this.edges?.append(this.answers.words, expanded, emitted);
-    this.#collect();
+    this.edges?.append(this.host.words, expanded, emitted);
+    this.#collectNewStates();
     this.expanded += expanded;
-    if (this.#keeps === "nothing") this.#states.forgetBefore(this.expanded);
     if (this.expanded < this.#levelEnd) return;
     if (this.frontier > 0) this.depth += 1;
     this.#levelStart = this.expanded;
     this.#levelEnd = this.count;
   }
 
-  stateAt(number: number): GlobalState<LocalState, Shared> {
-    const search = this.#withState(number);
-    search.#unpack(number);
-    return search.answers.stateAt(at.draftAt);
+  stateAt(state: number): GlobalState<LocalState, Shared> {
+    this.#loadStates(state, 1);
+    this.#kernel.unpack(at.sourcesAt, at.draftAt);
+    return this.host.stateAt(at.draftAt);
   }
 
-  /** A shortest path to a state, the initial one first. */
-  pathTo(number: number): readonly GlobalState<LocalState, Shared>[] {
-    const search = this.#withState(number);
+  /** Returns a shortest path to a state, beginning with an initial state. The path to -1 is empty. */
+  pathTo(target: number): readonly GlobalState<LocalState, Shared>[] {
     const path: GlobalState<LocalState, Shared>[] = [];
-    for (let state = number; state >= 0; state = search.#sources.read(state, 1)[0] ?? -1) {
-      path.push(search.stateAt(state));
+    for (let state = target; state >= 0; state = this.#parents.read(state, 1)[0] as number) {
+      path.push(this.stateAt(state));
     }
     return path.reverse();
   }
 
-  /** A shortest path to a violation. */
-  pathToViolation({
-    from,
-    to,
-  }: FoundViolation<LocalState, Shared>): readonly GlobalState<LocalState, Shared>[] {
-    return from === -1 ? [to] : [...this.pathTo(from), to];
-  }
-
-  /** 1 for each state in which the state of at least one process is flagged. */
+  /** Returns 1 for each state in which at least one process satisfies `isFlagged`. */
   flagStates(isFlagged: (slot: number, part: LocalState) => boolean): Uint8Array {
-    const search = this.#withState(this.count - 1);
-    const flags = search.answers.flagged(isFlagged);
-    const first = at.draftAt >>> 2;
-    return Uint8Array.from({ length: this.count }, (_, number) => {
-      search.#unpack(number);
-      const parts = search.answers.words.subarray(first, first + this.system.slots);
-      return parts.some((part) => flags[part] === 1) ? 1 : 0;
+    const localFlags = this.host.flagged(isFlagged);
+    const flags = new Uint8Array(this.count);
+    if (!localFlags.includes(1)) return flags;
+    const ids = this.host.words.subarray(at.draftAt >>> 2, (at.draftAt >>> 2) + this.#system.slots);
+    this.#unpackEach((state) => {
+      for (const id of ids) if (localFlags[id] === 1) flags[state] = 1;
     });
+    return flags;
   }
 
-  /**
-   * This search if it keeps its states; otherwise a second one that does, and finds them in the same order.
-   */
-  #withState(
-    number: number,
-  ): BreadthFirstSearch<
-    LocalState,
-    Shared,
-    Action,
-    Message,
-    SharedEffect,
-    Observation,
-    SharedObservation
-  > {
-    if (this.#keeps !== "nothing") return this;
-    this.#again ??= new BreadthFirstSearch(this.system, [], "paths", this.#packing);
-    while (this.#again.count <= number) this.#again.advance();
-    return this.#again;
+  /** Returns how many of the loaded states the kernel expanded. */
+  #tryExpand(sources: number): number | IdOverflowError {
+    try {
+      return this.#kernel.expand(sources);
+    } catch (error) {
+      if (error instanceof IdOverflowError) return error;
+      throw error;
+    }
   }
 
-  #unpack(number: number): void {
-    this.answers.words.set(this.#states.read(number, 1), at.sourcesAt >>> 2);
-    this.#kernel.unpack(at.sourcesAt, at.draftAt);
+  #recoverFromOverflow({ of }: IdOverflowError, sources: number): void {
+    const partBits = Math.min(this.#layout.partBits, maxIdBits) + Number(of === "part");
+    const sharedBits = this.#layout.sharedBits + Number(of === "shared");
+    const wider =
+      of === "rules" ? null : chooseStateBitLayout(this.#system.slots, partBits, sharedBits);
+    if (wider === null) {
+      this.isFull = true;
+      return;
+    }
+    this.#kernel.settle();
+    this.host.discountAbortedBatch(() => this.#tryExpand(sources));
+    this.#repack(wider);
   }
 
-  /** Takes over the new states that the kernel has found. */
-  #collect(): void {
+  /** Moves all states to a kernel with wider ids. State numbers, edges and cached model results stay valid. */
+  #repack(layout: StateBitLayout): void {
+    this.#kernel.clearVisited();
+    const kernel = this.#startKernel(layout);
+    kernel.memoPlaces.value = this.#kernel.memoPlaces.value;
+    kernel.memoCount.value = this.#kernel.memoCount.value;
+    const states = new ChunkedArray(2 * layout.words);
+    const packed = this.host.words.subarray(
+      at.foundAt >>> 2,
+      (at.foundAt >>> 2) + 2 * layout.words,
+    );
+    this.#unpackEach(() => {
+      kernel.restore(at.draftAt);
+      states.append(packed);
+    });
+    this.#kernel = kernel;
+    this.#states = states;
+    this.#layout = layout;
+    this.host.layout = layout;
+  }
+
+  /** Copies up to `maxCount` packed states to the kernel's source area, and returns their number. */
+  #loadStates(first: number, maxCount: number): number {
+    const rows = this.#states.read(first, maxCount);
+    this.host.words.set(rows, at.sourcesAt >>> 2);
+    return rows.length / (2 * this.#layout.words);
+  }
+
+  /** Calls `visit` for every state in order, with the state unpacked in the kernel's draft area. */
+  #unpackEach(visit: (state: number) => void): void {
+    const { unpack } = this.#kernel;
+    const { sourcesAt, draftAt } = at;
+    const stateBytes = 8 * this.#layout.words;
+    for (let first = 0; first < this.count;) {
+      const loaded = this.#loadStates(first, at.sourcesMax);
+      for (let i = 0; i < loaded; i += 1) {
+        unpack(sourcesAt + i * stateBytes, draftAt);
+        visit(first + i);
+      }
+      first += loaded;
+    }
+  }
+
+  #collectNewStates(): void {
     const found = this.#kernel.found.value;
-    const words = this.answers.words;
+    const { words } = this.host;
     const first = at.foundAt >>> 2;
-    this.#states.append(words.subarray(first, first + 2 * this.#words * found));
-    if (this.#keeps === "nothing") return;
-    const from = at.originsOfFoundAt >>> 2;
-    const numbers = words.subarray(from, from + found);
-    this.#sources.append(numbers.map((source) => (source === -1 ? -1 : this.expanded + source)));
+    this.#states.append(words.subarray(first, first + 2 * this.#layout.words * found));
+    const parents = words.subarray(at.originsOfFoundAt >>> 2, (at.originsOfFoundAt >>> 2) + found);
+    // Initial states keep -1, because nothing has been expanded when they are collected.
+    for (let i = 0; i < found; i += 1) parents[i] = (parents[i] as number) + this.expanded;
+    this.#parents.append(parents);
   }
 
-  #instantiate(): Kernel {
-    const host = {
-      answer: (question: number, a: number, b: number) => this.answers.answer(question, a, b),
-      violation: (properties: number, source: number, to: number) => {
-        this.#violated(properties, source, to);
+  #startKernel({ words, partBits, sharedShift, sharedBits }: StateBitLayout): Kernel {
+    const kernel = loadKernel(words, this.host.memory, {
+      answer: (question, a, b) => {
+        this.#hostCallsInBatch += 1;
+        return this.host.answer(question, a, b);
       },
-    };
-    const env = { memory: this.answers.memory };
-    modules ??= unpackedModules();
-    const module = modules[this.#words - 1];
-    if (module === undefined) throw new Error(`no kernel for states of ${this.#words} words`);
-    return new WebAssembly.Instance(module, { host, env }).exports as unknown as Kernel;
+      violation: (properties, source, to) => this.#recordViolation(properties, source, to),
+    });
+    const { slots, canonical } = this.#system;
+    if (this.#maxCacheSlots !== undefined) kernel.maxMemoPlaces.value = this.#maxCacheSlots;
+    kernel.packAs(partBits, sharedShift, sharedBits);
+    kernel.start(slots, canonical !== null, this.violations.length, this.edges !== null);
+    return kernel;
   }
 
-  #violated(properties: number, source: number, to: number): void {
+  #recordViolation(propertyBits: number, source: number, to: number): void {
     this.#kernel.unpack(to, at.violatingAt);
     const found = {
       depth: source === -1 ? 0 : this.depth + 1,
       from: source === -1 ? -1 : this.expanded + source,
-      to: this.answers.stateAt(at.violatingAt),
+      to: this.host.stateAt(at.violatingAt),
     };
-    this.violations.forEach((known, property) => {
-      if ((properties & (1 << property)) !== 0) this.violations[property] = known ?? found;
-    });
-  }
-}
-
-/** By the words of a state. */
-let modules: readonly WebAssembly.Module[] | null = null;
-
-function unpackedModules(): readonly WebAssembly.Module[] {
-  const bytesOf = (text: string): Uint8Array<ArrayBuffer> =>
-    Uint8Array.from(text, (character) => character.charCodeAt(0));
-  // Each module begins with these characters.
-  const all = strFromU8(inflateSync(bytesOf(atob(binaries))), true).split(/(?=\0asm)/);
-  return all.map((text) => new WebAssembly.Module(bytesOf(text)));
-}
-
-/* Long lists of integers that grow at their end. */
-
-const chunkRows = 2 ** 14;
-
-/** Rows of integers in chunks, so that the first ones can be freed. */
-export class ChunkedArray {
-  count = 0;
-  readonly #width: number;
-  readonly #chunks: (Int32Array | null)[] = [];
-
-  constructor(width: number) {
-    this.#width = width;
-  }
-
-  append(numbers: Int32Array): void {
-    const width = this.#width;
-    for (let from = 0; from < numbers.length;) {
-      const start = width * (this.count % chunkRows);
-      if (start === 0) this.#chunks.push(new Int32Array(width * chunkRows));
-      const piece = numbers.subarray(from, from + width * chunkRows - start);
-      this.#chunks[this.#chunks.length - 1]?.set(piece, start);
-      this.count += piece.length / width;
-      from += piece.length;
+    for (const property of this.violations.keys()) {
+      if ((propertyBits & (1 << property)) !== 0) this.violations[property] ??= found;
     }
-  }
-
-  /** Rows from `first` on: as many as lie in one chunk, at most `most`. */
-  read(first: number, most: number): Int32Array {
-    const chunk = this.#chunks[Math.floor(first / chunkRows)];
-    if (chunk === undefined || chunk === null) throw new Error(`row ${first} is not kept`);
-    const start = first % chunkRows;
-    const end = Math.min(start + most, chunkRows, start + this.count - first);
-    return chunk.subarray(this.#width * start, this.#width * end);
-  }
-
-  forgetBefore(row: number): void {
-    for (let chunk = Math.floor(row / chunkRows) - 1; chunk >= 0; chunk -= 1) {
-      if (this.#chunks[chunk] === null) return;
-      this.#chunks[chunk] = null;
-    }
-  }
-
-  get bytes(): number {
-    return this.#chunks.reduce((sum, chunk) => sum + (chunk?.byteLength ?? 0), 0);
   }
 }

@@ -8,6 +8,8 @@ export interface StateGraph {
   readonly starts: Int32Array;
   readonly targets: Int32Array;
   readonly marks: Uint8Array;
+  /** Long analyses call this regularly, so that the caller can cancel them by throwing. */
+  readonly throwIfAborted?: () => void;
 }
 
 export class GraphBuilder {

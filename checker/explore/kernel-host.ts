@@ -4,6 +4,7 @@
  * here.
  */
 
+import { Interner } from "./interner.ts";
 import * as at from "./kernel/layout.ts";
 import type { StateBitLayout } from "./packing.ts";
 import type { Property, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
@@ -24,7 +25,7 @@ const propertiesMax = 30;
 interface Counted {
   /** The address of the moves of a part. */
   readonly moves: number;
-  readonly taken: readonly { readonly kind: string }[];
+  readonly taken: readonly string[];
   readonly refused: readonly string[];
 }
 
@@ -43,11 +44,15 @@ export class KernelHost<
     maximum: 2 ** 16,
     shared: true,
   });
+  /** A view of all regions but the visited set. It survives growth, because the memory is shared. */
+  readonly words = new Int32Array(this.memory.buffer);
   /** Per slot; all slots number into one list, from 1 on. */
   readonly parts: readonly Interner<LocalState>[];
   readonly shareds: Interner<Shared>;
   /** Per property: how many distinct observations exercised it. */
   readonly relevant: number[];
+  /** Ids that do not fit this layout cause an `IdOverflowError`. */
+  layout: StateBitLayout;
   readonly #system: TransitionSystem<
     LocalState,
     Shared,
@@ -65,11 +70,11 @@ export class KernelHost<
   readonly #seen = new Interner<Observation>((seen) => JSON.stringify(seen));
   readonly #sharedSeen = new Interner<SharedObservation>((seen) => JSON.stringify(seen));
   readonly #relabellings: Interner<Relabelling<LocalState, Shared>>;
-  readonly #signatureTuples: (readonly string[])[] = [[]];
-  readonly #seenTuples: (readonly Observation[])[] = [[]];
+  readonly #tuples = new TupleTable();
+  /** Corrections for batches that were counted but discarded. */
+  readonly #corrections: ActionCounts = { actions: {}, refusals: {} };
   readonly #counted: Counted[] = [];
   #rulesEnd = at.rulesAt;
-  #words: Int32Array;
 
   constructor(
     system: TransitionSystem<
@@ -82,7 +87,7 @@ export class KernelHost<
       SharedObservation
     >,
     properties: readonly Property<Observation, SharedObservation>[],
-    packing: StateBitLayout,
+    layout: StateBitLayout,
   ) {
     if (system.slots > at.slotsMax) throw new Error(`more than ${at.slotsMax} slots`);
     if (system.bounds.length > at.boundsMax) throw new Error("more bounds than can be counted");
@@ -90,19 +95,20 @@ export class KernelHost<
     this.#system = system;
     this.#properties = properties;
     this.relevant = properties.map(() => 0);
-    const partsEnd = Math.min(2 ** packing.partBits, at.partsMax);
-    const sharedsEnd = Math.min(2 ** packing.sharedBits, at.sharedsMax);
+    this.layout = layout;
     const numbered: (LocalState | undefined)[] = [undefined];
     this.parts = Array.from({ length: system.slots }, (_, slot) => {
       const onNew = (id: number, part: LocalState): void => {
-        if (id >= partsEnd) throw new IdOverflowError("part");
+        if (id >= Math.min(2 ** this.layout.partBits, at.partsMax))
+          throw new IdOverflowError("part");
         this.#slotOf.push(slot);
         this.#describe(slot, id, part);
       };
       return new Interner(system.partName ?? system.partKey, onNew, numbered);
     });
     const onShared = (id: number, shared: Shared): void => {
-      if (id >= sharedsEnd) throw new IdOverflowError("shared");
+      if (id >= Math.min(2 ** this.layout.sharedBits, at.sharedsMax))
+        throw new IdOverflowError("shared");
       this.#describeShared(id, shared);
     };
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
@@ -111,13 +117,6 @@ export class KernelHost<
     const onRelabelling = (id: number, one: Relabelling<LocalState, Shared>): void =>
       this.#record(id, one);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
-    this.#words = new Int32Array(this.memory.buffer);
-  }
-
-  /** The kernel's memory; a view is useless once the memory has grown. */
-  get words(): Int32Array {
-    if (this.#words.buffer !== this.memory.buffer) this.#words = new Int32Array(this.memory.buffer);
-    return this.#words;
   }
 
   /** Writes a state's components where the kernel builds successors. */
@@ -151,9 +150,10 @@ export class KernelHost<
       case at.askReceived:
         return this.#received(a, this.#messages.valueOf(b >>> 8), b & 255);
       case at.askSignature:
-        return extended(this.#signatureTuples, a, this.#signatures.valueOf(b));
+      case at.askSeen:
+        return this.#tuples.extend(a, b);
       case at.askRelabelling:
-        return this.#relabelling(this.#signatureTuples[a] ?? []);
+        return this.#relabelling(this.#tuples.read(a, this.#signatures));
       case at.askRelabelled:
         return this.#relabelled(a, this.#relabellings.valueOf(b));
       case at.askRelabelledShared: {
@@ -162,10 +162,8 @@ export class KernelHost<
           ? a
           : this.shareds.idOf(applyShared(this.shareds.valueOf(a)));
       }
-      case at.askSeen:
-        return extended(this.#seenTuples, a, this.#seen.valueOf(b));
       default:
-        return this.#verdict(this.#seenTuples[a] ?? [], this.#sharedSeen.valueOf(b));
+        return this.#verdict(this.#tuples.read(a, this.#seen), this.#sharedSeen.valueOf(b));
     }
   }
 
@@ -222,7 +220,7 @@ export class KernelHost<
     const address = this.#write(record);
     if (ampleAt > 0) this.words[(address + at.movesAmple) >>> 2] = address + ampleAt;
     this.words[(at.partsAt + id * at.partBytes + at.partMoves) >>> 2] = address;
-    this.#counted.push({ moves: address, taken: moves, refused });
+    this.#counted.push({ moves: address, taken: moves.map(({ kind }) => kind), refused });
     return address;
   }
 
@@ -257,7 +255,10 @@ export class KernelHost<
   /** 0: the state is canonical as it is. */
   #relabelling(signatures: readonly string[]): number {
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
-    return relabelling === null ? 0 : this.#relabellings.idOf(relabelling);
+    if (relabelling === null) return 0;
+    // The record of a relabelling refers to its alternative, which therefore needs its id first.
+    if (relabelling.other !== undefined) this.#relabellings.idOf(relabelling.other);
+    return this.#relabellings.idOf(relabelling);
   }
 
   #record(id: number, { hit, slots, other }: Relabelling<LocalState, Shared>): void {
@@ -301,10 +302,29 @@ export class KernelHost<
     return this.words[(at.partsAt + id * at.partBytes + at.partSeen) >>> 2] ?? 0;
   }
 
+  /**
+   * Removes an aborted batch from the counts. Its contribution is measured by repeating it, which aborts at the
+   * same point, and both attempts are then subtracted. This avoids saving all counters before every batch.
+   */
+  discountAbortedBatch(repeat: () => void): void {
+    const before = this.counts();
+    repeat();
+    const after = this.counts();
+    for (const group of ["actions", "refusals"] as const) {
+      for (const [name, count] of Object.entries(before[group]))
+        add(this.#corrections[group], name, 2 * count);
+      for (const [name, count] of Object.entries(after[group]))
+        add(this.#corrections[group], name, -2 * count);
+    }
+  }
+
   /** How often each kind of action and each bound occurred. */
   counts(): ActionCounts {
     const { actionKinds, bounds } = this.#system;
-    const counts = { actions: zeroes(actionKinds), refusals: zeroes(bounds) };
+    const counts = {
+      actions: { ...zeroes(actionKinds), ...this.#corrections.actions },
+      refusals: { ...zeroes(bounds), ...this.#corrections.refusals },
+    };
     const words = this.words;
     bounds.forEach((name, bound) => {
       const low = (at.refusalsAt >>> 2) + 2 * bound;
@@ -314,7 +334,7 @@ export class KernelHost<
       const times = words[(moves + at.movesTimes) >>> 2] ?? 0;
       for (const bound of refused) add(counts.refusals, bound, times);
       let move = (moves + at.movesFirst) >>> 2;
-      for (const { kind } of taken) {
+      for (const kind of taken) {
         add(counts.actions, kind, (words[move + at.moveTimes / 4] ?? 0) >>> 0);
         move += (words[move] ?? 0) >>> 2;
       }
@@ -340,9 +360,6 @@ export interface ActionCounts {
   readonly refusals: Record<string, number>;
 }
 
-const extended = <Value>(tuples: (readonly Value[])[], before: number, last: Value): number =>
-  tuples.push([...(tuples[before] ?? []), last]) - 1;
-
 const bits = <Item>(items: readonly Item[], isSet: (item: Item) => boolean): number =>
   items.reduce((sum, item, index) => (isSet(item) ? sum | (1 << index) : sum), 0);
 
@@ -353,39 +370,21 @@ function add(counts: Record<string, number>, name: string, times: number): void 
   counts[name] = (counts[name] ?? 0) + times;
 }
 
-/* Numbers values by small integers, in the order in which they first appear. */
+/** Tuples of ids, each stored as a shorter tuple and a last element. Tuple 0 is empty. */
+class TupleTable {
+  readonly #prefixes = [0];
+  readonly #lasts = [0];
 
-export class Interner<Value> {
-  readonly #ids = new Map<string, number>();
-  readonly #keyOf: (value: Value) => string;
-  readonly #onNew: (id: number, value: Value) => void;
-  readonly #values: (Value | undefined)[];
-
-  /** Two values are equal exactly when their keys are. Several interners may number into one list. */
-  constructor(
-    keyOf: (value: Value) => string,
-    onNew: (id: number, value: Value) => void = () => undefined,
-    values: (Value | undefined)[] = [],
-  ) {
-    this.#keyOf = keyOf;
-    this.#onNew = onNew;
-    this.#values = values;
+  extend(prefix: number, last: number): number {
+    this.#prefixes.push(prefix);
+    return this.#lasts.push(last) - 1;
   }
 
-  idOf(value: Value): number {
-    const key = this.#keyOf(value);
-    const known = this.#ids.get(key);
-    if (known !== undefined) return known;
-    const id = this.#values.length;
-    this.#ids.set(key, id);
-    this.#values.push(value);
-    this.#onNew(id, value);
-    return id;
-  }
-
-  valueOf(id: number): Value {
-    const value = this.#values[id];
-    if (value === undefined) throw new Error(`nothing is named ${id}`);
-    return value;
+  read<Value>(tuple: number, values: Interner<Value>): Value[] {
+    const elements: Value[] = [];
+    for (let rest = tuple; rest !== 0; rest = this.#prefixes[rest] as number) {
+      elements.push(values.valueOf(this.#lasts[rest] as number));
+    }
+    return elements.reverse();
   }
 }

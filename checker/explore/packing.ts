@@ -12,8 +12,8 @@ export interface StateBitLayout {
   readonly sharedBits: number;
 }
 
-const perWordMost = 4;
-const bitsMost = 22;
+const maxIdsPerWord = 4;
+export const maxIdBits = 22;
 
 /** The fewest words in which numbers have at least so many bits; null: the kernel has no room for them. */
 export function chooseStateBitLayout(
@@ -21,14 +21,14 @@ export function chooseStateBitLayout(
   partBits = 13,
   sharedBits = 10,
 ): StateBitLayout | null {
-  for (let perWord = Math.min(slots, perWordMost); perWord > 0; perWord -= 1) {
+  for (let perWord = Math.min(slots, maxIdsPerWord); perWord > 0; perWord -= 1) {
     const words = Math.ceil(slots / perWord);
     const last = slots - (words - 1) * perWord;
     const room = last === perWord ? 64 - sharedBits : 64;
     const bits = Math.floor(room / perWord);
-    const left = Math.min(64 - last * bits, bitsMost);
+    const left = Math.min(64 - last * bits, maxIdBits);
     if (words > at.wordsMax) return null;
-    if (Math.min(bits, bitsMost) < partBits || left < sharedBits) continue;
+    if (Math.min(bits, maxIdBits) < partBits || left < sharedBits) continue;
     return { words, partBits: bits, sharedShift: last * bits, sharedBits: left };
   }
   return null;

@@ -115,6 +115,9 @@ const stopReasons: Readonly<Record<string, string>> = {
   states: "reached --max-states",
   time: "reached --max-seconds",
   memory: "reached the memory limit",
+  machine: "reached the memory limit, half of this machine's memory",
+  heap: "reached the memory limit of the JavaScript heap; raise it with NODE_OPTIONS=--max-old-space-size=MB",
+  kernel: "reached the memory limit of the search kernel's 32-bit tables",
 };
 
 /** Turns a `stopReason` into a phrase such as "reached --max-states" or "interrupted". */
@@ -126,9 +129,11 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
   const size = `${sum("states")} states, ${sum("transitions")} transitions, depth ${depth}`;
   if (summary.complete) return [`Search complete: ${size}.`];
-  const reasons = [...new Set(explorations.flatMap(({ stopReason }) => stopReason ?? []))].map(
-    describeStopReason,
-  );
+  const reasons = [
+    ...new Set(
+      explorations.flatMap(({ stopReason, memoryLimit }) => memoryLimit ?? stopReason ?? []),
+    ),
+  ].map(describeStopReason);
   let text = `Search incomplete: a bound excluded some steps (${size}).`;
   if (reasons.length > 0) {
     text = `Search incomplete: ${reasons.join(", ")} (${sum("states")} states found, ${sum("frontier")} unexplored).`;

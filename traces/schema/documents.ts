@@ -172,6 +172,8 @@ const exploration = strictObject({
   frontier: optional(countSchema),
   /** Stopped before every state was visited, as every property was violated. */
   endedEarly: optional(Type.Boolean()),
+  /** Which limit was reached, if `stopReason` is "memory". */
+  memoryLimit: optional(stringEnum("machine", "heap", "kernel")),
   /** Why the search stopped early, or null. */
   stopReason: nullableTextSchema,
 });

@@ -2,7 +2,7 @@
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { Interner } from "../../explore/kernel-host.ts";
+import { Interner } from "../../explore/interner.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { findStatesReaching } from "./distribution.ts";
 import type { MarkovChain, MarkovTransition } from "./distribution.ts";

@@ -169,8 +169,9 @@ function freePlace(home: usize, bytes: u32): usize {
   return to;
 }
 
-let memoPlaces: u32 = 1 << 12;
-let memoCount: i32 = 0;
+export let maxMemoPlaces: u32 = at.memoPlacesMax;
+export let memoPlaces: u32 = 1 << 12;
+export let memoCount: i32 = 0;
 
 /** The answer to a question that has perhaps been asked before. */
 function ask(question: i32, a: i32, b: i32): i32 {
@@ -185,12 +186,14 @@ function ask(question: i32, a: i32, b: i32): i32 {
   }
   const value = answer(question, a, b);
   if (2 * memoCount > <i32>memoPlaces) {
-    if (at.memoAt + (2 * memoPlaces + tail) * at.memoEntryBytes > at.visitedAt) {
-      isFull = true;
-      return value;
+    if (memoPlaces < maxMemoPlaces) {
+      enlarge(at.memoAt, at.memoEntryBytes, 1, memoPlaces, 2 * memoPlaces);
+      memoPlaces *= 2;
+    } else {
+      // The table is only a cache, so a full one is emptied and the search continues.
+      memory.fill(at.memoAt, 0, (memoPlaces + tail) * at.memoEntryBytes);
+      memoCount = 0;
     }
-    enlarge(at.memoAt, at.memoEntryBytes, 1, memoPlaces, 2 * memoPlaces);
-    memoPlaces *= 2;
   }
   memoCount += 1;
   to = freePlace(at.memoAt + homeOf(hash, memoPlaces) * at.memoEntryBytes, at.memoEntryBytes);
@@ -408,6 +411,24 @@ export function settle(): void {
     store<i32>(edge, load<i32>(at.originsAt + item * 8, 4), 4);
   }
   staged = 0;
+}
+
+/** Empties the visited set, so that a kernel with another packing can take over the memory. */
+export function clearVisited(): void {
+  memory.fill(at.visitedAt, 0, (visitedPlaces + tail) * visitedBytes);
+  memory.fill(at.recentAt, 0, (8 * WORDS) << at.recentBits);
+}
+
+/** Adds an unpacked state that another kernel found and checked. Leaves its packed form at `foundAt`. */
+export function restore(state: usize): void {
+  pack(state, at.foundAt);
+  if (!makeRoom()) isFull = true;
+  if (isFull) return;
+  const home = at.visitedAt + homeOf(hashOf(at.foundAt, WORDS), visitedPlaces) * visitedBytes;
+  const to = freePlace(home, visitedBytes);
+  copyState(at.foundAt, to);
+  if (keepsGraph) store<i32>(to + 8 * WORDS, states);
+  states += 1;
 }
 
 function add(state: usize, to: usize, source: i32): void {

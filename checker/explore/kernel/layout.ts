@@ -17,10 +17,10 @@ export const refusalsAt = 0x0001_2000;
 export const boundsMax = 512;
 
 /** Per relabelling: the bound that it hits (from 1; 0: none), where each slot goes, another one or 0. */
-export const relabellingsAt = 0x0010_0000;
+export const relabellingsAt = 0x1b00_0000;
 export const relabellingBytes = 128;
 export const relabellingOther = 124;
-export const relabellingsMax = 0x1_0000;
+export const relabellingsMax = 0x8_0000;
 
 /** States to expand, and how many edges leave each. */
 export const sourcesAt = 0x0090_0000;
@@ -70,7 +70,7 @@ export const partsMax = 0x0050_0000;
 
 /** Enabled actions of process states, and outcomes of messages. */
 export const rulesAt = 0x0800_0000;
-export const rulesEnd = 0x1000_0000;
+export const rulesEnd = 0x1b00_0000;
 
 /** Moves of a process state: how many, the address of the ample one or 0, times expanded, the moves. */
 export const movesCount = 0;
@@ -94,10 +94,11 @@ export const outcomesFirst = 4;
 export const outcomeBytes = 12;
 
 /** What the system answered to questions: key, value. Then the visited set, to the end of memory. */
-export const memoAt = 0x1000_0000;
+export const memoAt = 0x1f00_0000;
 export const memoEntryBytes = 16;
-export const visitedAt = 0x2000_0000;
-export const pagesAtStart = 0x2010;
+export const memoPlacesMax = 0x0200_0000;
+export const visitedAt = 0x3f10_0000;
+export const pagesAtStart = 0x3f20;
 
 /** What the kernel asks: about a process or shared state or a tuple, and something else. */
 export const askMoves = 1;

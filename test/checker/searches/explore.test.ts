@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
+import { BreadthFirstSearch } from "../../../checker/explore/bfs.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { plainSearch } from "./plain-search.ts";
 import type { Property } from "../../../checker/explore/system.ts";
@@ -56,7 +57,7 @@ test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
   }
 });
 
-test("a search begins again with wider states where numbers outgrow their bits", async () => {
+test("counts stay exact when ids outgrow their bits", async () => {
   for (const keepsGraph of [false, true]) {
     // 4 slots have 13 bits each in one word, and 3 leave 10 bits to the shared part.
     const ring = await exploring(tokenRing(4, 3000), { keepsGraph });
@@ -65,6 +66,32 @@ test("a search begins again with wider states where numbers outgrow their bits",
     assert.deepEqual(countsOf(ledgers), { states: 2001, transitions: 6000, depth: 2000 });
     assert.equal(ledgers.actions["count"], 6000);
   }
+});
+
+test("widening the states keeps all progress and the cached model results", () => {
+  const ring = tokenRing(4, 3000);
+  const expanded: string[] = [];
+  const moves: typeof ring.moves = (slot, part) => {
+    expanded.push(`${slot} ${ring.partKey(part)}`);
+    return ring.moves(slot, part);
+  };
+  const search = new BreadthFirstSearch({ ...ring, moves }, [], true);
+  while (search.frontier > 0) {
+    const before = search.count;
+    search.advance();
+    assert.ok(search.count >= before);
+  }
+  // Only the call that overflowed is repeated.
+  assert.ok(expanded.length - new Set(expanded).size <= 2);
+  assert.deepEqual(search.pathTo(search.count - 1)[0], ring.initial[0]);
+  const { pass, work } = search.host.counts().actions;
+  assert.deepEqual({ pass, work }, { pass: 12_004, work: 12_000 });
+});
+
+test("a full cache of model results does not stop the search", () => {
+  const search = new BreadthFirstSearch(tokenRing(3, 3000), [], false, 4096);
+  while (search.frontier > 0 && !search.isFull) search.advance();
+  assert.deepEqual([search.count, search.transitions], [9003, 18_003]);
 });
 
 test("a token passes on by a message to the next slot", async () => {

@@ -11,7 +11,7 @@ import {
 import { slowTest } from "../../support/suite.ts";
 
 const stored = readFileSync(
-  new URL("../../../checker/explore/kernel/binaries.ts", import.meta.url),
+  new URL("../../../checker/explore/kernel/wasm.generated.ts", import.meta.url),
   "utf8",
 );
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { overrideConfig } from "../../../model/cluster/config.ts";
-import { analyzeProgress } from "../../../checker/analysis/progress.ts";
+import { standardFindings, analyzeProgress } from "../../../checker/analysis/progress.ts";
 import {
   flagBackwardReachable,
   flagStatesWithEdge,
@@ -269,7 +269,7 @@ test("a member that is dead from the start to the end is not numbered, and no an
   assert.ok(reduced.states < whole.states);
   assert.equal(classesOf(reduced), classesOf(whole));
   const answers = [whole, reduced].map((one) => {
-    const { worst, liveness } = analyzeProgress(one, ["EventuallyFollowed"]);
+    const { worst, liveness } = analyzeProgress(one, [...standardFindings, "EventuallyFollowed"]);
     return [worst.map((one) => one.worst), liveness.map(({ verdict }) => verdict)];
   });
   assert.deepEqual(answers[1], answers[0]);

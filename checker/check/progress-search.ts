@@ -1,0 +1,138 @@
+/** Explores the state graph for liveness properties and worst cases, analyzing it as it grows. */
+
+import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
+import { analyzeProgress, standardFindings } from "../analysis/progress.ts";
+import type { ClusterSearchResult, FindingName, ProgressFindings } from "../analysis/progress.ts";
+import { explore } from "../explore/explore.ts";
+import { confirmProgressFindings } from "./progress.ts";
+import type { FinishedSearch } from "./progress.ts";
+import { allocateTimeShare, remainingLimits, startSearchClock } from "./search-context.ts";
+import type { SearchContext } from "./search-context.ts";
+import { createCluster } from "./setup.ts";
+import type { ModelSetup } from "./setup.ts";
+
+export interface ProgressAnalysis extends FinishedSearch {
+  readonly progress: ProgressFindings;
+}
+
+/** Smaller graphs are explored completely, which takes about a second and yields the shortest lasso. */
+const firstCheckpointStates = 50_000;
+
+/** Checkpoints are spaced geometrically, so together they cost about as much as the final analysis. */
+const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
+
+/** The share of the time for the requested network, if a search of a stricter one may follow. */
+const requestedNetworkShare = 0.8;
+
+class AnalysisAborted extends Error {}
+
+/**
+ * Analyzes the state graph of a setup. If a finding remains undecided, a second search follows on a network
+ * without delay, reordering, loss or duplication. Its executions are possible on the requested network too,
+ * so a lasso found there is a valid counterexample.
+ */
+export async function runProgressAnalyses(
+  setup: ModelSetup,
+  given: SearchContext,
+  findings: readonly FindingName[] = standardFindings,
+): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
+  const context = startSearchClock(given);
+  const { network } = setup.regime;
+  const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
+  const hasStricter =
+    network.delay !== "lockstep" && (isUnreliable || (maxDelayTicks(network) ?? 0) > 0);
+  if (!hasStricter) return [await searchAndAnalyze(setup, context, findings)];
+
+  const requested = await searchAndAnalyze(
+    setup,
+    allocateTimeShare(1 / requestedNetworkShare, context),
+    findings,
+  );
+  // A more permissive network may offer a way out, so reachability does not carry over from a stricter one.
+  const open = findings.filter(
+    (name) => name !== "StableLeaderReachable" && isUndecided(name, requested.progress),
+  );
+  if (open.length === 0 || context.isInterrupted()) return [requested];
+  const delay = network.delay === "sync" ? "sync" : 0;
+  const regime = overrideConfig(setup.regime, { delay, order: "fifo", loss: 0, dup: 0 });
+  return [requested, await searchAndAnalyze({ ...setup, regime }, context, open)];
+}
+
+/** Returns the analysis of the requested network, unless only the stricter one refutes the finding. */
+export function pickDecidingAnalysis(
+  name: FindingName,
+  [requested, stricter]: readonly ProgressAnalysis[],
+): ProgressAnalysis {
+  if (requested === undefined) throw new Error(`nothing was analyzed for ${name}`);
+  return stricter !== undefined && isRefuted(name, stricter.progress) ? stricter : requested;
+}
+
+/**
+ * Stops at the first checkpoint at which every finding is refuted. A time limit or an interrupt also aborts a
+ * running analysis. The findings of the previous checkpoint are reported then: they remain valid, because the
+ * graph only grows.
+ */
+async function searchAndAnalyze(
+  setup: ModelSetup,
+  context: SearchContext,
+  findings: readonly FindingName[],
+): Promise<ProgressAnalysis> {
+  const cluster = createCluster(setup);
+  const label = `${setup.variant.name}, ${scenarioTitle(setup.scenario)}`;
+  let latest: ProgressFindings | undefined;
+  let checkpoint = firstCheckpointStates;
+
+  const throwIfAborted = (): void => {
+    // The first analysis is small, and always finishes so that there is something to report.
+    if (latest === undefined) return;
+    if (context.isInterrupted() || remainingLimits(context).maxSeconds === 0)
+      throw new AnalysisAborted();
+  };
+  const analyze = (explored: ClusterSearchResult): ProgressFindings => {
+    try {
+      throwIfAborted();
+      context.progress.note(`${label}: analyzing ${explored.states.toLocaleString("en")} states`);
+      const graph = explored.graph && { ...explored.graph, throwIfAborted };
+      return confirmProgressFindings(analyzeProgress({ ...explored, graph }, findings), {
+        setup,
+        cluster,
+        explored,
+      });
+    } catch (error) {
+      if (error instanceof AnalysisAborted && latest !== undefined) return latest;
+      throw error;
+    }
+  };
+
+  const explored = await explore(cluster, {
+    properties: [],
+    keepsGraph: true,
+    exploresAll: true,
+    limits: remainingLimits(context),
+    nowMs: context.nowMs,
+    isInterrupted: context.isInterrupted,
+    onProgress: (progress) => context.progress.show(label, progress),
+    isDecided: (states, snapshot) => {
+      if (states < checkpoint) return false;
+      checkpoint = nextCheckpoint(states);
+      const progress = analyze(snapshot());
+      latest = progress;
+      return findings.every((name) => isRefuted(name, progress));
+    },
+  });
+  if (explored.isDecided && latest !== undefined)
+    return { setup, cluster, explored, progress: latest };
+  const progress = analyze(explored);
+  let { stopReason } = explored;
+  if (progress === latest) stopReason ??= context.isInterrupted() ? "interrupted" : "time";
+  return { setup, cluster, explored: { ...explored, stopReason }, progress };
+}
+
+const isUndecided = (name: FindingName, { worst, liveness }: ProgressFindings): boolean =>
+  worst.some((finding) => finding.name === name && finding.worst === null) ||
+  liveness.some((finding) => finding.name === name && finding.verdict === "unknown");
+
+const isRefuted = (name: FindingName, { worst, liveness }: ProgressFindings): boolean =>
+  worst.some((finding) => finding.name === name && finding.worst === "unbounded") ||
+  liveness.some((finding) => finding.name === name && finding.verdict === "violated");

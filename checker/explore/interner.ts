@@ -1,0 +1,39 @@
+/** Assigns consecutive integer ids to values, in order of first appearance. */
+export class Interner<Value> {
+  readonly #ids = new Map<string, number>();
+  readonly #keyOf: (value: Value) => string;
+  readonly #onNew: (id: number, value: Value) => void;
+  readonly #values: (Value | undefined)[];
+
+  /**
+   * @param keyOf - Must return equal keys exactly for equal values.
+   * @param onNew - Called before a value is added. It may throw to reject the value, but must not add another.
+   * @param values - The values by id. Interners that share this array assign distinct ids.
+   */
+  constructor(
+    keyOf: (value: Value) => string,
+    onNew: (id: number, value: Value) => void = () => undefined,
+    values: (Value | undefined)[] = [],
+  ) {
+    this.#keyOf = keyOf;
+    this.#onNew = onNew;
+    this.#values = values;
+  }
+
+  idOf(value: Value): number {
+    const key = this.#keyOf(value);
+    const known = this.#ids.get(key);
+    if (known !== undefined) return known;
+    const id = this.#values.length;
+    this.#onNew(id, value);
+    this.#ids.set(key, id);
+    this.#values.push(value);
+    return id;
+  }
+
+  valueOf(id: number): Value {
+    const value = this.#values[id];
+    if (value === undefined) throw new Error(`no value has id ${id}`);
+    return value;
+  }
+}

@@ -1,0 +1,48 @@
+/** The search for liveness stops at the first lasso, and its analysis obeys the limits. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check, replay } from "../../../checker/api.ts";
+import { runProgressAnalyses } from "../../../checker/check/progress-search.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { slowTest } from "../../support/suite.ts";
+
+slowTest("stops at the first lasso", async () => {
+  const { explorations, traces } = await check(
+    { variant: "etcd-3.1.4", electionTick: 8 },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  assert.deepEqual(
+    explorations.map(({ endedEarly, stopReason }) => [endedEarly, stopReason]),
+    [[true, null]],
+  );
+  const trace = traces["EventuallyStableLeader"];
+  assert.equal(trace?.kind, "lasso");
+  assert.ok(replay(trace).ok);
+});
+
+for (const reason of ["time", "interrupted"]) {
+  test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
+    const setup = resolveSetup("etcd-3.4+prevote", {
+      scenario: "partition",
+      electionTick: 4,
+      regime: { delay: "sync" },
+    });
+    const silent = createSilentContext({ ...noLimits, maxSeconds: 1 });
+    let analyses = 0;
+    const [{ explored, progress }] = await runProgressAnalyses(setup, {
+      ...silent,
+      progress: { ...silent.progress, note: () => (analyses += 1) },
+      nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
+      isInterrupted: () => reason === "interrupted" && analyses > 1,
+    });
+    assert.deepEqual([explored.frontier, explored.stopReason], [0, reason]);
+    assert.deepEqual(
+      progress.liveness.map(({ verdict }) => verdict),
+      ["unknown", "unknown"],
+    );
+  });
+}
