@@ -75,6 +75,9 @@ const faultyPatience = 1500;
 /** How many more deviations than its best execution has the search tries before it starts over. */
 const deviationsPerPass = 4;
 
+/** Writes are not deviations, so pursuing an index that is out of reach would starve the search. */
+const maxWritesPerTerm = 2000;
+
 /** A successor that is computed only when the search reaches it. */
 type PendingNode = () => MatchNode | null;
 
@@ -246,9 +249,10 @@ export class GuidedSearch {
     const { lines, followedBy } = this.episode.members[i]!;
     const isIdle = parts.every(({ inbox }) => inbox.length === 0);
     const isStart = node.ticks.every((ticks) => ticks === 0);
-    // Without a restart or a transfer, the leader's failure is the expected reason for an election.
+    // Without a rejoin or a transfer, the leader's failure is the expected reason for an election.
     const isExpectedFault =
       member.node.role === "leader" &&
+      parts.every((other) => other.node.term <= member.node.term) &&
       this.scenario.budgets.transfers === 0 &&
       restartedMember(this.episode) === undefined;
     const faultCost = isExpectedFault ? 0 : 1;
@@ -274,9 +278,8 @@ export class GuidedSearch {
       }
       case "propose": {
         const { role, term, log } = member.node;
-        return role === "leader" && lastIndex(log) < (this.lastIndexByTerm.get(term) ?? 0)
-          ? 0
-          : null;
+        const missing = (this.lastIndexByTerm.get(term) ?? 0) - lastIndex(log);
+        return role === "leader" && missing > 0 && missing <= maxWritesPerTerm ? 0 : null;
       }
       default:
         return 0;

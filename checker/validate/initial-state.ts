@@ -18,7 +18,11 @@ interface LogEnd {
 
 export function deriveInitialState(episode: LogEpisode): InitialMemberSpec[] {
   const { members } = episode;
-  const states = members.map((member) => ({ ...member.before, ...inferFromLaterLines(member) }));
+  const states = members.map((member) => ({
+    ...member.before,
+    ...inferFromLaterLines(member),
+    ...inferFromFirstReply(member, episode),
+  }));
   const following = states.filter(({ lead = "0" }) => lead !== "0");
   const latest = (following.length > 0 ? following : states).reduce((a, b) =>
     (b.term ?? 0) > (a.term ?? 0) ? b : a,
@@ -123,6 +127,14 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
     });
   }
   return runs.filter(({ last }) => last > 0);
+}
+
+/** If a reply from a member without a log begins the episode, that member already had the higher term. */
+function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode): LoggedState {
+  const [first] = episodeLines(episode);
+  if (lines !== null || first?.kind !== "higherTerm") return {};
+  const isReply = first.fields["from"] === id && first.fields["type"] === "MsgAppResp";
+  return isReply ? { term: getNumberField(first, "messageTerm"), vote: id, lead: "0" } : {};
 }
 
 /** Fills the gaps in `member.before` from the first lines of the episode that reveal each field. */

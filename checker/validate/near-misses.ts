@@ -130,13 +130,14 @@ interface Contradiction {
 
 /**
  * Each log was followed alone, and the other members could send whatever its lines needed. If they have
- * logs too, those show for whom they voted and who led.
+ * logs too, those show which votes they requested, for whom they voted and who led.
  */
 export function findCrossLogContradictions(
   members: readonly ObservedMember[],
 ): readonly Contradiction[] {
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
   const votes = new Map<string, Map<string, ExpectedLine>>();
+  const requests = new Map<string, Map<string, ExpectedLine>>();
   const leaders = new Map<number, Map<string, ExpectedLine>>();
   for (const { id, lines } of members) {
     for (const line of lines ?? []) {
@@ -149,6 +150,8 @@ export function findCrossLogContradictions(
           ? id
           : null;
       if (candidate !== null) addTo(votes, `${id} ${term}`, candidate, line);
+      if (line.kind === "sentVoteRequest" && line.fields["type"] === "MsgVote")
+        addTo(requests, `${id} ${term}`, formatLogEnd(line, "logTerm", "index"), line);
       if (line.kind === "becameLeader") addTo(leaders, term, id, line);
     }
   }
@@ -163,6 +166,13 @@ export function findCrossLogContradictions(
       const [other] = given;
       if (other === undefined || given.has(id)) return null;
       return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${placeOf(other[1])})`;
+    }
+    if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
+      const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
+      const [other] = sent;
+      if (other === undefined || sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex")))
+        return null;
+      return `${nameOf(from)} requested votes with ${other[0]} in term ${term} (${placeOf(other[1])})`;
     }
     const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
@@ -181,6 +191,9 @@ export function findCrossLogContradictions(
     }),
   );
 }
+
+const formatLogEnd = (line: ExpectedLine, termField: string, indexField: string): string =>
+  `[logterm: ${getNumberField(line, termField)}, index: ${getNumberField(line, indexField)}]`;
 
 function addTo<Key>(
   all: Map<Key, Map<string, ExpectedLine>>,

@@ -90,7 +90,7 @@ function outcomesOf(members: readonly ObservedMember[], setting: MatchContext): 
       const refuted = contradictions.find((one) => one.member === member);
       const reached = followed.reached;
       if (refuted !== undefined && refuted.line < reached) {
-        const misses = [{ action: "what the line tells of", guard: refuted.why }];
+        const misses = [{ action: "the logged step", guard: refuted.why }];
         return { member, followed, stuck: { at: refuted.line, misses, refutedBy: "others" } };
       }
       if (followed.outcome !== "unexplained") return { member, followed, stuck: null };

@@ -14,6 +14,7 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 const incidentLines = read("../../traces/logs/samples/incident.txt").split("\n");
 const readExample = (name: string): Trace =>
   JSON.parse(read(`../../../traces/examples/${name}.trace.json`)) as Trace;
+const timers = ["--heartbeat-interval", "300", "--election-tick", "5"];
 
 function writeInput(context: TestContext, text: string): { directory: string; path: string } {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -36,12 +37,47 @@ test("validate rejects etcd logs without Raft lines", async (context) => {
 test("validate names skipped lines and the traces of an earlier run", async (context) => {
   const { directory, path } = writeInput(context, incidentLines.slice(0, 82).join("\n"));
   writeFileSync(join(directory, "episode-2.trace.json"), "{}");
-  const timers = ["--heartbeat-interval", "300", "--election-tick", "5"];
   const { code, out } = await quorate("validate", path, "--out", directory, ...timers);
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(text, /no trace covers 6 of the election lines/);
   assert.match(text, /earlier run: episode-2\.trace\.json\./);
+});
+
+test("validate blames a vote for a request that the candidate did not send", async (context) => {
+  const text = incidentLines
+    .slice(0, 118)
+    .join("\n")
+    .replace(/(cast MsgVote.*index: )\d+/, "$12699999");
+  const { directory, path } = writeInput(context, text);
+  const { code, out } = await quorate(
+    "validate",
+    path,
+    "--out",
+    directory,
+    "--max-states",
+    "200",
+    ...timers,
+  );
+  assert.equal(code, 1, out);
+  assert.match(out, /mn-0 requested votes with/);
+  assert.match(out, /Blocked .*\n.*index: 2699999/);
+});
+
+test("validate reproduces a step-down without the log of the member that caused it", async (context) => {
+  const lines = incidentLines.slice(0, 60).filter((line) => !line.includes(" mn-1 etcd"));
+  const { directory, path } = writeInput(context, lines.join("\n"));
+  const { code, out } = await quorate(
+    "validate",
+    path,
+    "--out",
+    directory,
+    "--max-states",
+    "200",
+    ...timers,
+  );
+  assert.equal(code, 0, out);
+  assert.match(out, /Assumed +no further.*\n +No log .*mn-1/);
 });
 
 test("replay names the violating step and what it did not check", async (context) => {
