@@ -30,10 +30,10 @@ import type { History, MemberAlias } from "../traces/logs/history/history.ts";
 import { readHistory } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
-import { evaluateProperties } from "./check/evaluate.ts";
+import { planCheck, runCheck } from "./check/run-check.ts";
 import { verifyTrace } from "./check/replay.ts";
 import { computeOdds } from "./check/odds.ts";
-import { resolveCheck, resolveModel } from "./check/resolve.ts";
+import { resolveModel } from "./check/resolve.ts";
 import { validateUserProperty, loadProperties, parseVariant } from "./check/user-files.ts";
 import {
   resolveLimits,
@@ -53,7 +53,6 @@ import type { SearchProgress } from "./explore/explore.ts";
 import { allProperties, findInvariant } from "./properties/properties.ts";
 import { adaptUserProperty, toEnvironmentView, toMemberView } from "./properties/user-property.ts";
 import type { StateView, UserProperty } from "./properties/user-property.ts";
-import { buildCheckSummary } from "./report/assumptions.ts";
 import { unwrap, UsageError } from "./usage-error.ts";
 
 export type { Budgets, SearchConfig } from "../model/cluster/config.ts";
@@ -115,6 +114,8 @@ export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatal
 export interface ModelConfig extends ModelOptions {
   /** A name from {@link variants}, the path of a variant file, or the contents of a JSON one. */
   readonly variant: string | VariantFile;
+  /** Without a `scenario`, safety is also checked on any network, up to this log length. Default: 2. */
+  readonly maxEntries?: number;
 }
 
 /** Limits on a search. When one is reached, undecided properties get the verdict "unknown". */
@@ -140,7 +141,7 @@ export interface CheckOptions extends SearchOptions {
 export interface CheckResult {
   /** The assumptions and bounds of each model that was checked. A verdict is valid only within them. */
   readonly checks: readonly CheckSummary[];
-  /** The verdicts, in the order in which the searches ran. */
+  /** The verdicts, in the order in which the searches ran. A safety property has one per check. */
   readonly results: readonly PropertyResult[];
   /** By property name: its counterexample, or an execution that attains its worst case. */
   readonly traces: Readonly<Record<string, Trace>>;
@@ -150,7 +151,11 @@ export interface CheckResult {
 
 const validateModelConfig = createOptionsValidator(
   "config",
-  { variant: nameOrDocumentSchema, ...modelOptionSchemas },
+  {
+    variant: nameOrDocumentSchema,
+    ...modelOptionSchemas,
+    maxEntries: limitOptionSchemas.maxStates,
+  },
   ["variant"],
 );
 const validateCheckOptions = createOptionsValidator("options", {
@@ -180,7 +185,7 @@ const validateCheckOptions = createOptionsValidator("options", {
 export async function check(config: ModelConfig, options: CheckOptions = {}): Promise<CheckResult> {
   const { variant, ...model } = validateModelConfig(config);
   const { properties: selected = [], ...search } = validateCheckOptions(options);
-  const requests = resolveCheck(toVariant(variant), model, await loadProperties(selected));
+  const requests = planCheck(toVariant(variant), model, await loadProperties(selected));
   const context = startSearchClock(createContext(search));
   const checks: CheckSummary[] = [];
   const results: PropertyResult[] = [];
@@ -190,16 +195,13 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
     traces[trace.property] = trace;
     return null;
   };
-  for (const [i, { setup, asked }] of requests.entries()) {
-    const found = await evaluateProperties(
-      setup,
-      asked,
-      allocateTimeShare(requests.length - i, context),
-      keep,
-    );
-    checks.push(buildCheckSummary(setup, asked, found.explorations));
-    results.push(...found.results);
-    explorations.push(...found.explorations);
+  for (const [i, request] of requests.entries()) {
+    const share = allocateTimeShare(requests.length - i, context);
+    for (const section of await runCheck(request, share, keep)) {
+      checks.push(section.summary);
+      results.push(...section.results);
+      explorations.push(...section.explorations);
+    }
   }
   return { checks, results, traces, explorations };
 }

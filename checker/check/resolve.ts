@@ -85,10 +85,7 @@ export function resolveCheck(
     defaults: ModelOptions = {},
   ): CheckRequest => {
     const setup = resolveModel(variant, options, defaults);
-    const { caughtBy } = setup.variant;
-    asked ??= resolveProperties(
-      caughtBy === null ? defaultProperties(setup.regime.network) : [caughtBy],
-    );
+    asked ??= resolveProperties(defaultProperties(setup.regime.network));
     rejectUndecidableProperties(setup, asked);
     rejectUnsoundReductions(asked, setup, options);
     return { setup, asked };

@@ -50,7 +50,7 @@ export interface ModelSetup {
 
 /** Whatever is left out is as in the scenario and the regime. */
 export interface SetupOptions {
-  /** A name, a .json file, or the contents of one; default: rejoin, or the mutant's own. */
+  /** A name, a .json file, or the contents of one; default: rejoin. */
   readonly scenario?: string | ScenarioFile | undefined;
   /** 3 or 5. */
   readonly members?: number | undefined;
@@ -86,7 +86,7 @@ export function resolveSetup(
   defaultDelay = defaultSearchConfig.network.delay,
 ): ModelSetup {
   const variant = withPreVote(variantGiven(given), options.preVote);
-  const scenario = scenarioGiven(options.scenario ?? ownScenario(variant) ?? "rejoin");
+  const scenario = scenarioGiven(options.scenario ?? "rejoin");
   const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
   const { electionTimeout } = options;
   const ticks =
@@ -100,9 +100,7 @@ export function resolveSetup(
     );
   }
   const budgets = { ...scenario.budgets, ...options.budgets };
-  // A mutant's own scenario needs concurrent campaigns, which a synchronous network rules out.
-  const isOwnScenario = options.scenario === undefined && ownScenario(variant) !== undefined;
-  const delay = scenario.defaultNetwork ?? (isOwnScenario ? 0 : defaultDelay);
+  const delay = scenario.defaultNetwork ?? defaultDelay;
   const regime = buildSearchConfig({ delay, ...options.regime }, budgets);
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
@@ -201,10 +199,6 @@ function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   const known = [...variants, ...nonEtcdVariants].find((one) => isJsonEqual(one.rules, rules));
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
-
-/** The scenario in which a mutant's bug shows. */
-const ownScenario = ({ name }: Variant): string | undefined =>
-  mutants.find((mutant) => mutant.name === name)?.scenario;
 
 function refuseNumbers(
   scenario: Scenario,

@@ -10,6 +10,7 @@ import {
   addLimitOptions,
   addQuietOption,
   addSetupOptions,
+  integerParser,
 } from "./options.ts";
 import type { CommandContext } from "./options.ts";
 
@@ -23,6 +24,11 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
       "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",
       collectRepeatedOption,
       [],
+    )
+    .option(
+      "--max-entries <n>",
+      "log length up to which safety is checked on any network; default: 2",
+      integerParser(1),
     )
     .addOption(createExpectOption());
   addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup("Output:"))

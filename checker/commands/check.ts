@@ -1,15 +1,14 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
-import type { CheckReport, PropertyResult, Trace } from "../../traces/schema/documents.ts";
+import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
-import { evaluateProperties } from "../check/evaluate.ts";
-import type { CheckRequest } from "../check/resolve.ts";
-import { pickModelOptions, resolveCheck } from "../check/resolve.ts";
+import { planCheck, runCheck } from "../check/run-check.ts";
+import type { PlannedCheck } from "../check/run-check.ts";
+import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
 import { startSearchClock, allocateTimeShare, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
 import type { RequestedProperties } from "../check/plan.ts";
-import { buildCheckSummary } from "../report/assumptions.ts";
 import { formatCheckReport } from "../report/check.ts";
 import type { CheckSection } from "../report/check.ts";
 import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
@@ -19,6 +18,7 @@ import { TraceFiles } from "../report/trace-files.ts";
 
 export interface CheckCommandOptions extends ModelOptions, LimitOptions {
   readonly property: readonly string[];
+  readonly maxEntries?: number;
   readonly expect: readonly string[];
   /** The directory for traces; false saves none. */
   readonly out?: string | false;
@@ -35,7 +35,7 @@ export async function runCheckCommand(
 ): Promise<number> {
   const properties = await loadProperties(options.property);
   const questions = names.flatMap((name) =>
-    resolveCheck(name, pickModelOptions(options), properties),
+    planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),
   );
   const asked = questions.flatMap((one) => [...one.asked.properties, ...one.asked.progress]);
   const expectations = parseExpectations(
@@ -48,13 +48,15 @@ export async function runCheckCommand(
   await runWithProgress(options, async (given) => {
     const all = startSearchClock(given);
     for (const [i, question] of questions.entries()) {
-      const section = await checkVariant(
+      const checked = await checkVariant(
         question,
         options,
         allocateTimeShare(questions.length - i, all),
         files,
       );
-      sections.push({ ...section, results: applyExpectations(section.results, expectations) });
+      for (const section of checked) {
+        sections.push({ ...section, results: applyExpectations(section.results, expectations) });
+      }
     }
   });
   const { directory } = files;
@@ -72,31 +74,25 @@ export async function runCheckCommand(
 
 /** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
 async function checkVariant(
-  { setup, asked }: CheckRequest,
+  check: PlannedCheck,
   options: CheckCommandOptions,
   run: SearchContext,
   files: TraceFiles,
-): Promise<CheckSection> {
-  const counterexamples: Trace[] = [];
-  const save: TraceWriter = (trace, verdict) => {
-    if (verdict === "violated") counterexamples.push(trace);
-    return verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
-  };
-  const onViolation = violationReporter(setup.variant.name, asked, run);
-  const found = await evaluateProperties(setup, asked, { ...run, onViolation }, save);
-  const results: PropertyResult[] = [];
-  for (const result of found.results) {
-    const trace = counterexamples.find(({ property }) => property === result.property);
-    const html = trace === undefined ? null : await files.saveHtml(trace);
-    results.push(html === null ? result : { ...result, html });
+): Promise<CheckSection[]> {
+  const save: TraceWriter = (trace, verdict) =>
+    verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
+  const onViolation = violationReporter(check.setup.variant.name, check.asked, run);
+  const sections: CheckSection[] = [];
+  for (const section of await runCheck(check, { ...run, onViolation }, save)) {
+    const results: PropertyResult[] = [];
+    for (const result of section.results) {
+      const trace = section.counterexamples.find(({ property }) => property === result.property);
+      const html = trace === undefined ? null : await files.saveHtml(trace);
+      results.push(html === null ? result : { ...result, html });
+    }
+    sections.push({ ...section, results });
   }
-  const { explorations } = found;
-  return {
-    summary: buildCheckSummary(setup, asked, explorations),
-    results,
-    explorations,
-    counterexamples,
-  };
+  return sections;
 }
 
 function buildReport(

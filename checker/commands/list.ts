@@ -18,9 +18,9 @@ const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 const topics = {
   variants: [...variants.filter((variant) => !combinations.includes(variant)), ...nonEtcdVariants],
   combinations,
-  mutants: mutants.map(({ name, description, caughtBy }) => ({
+  mutants: mutants.map(({ name, description, caughtBy, scenario }) => ({
     name,
-    description: `${description} Caught by ${caughtBy}.`,
+    description: `${description} Violates ${caughtBy}, for example with --scenario ${scenario} --delay 0.`,
   })),
   rules: Object.entries<RuleDefinition>({
     ...requiredRuleDefinitions,

@@ -173,7 +173,7 @@ const network = "Network and clocks:";
 export const addInitialStateOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
-    .option("--scenario <name>", "quorate list scenarios; default: rejoin, or the mutant's own")
+    .option("--scenario <name>", "quorate list scenarios; default: rejoin")
     .option(
       "--nodes, --members <n>",
       "cluster size: 3 or 5; 2 to 7 when a member is replaced",

@@ -4,6 +4,7 @@ import { basename } from "node:path";
 
 import type { Odds, CheckReport, Trace } from "../../traces/schema/documents.ts";
 import type { History } from "../../traces/logs/history/history.ts";
+import { evaluateAbsentMember } from "../check/evaluate-absent-member.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { computeOdds } from "../check/odds.ts";
 import type { SearchContext } from "../check/search-context.ts";
@@ -74,11 +75,7 @@ export async function analyzeIncident(
       ["safety", ...progressProperties],
       run,
     );
-    const prevention = await checkSetup(
-      resolveSetup("etcd-3.4+prevote", { scenario: "partition", regime }),
-      ["EventuallyStableLeader", "ElectionRounds", "StepDowns"],
-      run,
-    );
+    const prevention = await checkPrevention(run);
     const { answer, failed } = await safety;
     if (answer?.format !== "quorate-report") throw new Error(`the safety search failed: ${failed}`);
     const withoutPreVote = {
@@ -96,6 +93,19 @@ export async function analyzeIncident(
   } finally {
     await thread.end();
   }
+}
+
+/** Checks PreVote from before the partition, with delayed messages and a write that mn-1 may miss. */
+async function checkPrevention(run: SearchContext): Promise<CheckedSetup> {
+  const setup = resolveSetup("etcd-3.4+prevote", {
+    scenario: "partition",
+    budgets: { proposals: 1 },
+    regime: { delay: 1 },
+  });
+  const properties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns"];
+  const section = await evaluateAbsentMember(setup, resolveProperties(properties), run);
+  if (section === null) return await checkSetup(setup, properties, run);
+  return { setup, results: section.results, explorations: section.explorations, traces: new Map() };
 }
 
 async function checkRejoin(

@@ -209,11 +209,15 @@ function worstCaseCell(
 
 function describePrevention(prevention: CheckedSetup): string {
   const { partitions, restarts, proposals } = prevention.setup.scenario.budgets;
-  const bounds = `${partitions} partition, ${restarts} reboot, ${proposals} writes; ${formatStates(prevention)} states`;
+  const faults = prevention.results.every(({ method }) => method === "absent-member")
+    ? "any number of partitions and reboots of that member"
+    : `${partitions} partition, ${restarts} reboot`;
+  const { delay } = prevention.setup.regime.network;
+  const bounds = `${faults}, ${proposals} write, delays up to ${delay} tick; ${formatStates(prevention)} states`;
   if (isPrevented(prevention)) {
     return (
       "Run etcd 3.4 or later with --pre-vote. If it is on before the partition, the rejoin causes no election " +
-      `and no step-down (synchronous network, ${bounds}, complete).`
+      `and no step-down (${bounds}).`
     );
   }
   const isRefuted = prevention.results.some(

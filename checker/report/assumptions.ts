@@ -213,8 +213,9 @@ export function formatAssumptions(assumptions: Assumptions): string[] {
 }
 
 /** Returns the header and the completeness of a check as one text, for CI formats. */
-export const summarizeCheck = ({ assumptions, complete }: CheckSummary): string =>
+export const summarizeCheck = ({ assumptions, complete, notes = [] }: CheckSummary): string =>
   [
     ...formatAssumptions(assumptions),
     ...formatField("Search", complete ? "complete" : "incomplete"),
+    ...notes.flatMap((note) => formatField("Note", note)),
   ].join("\n");

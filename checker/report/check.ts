@@ -50,6 +50,8 @@ export function formatCheckReport(
 
 function formatSection(section: CheckSection, verbose: boolean): (readonly string[])[] {
   const { summary, results, counterexamples } = section;
+  const notes = (summary.notes ?? []).flatMap((note) => wrapped(note, "", "  ", pageWidth));
+  if (results.length === 0) return [notes];
   return [
     formatAssumptions(summary.assumptions),
     (verbose ? results : collapseSafety(results)).flatMap(formatResult),
@@ -58,8 +60,11 @@ function formatSection(section: CheckSection, verbose: boolean): (readonly strin
     ),
     [
       ...formatSearch(section),
-      ...(verbose ? section.explorations.flatMap(formatStatistics) : []),
+      ...(verbose && summary.method === undefined
+        ? section.explorations.flatMap(formatStatistics)
+        : []),
       ...formatNetworkNote(section),
+      ...notes,
     ],
   ];
 }
@@ -127,7 +132,10 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   const sum = (field: "states" | "transitions" | "frontier"): string =>
     formatCount(explorations.reduce((total, exploration) => total + (exploration[field] ?? 0), 0));
   const depth = Math.max(0, ...explorations.map((exploration) => exploration.depth));
-  const size = `${sum("states")} states, ${sum("transitions")} transitions, depth ${depth}`;
+  const size =
+    summary.method !== undefined
+      ? `${sum("states")} abstract states`
+      : `${sum("states")} states, ${sum("transitions")} transitions, depth ${depth}`;
   if (summary.complete) return [`Search complete: ${size}.`];
   const reasons = [
     ...new Set(

@@ -15,9 +15,10 @@ import type {
 } from "../../traces/schema/sweep.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { sanitizeFileName } from "../../traces/schema/write.ts";
-import { evaluateProperties } from "../check/evaluate.ts";
+import { planCheck, runCheck } from "../check/run-check.ts";
+import type { PlannedCheck } from "../check/run-check.ts";
 import { assertOddsApply, computeOdds } from "../check/odds.ts";
-import { pickDefined, pickModelOptions, resolveCheck, resolveModel } from "../check/resolve.ts";
+import { pickDefined, pickModelOptions, resolveModel } from "../check/resolve.ts";
 import { resolveProperties, readTextFile } from "../check/user-files.ts";
 import { computeProgressRow, computeComparisonRow } from "../check/comparison.ts";
 import { resolveLimits, createTraceWriter } from "../check/search-context.ts";
@@ -37,6 +38,7 @@ export interface Job {
    */
   readonly ask: string;
   readonly setup: ModelSetup;
+  readonly asyncSafety?: PlannedCheck["asyncSafety"];
   readonly limits: LimitOptions;
   /** The same question on the command line. */
   readonly command: string;
@@ -48,7 +50,7 @@ const limitNames = ["maxStates", "maxSeconds"];
 export function createJob(ask: string, variant: string, options: ModelOptions & LimitOptions): Job {
   const model = pickModelOptions(options);
   const limits: LimitOptions = pickDefined(options, limitNames);
-  const setup = resolveJobSetup(ask, variant, model);
+  const models = resolveJobModels(ask, variant, model);
   const oddsFlags = [...Object.keys(oddsOptionSchemas), "maxStates"];
   const words = [
     ...(ask === "odds" || ask === "compare"
@@ -59,22 +61,35 @@ export function createJob(ask: string, variant: string, options: ModelOptions & 
   const command = words
     .map((word) => (/^[\w.,:+=/@-]+$/.test(word) ? word : `"${word}"`))
     .join(" ");
-  return { id: contentHash(canonicalJson({ ask, setup, limits })), ask, setup, limits, command };
+  return {
+    id: contentHash(canonicalJson({ ask, ...models, limits })),
+    ask,
+    ...models,
+    limits,
+    command,
+  };
 }
 
-function resolveJobSetup(ask: string, variant: string, options: ModelOptions): ModelSetup {
+function resolveJobModels(
+  ask: string,
+  variant: string,
+  options: ModelOptions,
+): Pick<Job, "setup" | "asyncSafety"> {
   if (ask === "odds") {
     const initialState = pickDefined(options, Object.keys(oddsOptionSchemas));
     const setup = resolveModel(variant, initialState);
     assertOddsApply(setup);
-    if (isJsonEqual(setup, resolveModel(variant, options))) return setup;
+    if (isJsonEqual(setup, resolveModel(variant, options))) return { setup };
     throw new UsageError(
       `odds take no network or search options: exclude the cell with ${toCliArguments(options).join(" ")}.`,
     );
   }
   const properties = resolveProperties(ask === "compare" ? ["safety", "liveness"] : ask.split(","));
-  const [request, ...others] = resolveCheck(variant, options, properties);
-  if (request !== undefined && others.length === 0) return request.setup;
+  const [request, ...others] = planCheck(variant, options, properties);
+  if (request !== undefined && others.length === 0) {
+    const { setup, asyncSafety } = request;
+    return ask === "compare" || asyncSafety === undefined ? { setup } : { setup, asyncSafety };
+  }
   throw new UsageError(
     `ask: "${ask}" mixes properties with different default scenarios; split it, or set "scenario".`,
   );
@@ -89,7 +104,7 @@ export interface RunJobOptions {
 
 /** The document that the job's command prints with `--format json`. */
 export async function runJob(
-  { ask, setup, limits }: Job,
+  { ask, setup, asyncSafety, limits }: Job,
   run: SearchContext,
   { out, share = 1 }: RunJobOptions = {},
 ): Promise<JobResult> {
@@ -105,8 +120,19 @@ export async function runJob(
     );
     return { format: "quorate-comparison", version: 2, rows: [row] };
   }
-  const found = await evaluateProperties(setup, resolveProperties(ask.split(",")), own, write);
-  return { format: "quorate-report", version: 2, ...found };
+  const check = {
+    setup,
+    asked: resolveProperties(ask.split(",")),
+    ...(asyncSafety && { asyncSafety }),
+  };
+  const sections = await runCheck(check, own, write ?? (() => null));
+  return {
+    format: "quorate-report",
+    version: 2,
+    checks: sections.map(({ summary }) => summary),
+    results: sections.flatMap(({ results }) => results),
+    explorations: sections.flatMap(({ explorations }) => explorations),
+  };
 }
 
 /** A folder for each regime, as the name of a trace has only variant, scenario and property. */

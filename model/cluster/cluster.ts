@@ -49,16 +49,19 @@ export function createUnreducedCluster(
   scenario: Scenario,
   regime: SearchConfig,
   ampleOf: AmpleSelector = () => null,
+  customSteps?: Cluster["steps"],
 ): Cluster {
   const initial = createInitialState(rules, scenario, regime);
   const names = createStateInterners();
   const bySlot = resolveMemberRules(rules, scenario);
-  const steps = createStepCache(
-    bySlot,
-    regime.reductions.timeouts,
-    names,
-    regime.reductions.termNormalization ? scenario.term : null,
-  );
+  const steps =
+    customSteps ??
+    createStepCache(
+      bySlot,
+      regime.reductions.timeouts,
+      names,
+      regime.reductions.termNormalization ? scenario.term : null,
+    );
   const context: TransitionContext = {
     bySlot,
     regime,

@@ -281,7 +281,7 @@ export const withLeaseReads = <One extends Variant>(variant: One): One => ({
 
 export interface Mutant extends Variant {
   readonly caughtBy: string;
-  /** Where its shortest counterexample is found. */
+  /** A scenario in which the exact search violates `caughtBy`. It is never chosen by default. */
   readonly scenario: ScenarioName;
 }
 

@@ -29,8 +29,8 @@ function named(name: string): ClusterProperty {
 }
 
 /** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
-const questionAbout = (variant: string): ModelSetup =>
-  resolveSetup(variant, { budgets: {}, regime: { countedStepDowns: 1 } });
+const questionAbout = ({ name, scenario }: (typeof mutants)[number]): ModelSetup =>
+  resolveSetup(name, { scenario, regime: { countedStepDowns: 1 } });
 
 const withoutBug = (question: ModelSetup): ModelSetup => ({
   ...question,
@@ -71,7 +71,7 @@ for (const mutant of mutants) {
   declareTest(
     `${mutant.name} is caught by ${mutant.caughtBy}, its variant is not`,
     async (context) => {
-      const question = questionAbout(mutant.name);
+      const question = questionAbout(mutant);
       const property = named(mutant.caughtBy);
       const system = createCluster(question);
       const limits = upTo(1_000_000);

@@ -133,10 +133,14 @@ const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], 
 /** A worst case over all executions; null: unknown, as the search was cut or a bound could hide it. */
 export type WorstCaseValue = Static<typeof worst>;
 
+/** The over-approximation that gave a result. Absent for the exact search. */
+const method = optional(Type.Union([Type.Literal("term-by-term"), Type.Literal("absent-member")]));
+
 const resultFields = {
   variant: nameSchema,
   scenario: nameSchema,
   ...configFields,
+  method,
   property: nameSchema,
   verdict: verdictSchema,
   reason: optional(textSchema),
@@ -201,6 +205,12 @@ const checkSummary = strictObject({
   scenarioSettings: scenarioSchema,
   network: configFields.network,
   bounds: configFields.bounds,
+  /** An over-approximation covers more than the three fields above; `assumptions` says what. */
+  method,
+  /** The term-by-term search's only bound: the number of entries in each log. */
+  maxEntries: optional(countSchema),
+  /** What was not checked or not verified, and why. */
+  notes: optional(Type.Array(textSchema)),
   assumptions,
   /** Whether every search visited every state within the bounds. */
   complete: Type.Boolean(),

@@ -25,7 +25,7 @@ for (const mutant of mutants) {
     assert.ok(property !== null);
     for (const regime of shrunk) {
       const question = resolveSetup(mutant, {
-        budgets: {},
+        scenario: mutant.scenario,
         regime: { countedStepDowns: 1, ...regime },
       });
       const run = createSilentContext({ ...noLimits, maxStates: isSlowSuite ? 60_000 : 8_000 });

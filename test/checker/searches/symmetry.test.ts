@@ -332,7 +332,9 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
       evaluateInvariants(
-        withRegime(resolveSetup(name, { budgets: {}, regime: { por: false } }), { symmetry }),
+        withRegime(resolveSetup(name, { scenario: "bootstrap", regime: { por: false } }), {
+          symmetry,
+        }),
         [property],
         false,
         run,

@@ -1,0 +1,199 @@
+/**
+ * Verifies that a follower cannot disrupt its cluster, however often it is partitioned, paused or
+ * restarted, and whatever happens to its clock and its messages. This is what PreVote is for.
+ *
+ * ## Soundness
+ *
+ * 1. **Without time** (`timing-automaton.ts`), we compute every node that each member may be. Any member
+ *    may tick or take a client's write, the absent member may restart, and a message that has been sent
+ *    may arrive any number of times. The sets are kept apart by the members' logs, so the absent member's
+ *    log may be stale by any number of the writes. A *suspicious* transition is not followed: a panic, a
+ *    campaign, a change of term, or another member changing its role or granting a pre-vote. So the sets
+ *    cover every real execution up to its first suspicious transition. The absent member must have none.
+ * 2. Erasing logs, commit indexes and flow control from the other members' transitions gives a small
+ *    nondeterministic *timing automaton*.
+ * 3. **With time**, the explorer runs that automaton on the exact model's clocks and channels. Only
+ *    heartbeats and their responses use the channels; any other edge may be taken at any time. Removing
+ *    messages and a member's clock only lifts restrictions, so every real execution, up to and including
+ *    its first suspicious transition, is a path in this search.
+ *
+ * If the search takes no suspicious edge, no real execution has one. The other members, a connected
+ * majority, then keep their leader forever: there is no election and no step-down. Otherwise nothing
+ * follows, and the exact search decides.
+ *
+ * Every edge comes from running the step function on a complete node, and nothing is assumed about that
+ * function. The argument therefore covers per-member rules and variant modules.
+ */
+
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import {
+  crashMember,
+  createMemberTransition,
+  noSideEffects,
+  summarizeStep,
+} from "../../model/cluster/effect.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import type { StepCache } from "../../model/cluster/transitions.ts";
+import { noFaults } from "../../model/cluster/config.ts";
+import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import type { Cluster } from "../../model/cluster/system.ts";
+import { stepWithoutOutput } from "../../model/raft/inputs.ts";
+import { nextTerm, asNodeId } from "../../model/raft/node.ts";
+import { searchBoundNames } from "../analysis/progress.ts";
+import type { ClusterSearchResult } from "../analysis/progress.ts";
+import { startSearchClock, remainingLimits } from "../check/search-context.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import { explore } from "../explore/explore.ts";
+import { ModuleError } from "../modules/transition.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { LimitMonitor } from "./limit-monitor.ts";
+import { TimingAutomaton, toTimingState } from "./timing-automaton.ts";
+
+export interface AbsentMemberProof {
+  readonly memberName: string;
+  readonly automaton: TimingAutomaton;
+  /** The timed search of the other members. */
+  readonly explored: ClusterSearchResult;
+}
+
+/** Ends the attempt for a step function with an unbounded counter, which has no fixed point. */
+const maxNodes = 50_000;
+
+/** In the timed search, a suspicious edge is encoded as a step into the next term. */
+const noSuspiciousEdge: ClusterProperty = {
+  name: "NoSuspiciousEdge",
+  kind: "safety",
+  description: "No member takes a suspicious edge of the timing automaton.",
+  source: "Raft dissertation §9.6",
+  checkState: null,
+  checkTransition: (before, after) => (before.term === after.term ? null : "suspicious edge"),
+  relevant: () => true,
+};
+
+/**
+ * Tries to verify that the scenario's only fault target never disturbs the leader.
+ *
+ * @returns Null if the argument does not apply, a disruption is suspected, or a limit was reached.
+ */
+export async function verifyAbsentMember(
+  setup: ModelSetup,
+  context: SearchContext,
+): Promise<AbsentMemberProof | null> {
+  if (!hasOneFaultyMember(setup)) return null;
+  const { variant, scenario, regime } = setup;
+  const absent = asNodeId(scenario.targets[0]!);
+  const exact = createUnreducedCluster(
+    variant.name,
+    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    scenario,
+    regime,
+  );
+  if (!startsHealthy(exact.initial[0].parts, absent - 1)) return null;
+
+  // A forwarded write that the network duplicates is appended twice.
+  const { proposals } = scenario.budgets;
+  const automaton = new TimingAutomaton(
+    exact,
+    absent,
+    proposals > 0 ? proposals + regime.network.dup : 0,
+  );
+  const run = startSearchClock(context);
+  const label = `${variant.name}, absent member`;
+  const monitor = new LimitMonitor(run, label);
+  try {
+    for (const builder = automaton.build(); builder.next().done !== true;) {
+      const { length } = automaton.nodes;
+      if (automaton.mayDisrupt || length > maxNodes || (await monitor.poll(length)) !== null)
+        return null;
+    }
+  } catch (error) {
+    // The input may be unreachable. If it is not, the exact search reports the error.
+    if (error instanceof ModuleError) return null;
+    throw error;
+  }
+
+  const explored = await explore(buildTimedCluster(setup, automaton), {
+    properties: [noSuspiciousEdge],
+    keepsGraph: false,
+    exploresAll: false,
+    limits: remainingLimits(run),
+    nowMs: run.nowMs,
+    isInterrupted: run.isInterrupted,
+    onProgress: (progress) => run.progress.show(label, progress),
+  });
+  run.progress.done();
+  const hitsBound = searchBoundNames.some((bound) => (explored.boundHits[bound] ?? 0) > 0);
+  if (explored.violations[0] !== null || explored.stopReason !== null || hitsBound) return null;
+  return { memberName: exact.members[absent - 1]!.name, automaton, explored };
+}
+
+/** Tells whether all faults hit one member, and the others run on a timed network with only writes. */
+function hasOneFaultyMember({ scenario, regime: { network } }: ModelSetup): boolean {
+  const { targets, members, broken, flappingLinks, budgets } = scenario;
+  const isTimed =
+    network.delay !== "async" && network.delay !== "lockstep" && network.skew !== "async";
+  const hasOtherEvents =
+    broken !== undefined ||
+    flappingLinks !== undefined ||
+    budgets.transfers > 0 ||
+    (budgets.reads ?? 0) > 0;
+  return (
+    targets.length === 1 && targets[0]! <= members && members >= 3 && isTimed && !hasOtherEvents
+  );
+}
+
+/** Tells whether all are fixed voters in one term, and the others are connected and include the leader. */
+function startsHealthy(members: readonly Member[], absent: number): boolean {
+  const others = members.toSpliced(absent, 1);
+  const leader = others.find(({ node }) => node.role === "leader");
+  return (
+    members.every(
+      ({ node, inbox }) =>
+        node.term === leader?.node.term && node.applied === undefined && inbox.length === 0,
+    ) && others.every(({ up, cut }) => up && !cut)
+  );
+}
+
+/** Builds a cluster in which the absent member is down and the others follow the automaton. */
+function buildTimedCluster({ scenario, regime }: ModelSetup, automaton: TimingAutomaton): Cluster {
+  const { cluster: exact, absent } = automaton;
+  const outcomes: StepCache["outcomes"] = (node, input) =>
+    automaton.edgesFrom(node, input).map(({ target, sent }) => {
+      const step = { ...stepWithoutOutput(target ?? { ...node, term: nextTerm(node.term) }), sent };
+      return {
+        draws: "open",
+        probability: 1,
+        step,
+        result: { ...summarizeStep(node, step), node: step.node },
+      };
+    });
+  const faultless = { ...scenario, budgets: noFaults, targets: [] };
+  const timed = createUnreducedCluster(exact.name, exact.rules, faultless, regime, undefined, {
+    ...exact.steps,
+    // Any value between 0 and 1 offers both kinds of tick.
+    expiryProbability: () => 0.5,
+    outcomes,
+  });
+  const [{ parts, shared }] = timed.initial;
+  const members = parts.map((member) =>
+    member.node.id === absent
+      ? crashMember(member)
+      : { ...member, node: toTimingState(member.node) },
+  );
+  return {
+    ...timed,
+    initial: [
+      { parts: members, shared: { ...shared, clocks: shared.clocks.with(absent - 1, -1) } },
+    ],
+    moves: (slot, member) => {
+      const own = timed.moves(slot, member);
+      // A proposal stands for every input that is not timed.
+      const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
+      const untimed = outcomes(member.node, action).map((outcome) =>
+        createMemberTransition(action, slot, member, outcome, noSideEffects),
+      );
+      return { ...own, moves: [...own.moves, ...untimed] };
+    },
+  };
+}

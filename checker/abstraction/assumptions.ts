@@ -1,0 +1,217 @@
+/**
+ * Checks the assumptions of the term-by-term search (see `term-search.ts`) by running the step
+ * function. No check reads a rule flag, so a new rule is checked like the existing ones.
+ */
+
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import {
+  entriesAfter,
+  lastIndexOfEntries,
+  lastIndex,
+  lastTerm,
+  termAt,
+  truncate,
+} from "../../model/raft/log.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { nextIndex, nextTerm, noNode, quorumSize } from "../../model/raft/node.ts";
+import type { NodeId, NodeState, Term } from "../../model/raft/node.ts";
+import {
+  abstractNode,
+  blankFollower,
+  currentTerm,
+  deliverInput,
+  earlierTerm,
+  incomingMessage,
+  isAmbient,
+  isEqual,
+  peersOf,
+  restartInput,
+  timeoutInput,
+} from "./term-model.ts";
+import type { Protocol } from "./term-model.ts";
+
+export const assumptions = {
+  termOrder: "terms never decrease, and a message carries its sender's term",
+  termEntry: "a member that enters a term keeps only its log and commit index",
+  inertMessages: "stale messages, pre-votes and rejected votes can at most make a member step down",
+  appends: "an append carries a slice of the leader's log and its commit index",
+  erasedState: "timers and flow control do not affect votes, logs or commit indexes",
+  finiteState: "a member has finitely many states within a term",
+} as const;
+
+export type Assumption = keyof typeof assumptions;
+
+/** Returns the assumption that a transition of an abstract node breaks, or null. */
+export function auditTransition(
+  protocol: Protocol,
+  before: NodeState,
+  input: Input,
+  step: Step,
+): Assumption | null {
+  const { node, sent } = step;
+  if (node.term < before.term || node.term > currentTerm) return "termOrder";
+  if (sent.some((message) => !isAmbient(message) && message.term !== node.term)) return "termOrder";
+  if (node.term < currentTerm) return isInert(protocol, before, step) ? null : "inertMessages";
+  if (hasIrregularAppend(step)) return "appends";
+  if (input.kind === "tick") return null;
+
+  const opposite = protocol.step(withOppositeErasedState(before), input);
+  if (hasIrregularAppend(opposite)) return "appends";
+  return isSameOutcome(protocol, opposite, step) ? null : "erasedState";
+}
+
+/** Sets timers and flow control to the other extreme: timer just reset, whole log in flight. */
+function withOppositeErasedState(node: NodeState): NodeState {
+  const last = lastIndex(node.log);
+  return {
+    ...node,
+    electionElapsed: 0,
+    progress: node.progress.map((peer) => ({
+      ...peer,
+      state: "replicate",
+      next: nextIndex(last),
+      inflights: peer.match < last ? [last] : [],
+      recentActive: true,
+    })),
+  };
+}
+
+function hasIrregularAppend({ node: { role, log, commit }, sent }: Step): boolean {
+  return sent.some((message) => {
+    const { type, index } = message;
+    if (type !== "MsgApp") return false;
+    if (role !== "leader" || index > lastIndex(log)) return true;
+    const entries = entriesAfter(truncate(log, lastIndexOfEntries(message.entries, index)), index);
+    return !isEqual(message, { ...message, entries, commit, logTerm: termAt(log, index) });
+  });
+}
+
+/**
+ * Gives a node of the current term the inputs that the search leaves out: messages of earlier and
+ * later terms, pre-votes, a lost campaign, and a campaign for the next term.
+ *
+ * @returns The assumption that the node breaks, or null.
+ */
+export function auditNode(protocol: Protocol, node: NodeState): Assumption | null {
+  const { rules, step } = protocol;
+  const peers = peersOf(node, rules);
+  // A vote from a peer that has not voted yet is the one that could be miscounted.
+  const sender = peers.find((peer) => node.votes.every(({ from }) => from !== peer)) ?? peers[0]!;
+
+  const preVotes = listProbes(node, sender, currentTerm).filter(
+    ({ type }) => type === "MsgPreVote",
+  );
+  for (const message of [...listProbes(node, sender, earlierTerm), ...preVotes]) {
+    if (!isInert(protocol, node, step(node, deliverInput(message)))) return "inertMessages";
+  }
+
+  if (node.role === "candidate" || node.role === "preCandidate") {
+    const type = node.role === "candidate" ? "MsgVoteResp" : "MsgPreVoteResp";
+    let loser = node;
+    for (const peer of peers) {
+      const rejected = step(
+        loser,
+        deliverInput(incomingMessage(node, peer, type, { reject: true })),
+      );
+      if (!isInert(protocol, node, rejected)) return "inertMessages";
+      loser = rejected.node;
+    }
+  }
+
+  // The search of the next term starts this member as `blank`, or as `entered`.
+  const blank = blankFollower(node.id, node, currentTerm, rules);
+  const entered = blankFollower(node.id, node, nextTerm(currentTerm), rules);
+  for (const message of listProbes(node, sender, nextTerm(currentTerm))) {
+    const actual = step(node, deliverInput(message));
+    if (actual.node.term === currentTerm) {
+      if (!isInert(protocol, node, actual)) return "inertMessages";
+    } else if (!isInert(protocol, entered, actual)) {
+      const expected = step(blank, deliverInput(message));
+      if (!isSameOutcome(protocol, actual, expected)) return "termEntry";
+    }
+  }
+
+  if (node.role === "leader") return null;
+  const campaign = forceCampaign(protocol, node);
+  const isSameCampaign = isSameOutcome(protocol, campaign, forceCampaign(protocol, blank));
+  return isSameCampaign && campaign.node.term === entered.term ? null : "termEntry";
+}
+
+/** Lists one message of each kind, with contents that would change the node if it accepted them. */
+function listProbes(node: NodeState, from: NodeId, term: Term): Message[] {
+  const last = lastIndex(node.log);
+  const end = { term, index: last, logTerm: lastTerm(node.log) };
+  const entries = [{ term, last: nextIndex(last) }];
+  return [
+    incomingMessage(node, from, "MsgApp", { ...end, entries, commit: last }),
+    incomingMessage(node, from, "MsgAppResp", { term, index: last }),
+    incomingMessage(node, from, "MsgHeartbeat", { term, commit: last }),
+    incomingMessage(node, from, "MsgHeartbeatResp", { term }),
+    incomingMessage(node, from, "MsgVote", end),
+    incomingMessage(node, from, "MsgVote", { term }),
+    incomingMessage(node, from, "MsgVoteResp", { term }),
+    incomingMessage(node, from, "MsgVoteResp", { term, reject: true }),
+    incomingMessage(node, from, "MsgPreVote", end),
+    incomingMessage(node, from, "MsgPreVoteResp", { term }),
+    incomingMessage(node, from, "MsgPreVoteResp", { term, reject: true }),
+  ];
+}
+
+/** Expires a node's election timer, grants every pre-vote that it asks for, and returns the last step. */
+export function forceCampaign({ rules, step }: Protocol, node: NodeState): Step {
+  let last = step(node, timeoutInput);
+  for (const peer of peersOf(node, rules)) {
+    if (last.node.term !== node.term) break;
+    const grant = incomingMessage(node, peer, "MsgPreVoteResp", { term: nextTerm(node.term) });
+    last = step(last.node, deliverInput(grant));
+  }
+  return last;
+}
+
+/** Tells whether a step sends only ambient messages, and ends in `node` or where its restart would. */
+function isInert(protocol: Protocol, node: NodeState, step: Step): boolean {
+  if (step.panic !== null || !step.sent.every(isAmbient)) return false;
+  const after = abstractNode(step.node, protocol.rules);
+  return (
+    isEqual(after, node) ||
+    isEqual(after, abstractNode(protocol.step(node, restartInput).node, protocol.rules))
+  );
+}
+
+/** Compares two steps in all that the search retains. Appends are covered by `listAppends`. */
+function isSameOutcome({ rules }: Protocol, a: Step, b: Step): boolean {
+  return (
+    a.panic === b.panic &&
+    isEqual(abstractNode(a.node, rules), abstractNode(b.node, rules)) &&
+    isEqual(a.sent.filter(isCompared), b.sent.filter(isCompared))
+  );
+}
+
+const isCompared = (message: Message): boolean => !isAmbient(message) && message.type !== "MsgApp";
+
+/**
+ * Checks one transition against the three conditions that together imply at most one leader per
+ * term: a vote never changes, only the recorded vote is granted, and a leader has counted a majority.
+ */
+export function obeysVotingRules(
+  { rules }: Protocol,
+  before: NodeState,
+  input: Input,
+  { node, sent }: Step,
+): boolean {
+  if (node.term < before.term) return false;
+  if (node.term === before.term && before.vote !== noNode && node.vote !== before.vote)
+    return false;
+  if (sent.some(({ type, reject, to }) => type === "MsgVoteResp" && !reject && to !== node.vote))
+    return false;
+
+  const supporters = new Set(before.votes.map(({ from }) => from));
+  if (node.vote === node.id) supporters.add(node.id);
+  if (input.kind === "deliver" && input.message.type === "MsgVoteResp" && !input.message.reject) {
+    supporters.add(input.message.from);
+  }
+  if (node.role === "candidate")
+    return node.votes.every(({ from, granted }) => !granted || supporters.has(from));
+  const isElected = node.role === "leader" && before.role !== "leader";
+  return !isElected || supporters.size >= quorumSize(rules.members.length);
+}

@@ -1,0 +1,159 @@
+/** Runs the term-by-term search within limits, and confirms what it suspects with real traces. */
+
+import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import { createCluster } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import type { StopReason } from "../explore/explore.ts";
+import { ModuleError } from "../modules/transition.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import type { Assumption } from "./assumptions.ts";
+import { CounterexampleSearch, planTerms } from "./counterexample.ts";
+import { LimitMonitor } from "./limit-monitor.ts";
+import { LocalClosures } from "./local-closure.ts";
+import { recordSchedule } from "./schedule-trace.ts";
+import type { Protocol } from "./term-model.ts";
+import { TermSearch } from "./term-search.ts";
+import type { Boundary } from "./term-search.ts";
+
+export interface AsyncSafetyRequest {
+  /** A cluster with empty logs on an asynchronous network that reorders. Traces start from it. */
+  readonly setup: ModelSetup;
+  /** The invariants for which counterexamples are wanted. All ten are always checked. */
+  readonly properties: readonly ClusterProperty[];
+  readonly maxEntries: number;
+  readonly step: (node: NodeState, input: Input, rules: Rules) => Step;
+}
+
+export interface AsyncSafetyOutcome {
+  /** The search finished, suspected no invariant, and found no assumption broken. */
+  readonly isVerified: boolean;
+  readonly counterexamples: ReadonlyMap<ClusterProperty, Trace>;
+  /** The invariants that are violated in the abstraction, with or without a counterexample. */
+  readonly suspected: readonly ClusterProperty[];
+  readonly brokenAssumption: Assumption | null;
+  readonly stopReason: StopReason | null;
+  /** Why a variant module could not take a step, which ended the search. */
+  readonly moduleError: string | null;
+  /** In terms. */
+  readonly depth: number;
+  readonly states: number;
+  readonly transitions: number;
+  readonly frontier: number;
+}
+
+/** Suspicions to examine per invariant, and concrete states per term, for each counterexample. */
+const effort = {
+  first: { maxAttempts: 8, maxStates: 5000 },
+  further: { maxAttempts: 1, maxStates: 500 },
+};
+
+/** After a counterexample, other invariants are sought in this many more states. */
+const statesAfterViolation = 300;
+
+/** Checks the safety invariants on every asynchronous execution with at most `maxEntries` per log. */
+export async function checkAsyncSafety(
+  request: AsyncSafetyRequest,
+  run: SearchContext,
+  isSingleLeader = true,
+): Promise<AsyncSafetyOutcome> {
+  const { setup, properties, maxEntries } = request;
+  const local = new LocalClosures(createProtocol(request, setup), maxEntries, isSingleLeader);
+  const search = new TermSearch(local);
+  const counterexamples = new Map<ClusterProperty, Trace>();
+  const attempts = new Map<ClusterProperty, Set<Boundary>>();
+  const monitor = new LimitMonitor(run, `${setup.variant.name}, any network`);
+  let lastState = Infinity;
+  let stopReason: StopReason | null = null;
+  let moduleError: string | null = null;
+
+  const examine = (property: ClusterProperty, boundary: Boundary): void => {
+    const tried = attempts.get(property) ?? new Set();
+    attempts.set(property, tried);
+    if (!properties.includes(property) || counterexamples.has(property)) return;
+    const { maxAttempts, maxStates } = counterexamples.size === 0 ? effort.first : effort.further;
+    if (tried.has(boundary) || tried.size >= maxAttempts) return;
+    tried.add(boundary);
+    const trace = findTrace(request, local, boundary, property, maxStates);
+    if (trace === null) return;
+    counterexamples.set(property, trace);
+    lastState = Math.min(lastState, search.states + statesAfterViolation);
+  };
+
+  try {
+    for (const { boundary, state } of search.run()) {
+      if (local.brokenAssumption === "finiteState") break;
+      if (isSingleLeader && local.needsAllLeaders) {
+        if (counterexamples.size > 0) break;
+        return await checkAsyncSafety(request, run, false);
+      }
+      for (const [i, property] of safetyProperties.entries()) {
+        if ((state.suspected & (1 << i)) !== 0) examine(property, boundary);
+      }
+      if (counterexamples.size === properties.length || search.states >= lastState) break;
+      stopReason = await monitor.poll(search.states);
+      if (stopReason !== null) break;
+    }
+  } catch (error) {
+    if (!(error instanceof ModuleError)) throw error;
+    moduleError = error.message.split("\n")[0]!;
+  }
+  run.progress.done();
+
+  const { brokenAssumption, transitions, protocol } = local;
+  const { states, depth, frontier } = search;
+  const suspected = [...attempts.keys()];
+  const isVerified =
+    protocol.isBuiltIn && frontier === 0 && suspected.length === 0 && brokenAssumption === null;
+  return {
+    isVerified,
+    counterexamples,
+    suspected,
+    brokenAssumption,
+    moduleError,
+    stopReason,
+    states,
+    transitions,
+    depth,
+    frontier,
+  };
+}
+
+function createProtocol({ step }: AsyncSafetyRequest, { variant, scenario }: ModelSetup): Protocol {
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  return {
+    rules,
+    isBuiltIn: rules.module === undefined,
+    step: (node, input) => step(node, input, rules),
+  };
+}
+
+/** Tries appends of unlimited size first. Some violations, such as Figure 8, need one entry per append. */
+function findTrace(
+  request: AsyncSafetyRequest,
+  local: LocalClosures,
+  boundary: Boundary,
+  property: ClusterProperty,
+  maxStates: number,
+): Trace | null {
+  const goals = planTerms(local, boundary, property);
+  for (const oneEntryPerAppend of [false, true]) {
+    const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
+    const nodes = createCluster(setup).initial[0].parts.map(({ node }) => node);
+    const schedule = new CounterexampleSearch(
+      local,
+      createProtocol(request, setup),
+      property,
+      nodes,
+      maxStates,
+    ).findSchedule(goals);
+    const trace = schedule === null ? null : recordSchedule(setup, schedule, property);
+    if (trace !== null) return trace;
+  }
+  return null;
+}

@@ -1,0 +1,305 @@
+/**
+ * Turns a violation that the term-by-term search suspects into a real execution, with real timers
+ * and flow control. Each term is a best-first search, guided by distances in the abstract graph.
+ * The search is incomplete: if it fails, the verdict is unknown.
+ */
+
+import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { noNode, asNodeId, previousIndex } from "../../model/raft/node.ts";
+import type { Index, NodeId, NodeState } from "../../model/raft/node.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { selectInvariants, violatesInvariant } from "./local-closure.ts";
+import type { LocalClosures } from "./local-closure.ts";
+import {
+  createTermRanker,
+  deliverInput,
+  isEqual,
+  proposeInput,
+  restartInput,
+  timeoutInput,
+} from "./term-model.ts";
+import type { Protocol, Replica } from "./term-model.ts";
+import { exploreTerm } from "./term-search.ts";
+import type { Boundary, TermState } from "./term-search.ts";
+
+/**
+ * One step of a schedule. On "timeout" the member ticks until it sends a message or changes its
+ * role. On "restart" it crashes, which drops the messages in flight to it, and starts again.
+ */
+export type ScheduleStep =
+  | { readonly kind: "timeout" | "restart" | "propose"; readonly member: NodeId }
+  | { readonly kind: "deliver"; readonly member: NodeId; readonly message: Message };
+
+/** Where one term of the counterexample has to end. */
+export interface TermGoal {
+  readonly boundary: Boundary;
+  /** The positions of the members that may campaign. */
+  readonly candidates: readonly number[];
+  /** The number of abstract transitions to the goal, by state key. Other states cannot reach it. */
+  readonly distances: ReadonlyMap<string, number>;
+  /** The commit indexes that later terms need; null in the last term, which ends in the violation. */
+  readonly minCommits: readonly Index[] | null;
+}
+
+interface TermEnd {
+  readonly boundary: Boundary;
+  readonly stateKey?: string;
+}
+
+/** Works backwards from the term in which `property` is suspected, and returns each term's goal in order. */
+export function planTerms(
+  local: LocalClosures,
+  last: Boundary,
+  property: ClusterProperty,
+): TermGoal[] {
+  const mask = selectInvariants((invariant) => invariant === property);
+  const goals: TermGoal[] = [];
+  let minCommits: Index[] | null = null;
+  let end: TermEnd | null = { boundary: last };
+  while (end !== null) {
+    const { boundary, stateKey }: TermEnd = end;
+    const isGoal = ({ key, closures, suspected }: TermState): boolean => {
+      if (minCommits === null) return (suspected & mask) !== 0;
+      return (
+        key === stateKey && minCommits.every((commit, i) => closures[i]!.replica.commit >= commit)
+      );
+    };
+
+    // A boundary has the highest possible commit indexes. Keep only what the goal depends on.
+    let { replicas } = boundary;
+    for (const [i, replica] of boundary.replicas.entries()) {
+      while (replicas[i]!.commit > 0) {
+        const lowered = replicas.with(i, {
+          ...replica,
+          commit: previousIndex(replicas[i]!.commit),
+        });
+        if (findGoals(local, lowered, isGoal).size === 0) break;
+        replicas = lowered;
+      }
+    }
+    const states = findGoals(local, replicas, isGoal);
+    const candidates = chooseCandidates(local, [...states][0]!);
+    goals.unshift({ boundary, candidates, distances: measureDistances(states), minCommits });
+    minCommits = replicas.toSorted((a, b) => a.source - b.source).map(({ commit }) => commit);
+    end = boundary.previous;
+  }
+  return goals;
+}
+
+/** The first goal may be an artifact of the abstraction, so this many more states are examined. */
+const statesAfterGoal = 200;
+
+function findGoals(
+  local: LocalClosures,
+  start: readonly Replica[],
+  isGoal: (state: TermState) => boolean,
+): Set<TermState> {
+  const goals = new Set<TermState>();
+  let statesLeft = statesAfterGoal;
+  for (const state of exploreTerm(local, start)) {
+    if (isGoal(state)) goals.add(state);
+    if (goals.size > 0) statesLeft -= 1;
+    if (statesLeft === 0) break;
+  }
+  return goals;
+}
+
+/** Chooses the designated leader, or else the members that hold a vote in `goal`, and at least two. */
+function chooseCandidates(local: LocalClosures, goal: TermState): number[] {
+  if (local.isSingleLeader) return [0];
+  const votes = goal.nodes.map((set) => local.nodesIn(set)[0]!.vote);
+  const candidates = new Set(votes.filter((vote) => vote !== noNode).map((vote) => vote - 1));
+  for (let i = 0; candidates.size < 2; i += 1) candidates.add(i);
+  return [...candidates];
+}
+
+function measureDistances(goals: ReadonlySet<TermState>): Map<string, number> {
+  const distances = new Map([...goals].map((goal) => [goal, 0]));
+  for (const [state, distance] of distances) {
+    for (const predecessor of state.predecessors) {
+      if (!distances.has(predecessor)) distances.set(predecessor, distance + 1);
+    }
+  }
+  return new Map([...distances].map(([{ key }, distance]) => [key, distance]));
+}
+
+interface Execution {
+  readonly nodes: readonly NodeState[];
+  /** Messages stay in flight after delivery, because the network may duplicate them. */
+  readonly inFlight: readonly Message[];
+  readonly schedule: readonly ScheduleStep[];
+  readonly lastSent: readonly Message[];
+  readonly isViolation: boolean;
+}
+
+/** A member that stays silent for this many election timeouts is taken to have no running timer. */
+export const maxSilentTimeouts = 4;
+
+export class CounterexampleSearch {
+  readonly #initial: Execution;
+  readonly #ids = createStateInterners();
+
+  constructor(
+    readonly local: LocalClosures,
+    readonly protocol: Protocol,
+    readonly property: ClusterProperty,
+    nodes: readonly NodeState[],
+    readonly maxStatesPerTerm: number,
+  ) {
+    this.#initial = { nodes, inFlight: [], schedule: [], lastSent: [], isViolation: false };
+  }
+
+  /** Returns a schedule that violates the property and from which no step can be removed, or null. */
+  findSchedule(goals: readonly TermGoal[]): readonly ScheduleStep[] | null {
+    let execution = this.#initial;
+    let members = this.protocol.rules.members;
+    for (const [i, goal] of goals.entries()) {
+      const previous = members;
+      members =
+        goal.boundary.previous === null
+          ? members
+          : goal.boundary.replicas.map(({ source }) => previous[source]!);
+      const reached = this.#searchTerm(execution, i + 1, goal, members);
+      if (reached === null) return null;
+      execution = this.#endTerm(reached, i + 1);
+      if (execution.isViolation) return this.#shrink(execution.schedule);
+    }
+    return null;
+  }
+
+  /** @param members - The real member at each position of the abstract state. */
+  #searchTerm(
+    start: Execution,
+    term: number,
+    goal: TermGoal,
+    members: readonly NodeId[],
+  ): Execution | null {
+    const rank = createTermRanker(start.nodes);
+    const coreOf = (node: NodeState): number => {
+      const vote = node.term === term ? asNodeId(members.indexOf(node.vote) + 1) : noNode;
+      return this.local.coreOf({ log: rank(node.log), vote });
+    };
+    const candidates = goal.candidates.map((position) => members[position]!);
+    const queuesByDistance: (Execution[] | undefined)[] = [[start]];
+    const visited = new Set<string>();
+
+    while (visited.size < this.maxStatesPerTerm) {
+      const execution = queuesByDistance.find((queue) => queue?.length)?.shift();
+      if (execution === undefined) break;
+      for (const step of listSteps(execution, term, candidates)) {
+        const next = this.#apply(execution, step);
+        if (next === null) continue;
+        if (next.isViolation) return next;
+        if (
+          next.inFlight.length <= execution.inFlight.length &&
+          isEqual(next.nodes, execution.nodes)
+        )
+          continue;
+        const nodes = members.map((id) => next.nodes[id - 1]!);
+        const key = nodes.map(coreOf).join();
+        const distance = goal.distances.get(key);
+        if (distance === undefined || nodes.some((node) => node.term > term)) continue;
+        if (distance === 0 && goal.minCommits?.every((commit, i) => nodes[i]!.commit >= commit))
+          return next;
+
+        // Ignoring idle followers and older messages avoids trying every interleaving of followers.
+        const isIdle = (node: NodeState): boolean =>
+          node.role === "follower" && node.id !== step.member;
+        const summaries = nodes.map((node) =>
+          isIdle(node) ? `c${node.commit}` : this.#ids.node(node),
+        );
+        const signature = [key, ...summaries, ...next.lastSent.map(this.#ids.message)].join();
+        if (visited.has(signature)) continue;
+        visited.add(signature);
+        (queuesByDistance[distance] ??= []).push(next);
+      }
+    }
+    return null;
+  }
+
+  /** Brings every member into the term and restarts it, so that no lease blocks the next election. */
+  #endTerm(execution: Execution, term: number): Execution {
+    const steps: ScheduleStep[] = [];
+    for (const { id: member } of execution.nodes) {
+      const message = execution.inFlight.find(
+        (sent) => sent.to === member && sent.type === "MsgVote" && sent.term === term,
+      );
+      if (message !== undefined) steps.push({ kind: "deliver", member, message });
+    }
+    for (const { id: member } of execution.nodes) steps.push({ kind: "restart", member });
+    return this.#run(execution, steps);
+  }
+
+  #shrink(schedule: readonly ScheduleStep[]): readonly ScheduleStep[] {
+    for (let i = schedule.length - 1; i >= 0; i -= 1) {
+      const shorter = this.#run(this.#initial, schedule.toSpliced(i, 1));
+      if (shorter.isViolation) return this.#shrink(shorter.schedule);
+    }
+    return schedule;
+  }
+
+  /** Applies steps up to the first violation, skipping those that are not enabled. */
+  #run(start: Execution, steps: readonly ScheduleStep[]): Execution {
+    let execution = start;
+    for (const step of steps) {
+      if (execution.isViolation) break;
+      execution = this.#apply(execution, step) ?? execution;
+    }
+    return execution;
+  }
+
+  /** Returns null if the step is not enabled, or ends in a panic that does not violate the property. */
+  #apply({ nodes, inFlight, schedule }: Execution, step: ScheduleStep): Execution | null {
+    const { protocol } = this;
+    const i = step.member - 1;
+    const before = nodes[i]!;
+    const isInFlight = (message: Message): boolean =>
+      inFlight.some((sent) => messageKey(sent) === messageKey(message));
+    if (step.kind === "deliver" && !isInFlight(step.message)) return null;
+    if (step.kind === "propose" && before.role !== "leader") return null;
+
+    let result = protocol.step(
+      before,
+      step.kind === "deliver" ? deliverInput(step.message) : inputs[step.kind],
+    );
+    let ticksLeft = step.kind === "timeout" ? maxSilentTimeouts * protocol.rules.electionTick : 0;
+    while (ticksLeft > 1 && result.sent.length === 0 && result.node.role === before.role) {
+      result = protocol.step(result.node, timeoutInput);
+      ticksLeft -= 1;
+    }
+    const isViolation = violatesInvariant(this.property, before, result, nodes.toSpliced(i, 1));
+    if (result.panic !== null && !isViolation) return null;
+    const kept =
+      step.kind === "restart" ? inFlight.filter(({ to }) => to !== step.member) : inFlight;
+    return {
+      nodes: nodes.with(i, result.node),
+      inFlight: [...kept, ...result.sent.filter((message) => !isInFlight(message))],
+      schedule: [...schedule, step],
+      lastSent: result.sent,
+      isViolation,
+    };
+  }
+}
+
+const inputs = { timeout: timeoutInput, restart: restartInput, propose: proposeInput };
+
+/** Lists the steps to try in a term in which only `candidates` campaign. */
+function listSteps(
+  { nodes, inFlight }: Execution,
+  term: number,
+  candidates: readonly NodeId[],
+): ScheduleStep[] {
+  const steps: ScheduleStep[] = inFlight.map((message) => ({
+    kind: "deliver",
+    member: message.to,
+    message,
+  }));
+  for (const { id: member, role, term: ownTerm } of nodes) {
+    if (role === "leader" || (ownTerm < term && candidates.includes(member)))
+      steps.push({ kind: "timeout", member });
+    if (role === "leader") steps.push({ kind: "propose", member });
+    if (ownTerm === term) steps.push({ kind: "restart", member });
+  }
+  return steps;
+}

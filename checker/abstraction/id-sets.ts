@@ -1,0 +1,45 @@
+/** Interned sets of small integers: equal sets have the same id, so operations on them can be cached. */
+
+import { Interner } from "../explore/interner.ts";
+
+export type SetId = number;
+
+export class IdSets {
+  readonly #elements: (readonly number[])[] = [];
+  readonly #interner = new Interner<readonly number[]>(
+    (ids) => ids.join(),
+    undefined,
+    this.#elements,
+  );
+
+  readonly empty: SetId = this.of([]);
+
+  of(ids: Iterable<number>): SetId {
+    return this.#interner.idOf([...new Set(ids)].sort((a, b) => a - b));
+  }
+
+  /** Returns the elements in ascending order. */
+  elements(set: SetId): readonly number[] {
+    return this.#elements[set]!;
+  }
+
+  union(a: SetId, b: SetId): SetId {
+    return a === b || b === this.empty ? a : this.#merge(a, b);
+  }
+
+  readonly #merge = memoizeByIds((a, b) => this.of([...this.elements(a), ...this.elements(b)]));
+}
+
+/** Caches a pure function of one or two ids. The function must not return undefined. */
+export function memoizeByIds<Value>(
+  compute: (a: number, b: number) => Value,
+): (a: number, b?: number) => Value {
+  const rows = new Map<number, Map<number, Value>>();
+  return (a, b = 0) => {
+    let row = rows.get(b);
+    if (row === undefined) rows.set(b, (row = new Map<number, Value>()));
+    let value = row.get(a);
+    if (value === undefined) row.set(a, (value = compute(a, b)));
+    return value;
+  };
+}

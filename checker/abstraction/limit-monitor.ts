@@ -1,0 +1,36 @@
+/** Limits, progress and interrupts for searches that do not run in the explorer. */
+
+import { remainingLimits } from "../check/search-context.ts";
+import type { SearchContext } from "../check/search-context.ts";
+import type { StopReason, SearchLimits } from "../explore/explore.ts";
+
+const msBetweenYields = 60;
+
+export class LimitMonitor {
+  readonly #limits: SearchLimits;
+  readonly #startMs: number;
+  #yieldedMs: number;
+
+  constructor(
+    readonly run: SearchContext,
+    readonly label: string,
+  ) {
+    this.#limits = remainingLimits(run);
+    this.#startMs = this.#yieldedMs = run.nowMs();
+  }
+
+  /** Returns why the search must stop, or null. Periodically shows progress and lets signals through. */
+  async poll(states: number): Promise<StopReason | null> {
+    const { run } = this;
+    const nowMs = run.nowMs();
+    if (states >= this.#limits.maxStates) return "states";
+    if (nowMs - this.#startMs >= this.#limits.maxSeconds * 1000) return "time";
+    if (run.isInterrupted()) return "interrupted";
+    if (nowMs - this.#yieldedMs < msBetweenYields) return null;
+
+    run.progress.note(`${this.label}: ${states.toLocaleString("en")} states`);
+    await new Promise((resume) => setImmediate(resume));
+    this.#yieldedMs = run.nowMs();
+    return this.#limits.isHeapFull?.() === true ? "memory" : null;
+  }
+}

@@ -1,0 +1,311 @@
+/**
+ * The transitions of a single member within one term, for `term-search.ts`. Nodes, messages and sets
+ * of them are interned, so each transition is computed, checked and audited once.
+ */
+
+import { listTimerExpiries } from "../../model/cluster/free-timers.ts";
+import { createMember, messageKey, nodeKey, observeMember } from "../../model/cluster/member.ts";
+import type { MemberObservation } from "../../model/cluster/member.ts";
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import { lastIndex } from "../../model/raft/log.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { asIndex, noNode, asNodeId } from "../../model/raft/node.ts";
+import type { NodeId, NodeState } from "../../model/raft/node.ts";
+import { Interner } from "../explore/interner.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { safetyProperties } from "../properties/properties.ts";
+import { auditNode, auditTransition, forceCampaign, obeysVotingRules } from "./assumptions.ts";
+import type { Assumption } from "./assumptions.ts";
+import { IdSets, memoizeByIds } from "./id-sets.ts";
+import type { SetId } from "./id-sets.ts";
+import {
+  abstractNode,
+  blankFollower,
+  createTermRanker,
+  currentTerm,
+  deliverInput,
+  designatedLeader,
+  earlierTerm,
+  entriesKey,
+  isAmbient,
+  isEqual,
+  isRivalMessage,
+  listAmbientMessages,
+  listAppends,
+  listRivalMessages,
+  proposeInput,
+  restartInput,
+  timeoutInput,
+} from "./term-model.ts";
+import type { Protocol, Replica } from "./term-model.ts";
+
+/** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
+export type InvariantMask = number;
+
+export function selectInvariants(
+  isSelected: (property: ClusterProperty) => boolean,
+): InvariantMask {
+  return safetyProperties.reduce(
+    (mask, property, i) => (isSelected(property) ? mask | (1 << i) : mask),
+    0,
+  );
+}
+
+/** Nodes of one member that share a core, and the messages sent on the way to them. */
+export interface NodeGroup {
+  readonly core: number;
+  readonly nodes: SetId;
+  readonly sent: SetId;
+}
+
+/** Everything that a member can do with a given inbox while its core stays the same. */
+export interface Closure extends NodeGroup {
+  /** The results of the transitions that change the core. */
+  readonly exits: readonly NodeGroup[];
+  /** The log, with the highest commit index of any node. */
+  readonly replica: Replica;
+  readonly observations: SetId;
+  /** The invariants that a transition from one of the nodes violates. */
+  readonly violated: InvariantMask;
+}
+
+interface LocalTransition {
+  readonly target: number;
+  readonly sent: readonly number[];
+  readonly violated: InvariantMask;
+}
+
+/** Ends the search for a step function with an unbounded counter. */
+const maxNodesPerClosure = 5000;
+
+/** Raft's invariants do not read the environment. */
+const shared = { campaigns: 0, stepDowns: 0 };
+
+/** Tells whether an invariant is violated by a member's step, or by its new state beside `others`. */
+export function violatesInvariant(
+  property: ClusterProperty,
+  before: NodeState,
+  { node, panic }: Step,
+  others: readonly NodeState[] = [],
+): boolean {
+  const after = { ...observe(node), panic };
+  const parts = [after, ...others.map(observe)];
+  return Boolean(
+    property.checkTransition?.(observe(before), after) ?? property.checkState?.({ parts, shared }),
+  );
+}
+
+const observe = (node: NodeState): MemberObservation => observeMember(createMember(node));
+
+export class LocalClosures {
+  readonly sets = new IdSets();
+  /** The number of distinct local transitions computed so far. */
+  transitions = 0;
+  brokenAssumption: Assumption | null = null;
+  /** Whether some transition invalidates the single-leader search. */
+  needsAllLeaders = false;
+
+  readonly #nodes: NodeState[] = [];
+  readonly #messages: Message[] = [];
+  readonly #observations: MemberObservation[] = [];
+  readonly #audited = new Set<string>();
+  readonly #coreByNode: number[] = [];
+  readonly #coreIds = new Interner<string>(String);
+  readonly #nodeIds = new Interner(
+    nodeKey,
+    (_id, node) => this.#coreByNode.push(this.coreOf(node)),
+    this.#nodes,
+  );
+  readonly #messageIds = new Interner(messageKey, undefined, this.#messages);
+  readonly #observationIds = new Interner<MemberObservation>(
+    JSON.stringify,
+    undefined,
+    this.#observations,
+  );
+
+  constructor(
+    readonly protocol: Protocol,
+    readonly maxEntries: number,
+    readonly isSingleLeader: boolean,
+  ) {}
+
+  /** Returns the id of the part of a node that the search branches on. */
+  coreOf({ log, vote }: Pick<NodeState, "log" | "vote">): number {
+    return this.#coreIds.idOf(`${this.isSingleLeader ? noNode : vote} ${entriesKey(log)}`);
+  }
+
+  /** Returns the nodes with which a member starts a term: one per commit index up to the replica's. */
+  startNodes(id: NodeId, { log, commit }: Replica): SetId {
+    const nodes: number[] = [];
+    for (let lower = 0; lower <= commit; lower += 1) {
+      const node = blankFollower(
+        this.#localId(id),
+        { log, commit: asIndex(lower) },
+        earlierTerm,
+        this.protocol.rules,
+      );
+      nodes.push(this.#nodeIds.idOf(node));
+    }
+    return this.sets.of(nodes);
+  }
+
+  nodesIn(set: SetId): readonly NodeState[] {
+    return this.sets.elements(set).map((id) => this.#nodes[id]!);
+  }
+
+  /** Computes the closure of a non-empty set of nodes with one core, given a set of messages. */
+  readonly close = memoizeByIds((start: SetId, inbox: SetId): Closure => {
+    const { sets } = this;
+    const first = sets.elements(start)[0]!;
+    const own = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
+    const byCore = new Map([[this.#coreByNode[first]!, own]]);
+    let violated = 0;
+    const take = (transition: LocalTransition | null): void => {
+      if (transition === null) return;
+      const core = this.#coreByNode[transition.target]!;
+      let group = byCore.get(core);
+      if (group === undefined) byCore.set(core, (group = { nodes: new Set(), sent: new Set() }));
+      group.nodes.add(transition.target);
+      for (const message of transition.sent) group.sent.add(message);
+      violated |= transition.violated;
+    };
+    for (const node of own.nodes) {
+      if (own.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
+      if (this.brokenAssumption === "finiteState") break;
+      this.#spontaneous(node).forEach(take);
+      for (const message of sets.elements(inbox)) take(this.#deliver(message, node));
+    }
+
+    const [closed, ...exits] = [...byCore].map(([core, { nodes, sent }]) => ({
+      core,
+      nodes: sets.of(nodes),
+      sent: sets.of(sent),
+    }));
+    return { ...closed!, ...this.#summarize(closed!.nodes), exits, violated };
+  });
+
+  /** Splits the messages sent by the member at a position into one set per receiver. */
+  readonly route = memoizeByIds((sent: SetId, position): readonly SetId[] => {
+    const { members } = this.protocol.rules;
+    const messages = this.sets.elements(sent).map((id) => this.#messages[id]!);
+    return members.map((receiver) => {
+      const address = { from: members[position]!, to: this.#localId(receiver) };
+      const received = messages.filter(({ to }) => to === receiver);
+      return this.sets.of(
+        received.map((message) => this.#messageIds.idOf({ ...message, ...address })),
+      );
+    });
+  });
+
+  /** The followers of a single leader all run as member 2, and so share their transitions. */
+  #localId(member: NodeId): NodeId {
+    return this.isSingleLeader && member !== designatedLeader ? asNodeId(2) : member;
+  }
+
+  readonly #summarize = memoizeByIds((set: SetId) => {
+    const { log, commit } = this.nodesIn(set).reduce((a, b) => (b.commit > a.commit ? b : a));
+    const observations = this.sets.of(this.sets.elements(set).map((id) => this.#observe(id)));
+    return { replica: { log, commit }, observations };
+  });
+
+  /** State invariants read neither names nor votes, and of the role only whether it is leader. */
+  readonly #observe = memoizeByIds((id) => {
+    const node = this.#nodes[id]!;
+    const role = node.role === "leader" ? "leader" : "follower";
+    return this.#observationIds.idOf({ ...observe(node), id: asNodeId(1), vote: noNode, role });
+  });
+
+  /** Returns the state invariants that two members violate, given the observations of each. */
+  readonly checkPairs = memoizeByIds((first: SetId, second: SetId): InvariantMask => {
+    let violated = 0;
+    for (const a of this.sets.elements(first)) {
+      for (const b of this.sets.elements(second)) violated |= this.#checkPair(a, b);
+    }
+    return violated;
+  });
+
+  readonly #checkPair = memoizeByIds((a, b) => {
+    const parts = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
+    return selectInvariants((property) => Boolean(property.checkState?.({ parts, shared })));
+  });
+
+  readonly #deliver = memoizeByIds((message, node) =>
+    this.#apply(node, deliverInput(this.#messages[message]!)),
+  );
+
+  /** Lists the transitions of a node that need no message from its inbox. */
+  readonly #spontaneous = memoizeByIds((id): readonly LocalTransition[] => {
+    const { protocol } = this;
+    const { rules } = protocol;
+    const node = this.#nodes[id]!;
+    const messages = listAmbientMessages(node, rules);
+    if (this.isSingleLeader) messages.push(...listRivalMessages(node, rules));
+    const transitions = messages.map((message) => this.#apply(id, deliverInput(message)));
+
+    if (node.term === earlierTerm) {
+      const target = this.#nodeIds.idOf(blankFollower(node.id, node, currentTerm, rules));
+      transitions.push({ target, sent: [], violated: 0 });
+      transitions.push(this.#record(id, timeoutInput, forceCampaign(protocol, node)));
+    } else {
+      transitions.push(this.#apply(id, restartInput), this.#apply(id, proposeInput));
+      for (const { member } of listTimerExpiries(createMember(node), rules)) {
+        const step = protocol.step(member.node, timeoutInput);
+        // A campaign belongs to the next term; `auditNode` checks that it is searched there.
+        const isCampaign = node.role !== "leader" && step.node.term > currentTerm;
+        if (!isCampaign) transitions.push(this.#record(id, timeoutInput, step));
+      }
+      if (protocol.isBuiltIn) this.#audit(node);
+    }
+    if (node.role === "leader") {
+      const sent = listAppends(node, rules).map((message) => this.#messageIds.idOf(message));
+      transitions.push({ target: id, sent, violated: 0 });
+    }
+    return transitions.filter((transition) => transition !== null);
+  });
+
+  #apply(source: number, input: Input): LocalTransition | null {
+    return this.#record(source, input, this.protocol.step(this.#nodes[source]!, input));
+  }
+
+  /** Checks and interns a step. Returns null if it has no effect or exceeds the bound on entries. */
+  #record(source: number, input: Input, step: Step): LocalTransition | null {
+    const { protocol, isSingleLeader } = this;
+    const before = this.#nodes[source]!;
+    const { node, panic } = step;
+    this.transitions += 1;
+    if (lastIndex(node.log) > this.maxEntries) return null;
+    if (protocol.isBuiltIn)
+      this.brokenAssumption ??= auditTransition(protocol, before, input, step);
+    const recorded = step.sent.filter(
+      (message) => !isAmbient(message) && !(isSingleLeader && isRivalMessage(message)),
+    );
+    this.needsAllLeaders ||= !obeysVotingRules(protocol, before, input, step);
+
+    const isUnchanged = panic === null && isEqual(node, before);
+    const violated = isUnchanged
+      ? 0
+      : selectInvariants((property) => violatesInvariant(property, before, step));
+    if (isSingleLeader && node.id !== designatedLeader) {
+      if (node.role === "leader") return null;
+      this.needsAllLeaders ||= recorded.some(({ to }) => to !== designatedLeader);
+    }
+    if (node.term !== currentTerm) return { target: source, sent: [], violated };
+
+    const after = isUnchanged ? before : abstractNode(node, protocol.rules);
+    const target = isEqual(after, before) ? source : this.#nodeIds.idOf(after);
+    const sent = recorded.map((message) => this.#messageIds.idOf(message));
+    return target === source && sent.length === 0 && violated === 0
+      ? null
+      : { target, sent, violated };
+  }
+
+  /** Audits a node, unless one that differs only in the numbering of earlier terms was audited. */
+  #audit(node: NodeState): void {
+    const runs = node.log.runs.filter((run) => run.term < currentTerm);
+    const rank = createTermRanker([{ ...node, log: { ...node.log, runs } }]);
+    const key = nodeKey({ ...node, log: rank(node.log) });
+    if (this.#audited.has(key)) return;
+    this.#audited.add(key);
+    this.brokenAssumption ??= auditNode(this.protocol, node);
+  }
+}

@@ -1,0 +1,111 @@
+/** Records a schedule from `counterexample.ts` as a trace of the exact cluster model. */
+
+import type { Action } from "../../model/cluster/environment.ts";
+import { messageKey } from "../../model/cluster/member.ts";
+import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import type { Trace } from "../../traces/schema/documents.ts";
+import { recordTrace } from "../../traces/trace/record.ts";
+import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
+import {
+  substituteMemberNames,
+  createStateMachine,
+  checkStepViolation,
+} from "../check/concretize.ts";
+import { createCluster } from "../check/setup.ts";
+import type { ModelSetup } from "../check/setup.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { maxSilentTimeouts } from "./counterexample.ts";
+import type { ScheduleStep } from "./counterexample.ts";
+
+/**
+ * Runs a schedule in the exact model, with the fault budgets that it needs.
+ *
+ * @returns The trace up to the first violation, or null if the model does not reach one.
+ */
+export function recordSchedule(
+  base: ModelSetup,
+  schedule: readonly ScheduleStep[],
+  property: ClusterProperty,
+): Trace | null {
+  const count = (kind: ScheduleStep["kind"]): number =>
+    schedule.filter((step) => step.kind === kind).length;
+  const budgets = {
+    ...noFaults,
+    crashes: count("restart"),
+    restarts: count("restart"),
+    proposals: count("propose"),
+  };
+  const setup: ModelSetup = {
+    variant: base.variant,
+    scenario: { ...base.scenario, budgets },
+    regime: overrideConfig(base.regime, {
+      dup: schedule.filter((_, i) => isDeliveredAgain(schedule, i)).length,
+      capacity: base.regime.bounds.capacity + schedule.length,
+    }),
+  };
+  const cluster = createCluster(setup);
+  const machine = createStateMachine(cluster);
+  const path = expandSchedule(machine, schedule, maxSilentTimeouts * setup.scenario.electionTick);
+  for (const [i, { after }] of path.entries()) {
+    const violation = checkStepViolation(
+      cluster,
+      property,
+      path[i - 1]?.after ?? machine.initial,
+      after,
+    );
+    if (violation === null) continue;
+    const reason = substituteMemberNames(violation, machine.members);
+    return recordTrace(
+      { ...setup, kind: "counterexample", property: property.name, reason },
+      machine,
+      path.slice(0, i + 1),
+    );
+  }
+  return null;
+}
+
+function isDeliveredAgain(schedule: readonly ScheduleStep[], position: number): boolean {
+  const [key, ...later] = schedule
+    .slice(position)
+    .map((step) => (step.kind === "deliver" ? messageKey(step.message) : null));
+  return typeof key === "string" && later.includes(key);
+}
+
+/** Translates a schedule into steps of the model. A step that is not enabled is skipped. */
+function expandSchedule(
+  machine: StateMachine,
+  schedule: readonly ScheduleStep[],
+  maxTicks: number,
+): MachineStep[] {
+  const path: MachineStep[] = [];
+  let state = machine.initial;
+  for (const [i, step] of schedule.entries()) {
+    const take = (matches: (action: Action) => boolean): MachineStep | undefined => {
+      const taken = machine
+        .successors(state)
+        .find(({ action }) => action.member === step.member && matches(action));
+      if (taken === undefined) return undefined;
+      path.push(taken);
+      state = taken.after;
+      return taken;
+    };
+    if (step.kind === "deliver") {
+      const kind = isDeliveredAgain(schedule, i) ? "duplicate" : "deliver";
+      take(
+        (action) => action.kind === kind && messageKey(action.message) === messageKey(step.message),
+      );
+    } else if (step.kind === "timeout") {
+      const { role } = state.parts[step.member - 1]!.node;
+      for (let ticks = 0; ticks < maxTicks; ticks += 1) {
+        const tick =
+          take((action) => action.kind === "tick" && action.fires) ??
+          take(({ kind }) => kind === "tick");
+        if (tick?.sent.length !== 0 || state.parts[step.member - 1]!.node.role !== role) break;
+      }
+    } else {
+      if (step.kind === "restart") take(({ kind }) => kind === "crash");
+      take(({ kind }) => kind === step.kind);
+    }
+  }
+  return path;
+}

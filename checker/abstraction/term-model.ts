@@ -1,0 +1,188 @@
+/** The abstract nodes and messages of the term-by-term search. `term-search.ts` has the argument. */
+
+import type { Input, Step } from "../../model/raft/inputs.ts";
+import { entriesAfter, lastIndex, termAt, truncate } from "../../model/raft/log.ts";
+import { createMessage } from "../../model/raft/message.ts";
+import type { Message, MessageType } from "../../model/raft/message.ts";
+import { asIndex, noIndex, noNode, asNodeId, noTerm, asTerm } from "../../model/raft/node.ts";
+import type { Log, NodeId, NodeState, Term } from "../../model/raft/node.ts";
+import { createProgress } from "../../model/raft/progress.ts";
+import { createNode } from "../../model/raft/restart.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+
+/** The protocol under test. All members are voters and run the same rules. */
+export interface Protocol {
+  readonly rules: Rules;
+  /** False for a variant module, which is searched for violations but neither audited nor verified. */
+  readonly isBuiltIn: boolean;
+  readonly step: (node: NodeState, input: Input) => Step;
+}
+
+/** What a member carries from one term into the next. */
+export type Replica = Pick<NodeState, "log" | "commit">;
+
+/** The number of the term being searched. Entries of earlier terms are numbered 1, 2, … by rank. */
+export const currentTerm = asTerm(1000);
+
+/** Stands for every term before the current one. */
+export const earlierTerm = asTerm(currentTerm - 1);
+
+/** The only member that becomes leader in a single-leader search. */
+export const designatedLeader = asNodeId(1);
+
+export const timeoutInput: Input = { kind: "tick", fires: true, draws: "open" };
+export const restartInput: Input = { kind: "restart", advance: 0, draws: "open" };
+export const proposeInput: Input = { kind: "propose", draws: "open" };
+export const deliverInput = (message: Message): Input => ({
+  kind: "deliver",
+  message,
+  draws: "open",
+});
+
+export const peersOf = ({ id }: NodeState, { members }: Rules): readonly NodeId[] =>
+  members.filter((member) => member !== id);
+
+/** Builds a message to `node`, by default of the node's own term. */
+export function incomingMessage(
+  node: NodeState,
+  from: NodeId,
+  type: MessageType,
+  fields: Partial<Message> = {},
+): Message {
+  return createMessage(node.id, type, node, { from, ...fields });
+}
+
+/**
+ * Erases timers, flow control, pre-votes and rejected votes. In the result, the election timer and
+ * the lease of a member that does not lead have expired.
+ */
+export function abstractNode(node: NodeState, rules: Rules): NodeState {
+  // This is the hottest function of the search, and V8 copies faster if the literal overrides nothing.
+  const copy = { ...node };
+  copy.timeout = rules.electionTick;
+  copy.timeoutOpen = true;
+  copy.electionElapsed = node.role === "leader" ? 0 : rules.electionTick;
+  copy.heartbeatElapsed = 0;
+  copy.pendingConfIndex = noIndex;
+  copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
+  copy.progress = node.progress.map(({ id, match }) => createProgress(id, match, match));
+  return copy;
+}
+
+/** Builds an abstract follower that has not voted and knows no leader. */
+export function blankFollower(
+  id: NodeId,
+  { log, commit }: Replica,
+  inTerm: Term,
+  rules: Rules,
+): NodeState {
+  return abstractNode(
+    createNode(id, { term: inTerm, vote: noNode, log, commit }, rules, "open"),
+    rules,
+  );
+}
+
+/** Lists every append that flow control could choose: each slice of the log, to each peer. */
+export function listAppends(leader: NodeState, rules: Rules): Message[] {
+  const { log, commit } = leader;
+  const appends: Message[] = [];
+  for (let start = 0; start <= lastIndex(log); start += 1) {
+    for (let end = start; end <= lastIndex(log); end += 1) {
+      const entries = entriesAfter(truncate(log, asIndex(end)), asIndex(start));
+      const fields = {
+        index: asIndex(start),
+        logTerm: termAt(log, asIndex(start)),
+        commit,
+        entries,
+      };
+      for (const peer of peersOf(leader, rules))
+        appends.push(createMessage(peer, "MsgApp", leader, fields));
+    }
+  }
+  return appends;
+}
+
+/**
+ * Tells whether the search assumes that a message is always in flight, and so need not record that
+ * it was sent. Such a message vouches for no vote and no entry.
+ */
+export function isAmbient(message: Message): boolean {
+  switch (message.type) {
+    case "MsgProp":
+    case "MsgPreVote":
+    case "MsgPreVoteResp":
+    case "MsgHeartbeatResp":
+      return true;
+    case "MsgVoteResp":
+      return message.reject;
+    case "MsgAppResp":
+      return message.reject || message.index === noIndex;
+    default:
+      return false;
+  }
+}
+
+/** Lists the ambient messages of the current term for a node. Pre-votes are probed separately. */
+export function listAmbientMessages(node: NodeState, rules: Rules): Message[] {
+  const refusal = { term: currentTerm, reject: true };
+  const peers = peersOf(node, rules);
+  const sender = peers[0]!;
+  return [
+    // In etcd 3.1, a member that enters a term takes the sender for the leader.
+    ...peers.map((peer) => incomingMessage(node, peer, "MsgAppResp", { term: currentTerm })),
+    incomingMessage(node, sender, "MsgProp", { term: noTerm }),
+    incomingMessage(node, sender, "MsgHeartbeatResp", { term: currentTerm }),
+    incomingMessage(node, sender, "MsgAppResp", { ...refusal, index: lastIndex(node.log) }),
+    incomingMessage(node, sender, "MsgVoteResp", refusal),
+    incomingMessage(node, sender, "MsgPreVoteResp", refusal),
+  ];
+}
+
+/** Tells whether a message belongs to the campaign of a member other than the designated leader. */
+export const isRivalMessage = ({ type, from, to }: Message): boolean =>
+  (type === "MsgVote" && from !== designatedLeader) ||
+  (type === "MsgVoteResp" && to !== designatedLeader);
+
+/** Lists rivals' vote requests, with the oldest and the newest possible log, and votes for a rival. */
+export function listRivalMessages(node: NodeState, rules: Rules): Message[] {
+  const newestLog = { logTerm: currentTerm, index: lastIndex(node.log) };
+  return peersOf(node, rules)
+    .flatMap((peer) => [
+      incomingMessage(node, peer, "MsgVote", { term: currentTerm }),
+      incomingMessage(node, peer, "MsgVote", { term: currentTerm, ...newestLog }),
+      incomingMessage(node, peer, "MsgVoteResp", { term: currentTerm }),
+    ])
+    .filter(isRivalMessage);
+}
+
+/**
+ * Returns a function that numbers the terms in a log by their rank among the entries of `replicas`.
+ * Any other term becomes the current term.
+ */
+export function createTermRanker(replicas: readonly Replica[]): (log: Log) => Log {
+  const terms = [...new Set(replicas.flatMap(({ log }) => log.runs.map((run) => run.term)))];
+  const ranks = new Map(terms.sort((a, b) => a - b).map((value, i) => [value, asTerm(i + 1)]));
+  return ({ base, runs }) => ({
+    base,
+    runs: runs.map((run) => ({ term: ranks.get(run.term) ?? currentTerm, last: run.last })),
+  });
+}
+
+/** Returns a key for a log that has no snapshot and no membership change. */
+export const entriesKey = ({ runs }: Log): string =>
+  runs.map((run) => `${run.term}.${run.last}`).join();
+
+/** Compares plain data. This is much faster than comparing keys when most fields are shared. */
+export function isEqual(a: unknown, b: unknown): boolean {
+  if (a === b) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
+  if (Array.isArray(a))
+    return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i]));
+  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>];
+  let fields = 0;
+  for (const field in left) {
+    if (!isEqual(left[field], right[field])) return false;
+    fields += 1;
+  }
+  return fields === Object.keys(right).length;
+}

@@ -1,0 +1,224 @@
+/**
+ * Verifies Raft's safety invariants one term at a time, from empty logs, under any delay, loss,
+ * duplication, reordering and clock drift, and for any number of restarts and terms. Only the length
+ * of the logs is bounded. Membership changes, snapshots, transfers and reads are not covered.
+ *
+ * The search over-approximates. If it suspects nothing, the invariants hold. A suspected violation
+ * counts only once `counterexample.ts` has found a real execution.
+ *
+ * ## Soundness
+ *
+ * 1. **Sort by term.** Stably sort the steps of an execution by the acting member's term after the
+ *    step. Each member takes the same steps in the same order (`termOrder`). A message that is handled
+ *    in its own term is still sent first. Any other message has no effect beyond that of a restart,
+ *    and provokes only *ambient* messages, such as rejections, which we treat as always in flight
+ *    (`inertMessages`). Pre-votes only decide when a member campaigns, and here it always may.
+ * 2. **Forget the past.** A member takes only its log and commit index into a term (`termEntry`). We
+ *    call these, for all members, a *boundary*. With terms numbered by rank and members sorted, there
+ *    are finitely many. A boundary also stands for those with lower commit indexes.
+ * 3. **Within a term** the network is a growing set of messages, any timer may expire, and a leader
+ *    may send any slice of its log (`appends`, `erasedState`). A state gives each member a *core*
+ *    (its log and vote) and the set of nodes that it may be with that core. States with equal cores
+ *    are merged by union, which only adds behaviour.
+ * 4. **One leader.** If every transition passes `obeysVotingRules`, member 1 is the only leader, each
+ *    member takes that place in turn, and cores omit the vote. The others still campaign, with their
+ *    requests and votes always in flight; only their step to leader is dropped, after being checked.
+ *    This verifies ElectionSafety rather than assuming it: an execution is covered up to the first
+ *    step that elects a second leader in a term, so both leaders counted a majority, and some member
+ *    granted two votes, which no checked transition does. If a transition fails the check, the
+ *    search starts again and lets every member lead.
+ * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
+ *    relate two members, and read a member's role only if its term is the higher of the two. So they
+ *    are checked in that term, on every pair of nodes.
+ *
+ * ## Assumptions
+ *
+ * `assumptions.ts` checks those named above while the search runs; if one fails, nothing is verified.
+ * `termOrder`, `appends` and the voting rules are checked on every local transition. `erasedState`
+ * repeats every transition but ticks at the opposite extreme of timers and flow control. `termEntry`
+ * and `inertMessages` are checked on every node, with one message of each kind.
+ *
+ * Three things are only argued, from the code in `model/raft`: these samples, and the contents of
+ * ambient and rival messages, are representative; terms are only compared and incremented; and
+ * member ids are only tested for equality. For other code the search finds bugs but proves nothing.
+ */
+
+import { noIndex, noNode, noTerm } from "../../model/raft/node.ts";
+import type { SetId } from "./id-sets.ts";
+import type { Closure, InvariantMask, LocalClosures } from "./local-closure.ts";
+import { createTermRanker, entriesKey } from "./term-model.ts";
+import type { Replica } from "./term-model.ts";
+
+/** An abstract state within a term. Each array has one element per member. */
+export interface TermState {
+  /** The cores, joined by commas. */
+  readonly key: string;
+  readonly cores: readonly number[];
+  readonly nodes: SetId[];
+  readonly inboxes: SetId[];
+  readonly closures: Closure[];
+  readonly predecessors: TermState[];
+  suspected: InvariantMask;
+}
+
+/** The replicas at the start of a term, and how they were reached. */
+export interface Boundary {
+  /** `source` is the member's position in the previous term. */
+  readonly replicas: readonly (Replica & { readonly source: number })[];
+  /** The start of the previous term and the key of its last state; null for the empty logs. */
+  readonly previous: { readonly boundary: Boundary; readonly stateKey: string } | null;
+}
+
+/** Explores one term. A state is yielded again, as the same object, whenever its sets have grown. */
+export function* exploreTerm(
+  local: LocalClosures,
+  replicas: readonly Replica[],
+): Generator<TermState> {
+  const { sets } = local;
+  const states = new Map<string, TermState>();
+  const queue = new Set<TermState>();
+
+  const mergeInto = (target: SetId[], source: readonly SetId[]): boolean => {
+    let hasGrown = false;
+    for (let i = 0; i < target.length; i += 1) {
+      const merged = sets.union(target[i]!, source[i]!);
+      hasGrown ||= merged !== target[i];
+      target[i] = merged;
+    }
+    return hasGrown;
+  };
+  const reach = (cores: readonly number[], nodes: SetId[], inboxes: SetId[]): TermState => {
+    const key = cores.join();
+    let state = states.get(key);
+    if (state === undefined) {
+      state = { key, cores, nodes, inboxes, closures: [], predecessors: [], suspected: 0 };
+      states.set(key, state);
+      queue.add(state);
+    }
+    if (mergeInto(state.nodes, nodes)) queue.add(state);
+    if (mergeInto(state.inboxes, inboxes)) queue.add(state);
+    return state;
+  };
+
+  reach(
+    replicas.map(({ log }) => local.coreOf({ log, vote: noNode })),
+    local.protocol.rules.members.map((id, i) => local.startNodes(id, replicas[i]!)),
+    replicas.map(() => sets.empty),
+  );
+  for (const state of queue) {
+    queue.delete(state);
+    const { cores, nodes, inboxes, closures } = state;
+    for (let hasGrown = true; hasGrown;) {
+      hasGrown = false;
+      for (let i = 0; i < nodes.length; i += 1) {
+        const closure = local.close(nodes[i]!, inboxes[i]);
+        closures[i] = closure;
+        nodes[i] = closure.nodes;
+        if (mergeInto(inboxes, local.route(closure.sent, i))) hasGrown = true;
+      }
+    }
+    for (const [i, { violated, observations, exits }] of closures.entries()) {
+      state.suspected |= violated;
+      for (let j = 0; j < i; j += 1)
+        state.suspected |= local.checkPairs(observations, closures[j]!.observations);
+      for (const exit of exits) {
+        const delivered = local
+          .route(exit.sent, i)
+          .map((sent, to) => sets.union(inboxes[to]!, sent));
+        reach(cores.with(i, exit.core), nodes.with(i, exit.nodes), delivered).predecessors.push(
+          state,
+        );
+      }
+    }
+    yield state;
+  }
+}
+
+/** A breadth-first search over boundaries. */
+export class TermSearch {
+  /** The number of distinct states in each term searched so far, summed. */
+  states = 0;
+  /** The largest number of terms on the path to a state. */
+  depth = 0;
+  readonly #queue = new Set<Boundary>();
+  /** For each combination of logs, the boundaries with maximal commit indexes. */
+  readonly #boundaries = new Map<string, readonly Boundary[]>();
+
+  constructor(readonly local: LocalClosures) {
+    const empty = { log: { base: { term: noTerm, last: noIndex }, runs: [] }, commit: noIndex };
+    this.#add(
+      local.protocol.rules.members.map(() => empty),
+      null,
+    );
+  }
+
+  /** The number of boundaries that have not been searched completely. */
+  get frontier(): number {
+    return this.#queue.size;
+  }
+
+  /** Yields every abstract state, with the boundary at which its term starts. */
+  *run(): Generator<{ readonly boundary: Boundary; readonly state: TermState }> {
+    for (const sorted of this.#queue) {
+      this.depth = Math.max(this.depth, countTerms(sorted));
+      for (const boundary of this.local.isSingleLeader ? rotateLeader(sorted) : [sorted]) {
+        const states = new Set<TermState>();
+        for (const state of exploreTerm(this.local, boundary.replicas)) {
+          if (!states.has(state)) this.states += 1;
+          states.add(state);
+          yield { boundary, state };
+        }
+        for (const { key, closures } of states) {
+          this.#add(
+            closures.map(({ replica }) => replica),
+            { boundary, stateKey: key },
+          );
+        }
+      }
+      this.#queue.delete(sorted);
+    }
+  }
+
+  #add(ends: readonly Replica[], previous: Boundary["previous"]): void {
+    const rank = createTermRanker(ends);
+    const replicas = ends.map(({ log, commit }, source) => {
+      const ranked = rank(log);
+      return {
+        log: ranked,
+        commit,
+        source,
+        core: this.local.coreOf({ log: ranked, vote: noNode }),
+      };
+    });
+    replicas.sort((a, b) => a.core - b.core || a.commit - b.commit);
+    const key = replicas.map(({ core }) => core).join();
+    const added = { replicas, previous };
+    const known = this.#boundaries.get(key) ?? [];
+    if (known.some((boundary) => subsumes(boundary, added))) return;
+
+    const kept: Boundary[] = [added];
+    for (const boundary of known) {
+      if (subsumes(added, boundary)) this.#queue.delete(boundary);
+      else kept.push(boundary);
+    }
+    this.#boundaries.set(key, kept);
+    this.#queue.add(added);
+  }
+}
+
+const countTerms = ({ previous }: Boundary): number =>
+  previous === null ? 1 : 1 + countTerms(previous.boundary);
+
+const subsumes = (a: Boundary, b: Boundary): boolean =>
+  a.replicas.every(({ commit }, i) => commit >= b.replicas[i]!.commit);
+
+/** Returns a copy of a boundary for each distinct replica, with that replica as the designated leader. */
+function rotateLeader({ replicas, previous }: Boundary): Boundary[] {
+  const distinct = new Map(
+    replicas.map(({ log, commit }, i) => [`${entriesKey(log)} ${commit}`, i]),
+  );
+  return [...distinct.values()].map((i) => ({
+    replicas: [replicas[i]!, ...replicas.toSpliced(i, 1)],
+    previous,
+  }));
+}

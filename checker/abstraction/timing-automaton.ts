@@ -1,0 +1,261 @@
+/** Builds the timing automaton of `absent-member.ts`, which has the argument. */
+
+import { crashMember } from "../../model/cluster/effect.ts";
+import { createMember, messageKey, nodeKey } from "../../model/cluster/member.ts";
+import type { InputWithoutDraws } from "../../model/raft/inputs.ts";
+import type { StepOutcome } from "../../model/cluster/transitions.ts";
+import type { Cluster } from "../../model/cluster/system.ts";
+import type { Message } from "../../model/raft/message.ts";
+import { noIndex, noTerm } from "../../model/raft/node.ts";
+import type { NodeId, NodeState } from "../../model/raft/node.ts";
+import { createProgress } from "../../model/raft/progress.ts";
+import { Interner } from "../explore/interner.ts";
+import { memoizeByIds } from "./id-sets.ts";
+import { entriesKey } from "./term-model.ts";
+
+/** A transition between timing states, with the heartbeats and heartbeat responses that it sends. */
+export interface TimingEdge {
+  /** Null if the transition is suspicious. */
+  readonly target: NodeState | null;
+  readonly sent: readonly Message[];
+}
+
+/** What each member may be and may receive, for one number of writes and one log per member. */
+interface Stage {
+  readonly writes: number;
+  readonly logs: readonly string[];
+  readonly nodes: readonly Set<number>[];
+  readonly inputs: readonly Set<number>[];
+}
+
+interface LocalTransition {
+  readonly member: number;
+  readonly target: number;
+  readonly log: string;
+  readonly isWrite: boolean;
+  readonly sent: readonly { readonly receiver: number; readonly input: number }[];
+}
+
+/** Erases the log, the commit index and flow control. */
+export const toTimingState = (node: NodeState): NodeState => ({
+  ...node,
+  log: { base: { term: noTerm, last: noIndex }, runs: [] },
+  commit: noIndex,
+  progress: node.progress.map(({ id, recentActive }) => ({
+    ...createProgress(id, noIndex, noIndex),
+    recentActive,
+  })),
+});
+
+const isProposal = (input: InputWithoutDraws): boolean =>
+  input.kind === "propose" || (input.kind === "deliver" && input.message.type === "MsgProp");
+
+const eraseCommit = (message: Message): Message => ({ ...message, commit: noIndex });
+
+export class TimingAutomaton {
+  /** The absent member may campaign or change its term, although no other member acts suspiciously. */
+  mayDisrupt = false;
+
+  /** Edges by source and label, then by their own key. */
+  readonly #edges = new Map<string, Map<string, TimingEdge>>();
+  readonly #nodes: NodeState[] = [];
+  readonly #inputs: InputWithoutDraws[] = [];
+  readonly #nodeIds = new Interner(nodeKey, undefined, this.#nodes);
+  readonly #inputIds = new Interner<InputWithoutDraws>(JSON.stringify, undefined, this.#inputs);
+  readonly #stages = new Map<string, Stage>();
+  readonly #queue = new Set<Stage>();
+
+  constructor(
+    readonly cluster: Cluster,
+    readonly absent: NodeId,
+    readonly maxWrites: number,
+  ) {
+    const nodes = cluster.initial[0].parts.map(({ node }) => node);
+    this.#merge({
+      writes: 0,
+      logs: nodes.map(({ log }) => entriesKey(log)),
+      nodes: nodes.map((node) => new Set([this.#nodeIds.idOf(node)])),
+      inputs: nodes.map(
+        ({ id }) => new Set(this.#listLocalInputs(id).map((input) => this.#inputIds.idOf(input))),
+      ),
+    });
+  }
+
+  /** The distinct nodes found so far, of all members. */
+  get nodes(): readonly NodeState[] {
+    return this.#nodes;
+  }
+
+  /** Lists the edges from a timing state. All inputs that are not timed share the same edges. */
+  edgesFrom(state: NodeState, input: InputWithoutDraws): readonly TimingEdge[] {
+    return [...(this.#edges.get(nodeKey(state) + this.#labelOf(input))?.values() ?? [])];
+  }
+
+  /** Builds the automaton. Yields after each node, so that the caller can enforce limits. */
+  *build(): Generator<void> {
+    for (const stage of this.#queue) {
+      this.#queue.delete(stage);
+      const exits = new Map<string, LocalTransition[]>();
+      yield* this.#close(stage, exits);
+      for (const transitions of exits.values()) {
+        const { member, log, isWrite } = transitions[0]!;
+        const inputs = stage.inputs.map((known) => new Set(known));
+        for (const { receiver, input } of transitions.flatMap(({ sent }) => sent))
+          inputs[receiver]!.add(input);
+        const targets = new Set(transitions.map(({ target }) => target));
+        this.#merge({
+          writes: stage.writes + (isWrite ? 1 : 0),
+          logs: stage.logs.with(member, log),
+          nodes: stage.nodes.map((known) => new Set(known)).with(member, targets),
+          inputs,
+        });
+      }
+    }
+  }
+
+  /** Takes all transitions within a stage, and groups those that leave it by their destination. */
+  *#close(stage: Stage, exits: Map<string, LocalTransition[]>): Generator<void> {
+    const take = (transition: LocalTransition): void => {
+      const { member, target, log, isWrite, sent } = transition;
+      if (isWrite || log !== stage.logs[member]) {
+        const key = `${member} ${log} ${isWrite}`;
+        if (!exits.has(key)) exits.set(key, []);
+        exits.get(key)!.push(transition);
+      } else {
+        stage.nodes[member]!.add(target);
+        for (const { receiver, input } of sent) stage.inputs[receiver]!.add(input);
+      }
+    };
+    const inputsTaken = new Map<number, number>();
+    for (let size = 0; size < sizeOf(stage);) {
+      size = sizeOf(stage);
+      for (const [member, nodes] of stage.nodes.entries()) {
+        const inputs = [...stage.inputs[member]!];
+        for (const node of nodes) {
+          for (const input of inputs.slice(inputsTaken.get(node))) {
+            if (stage.writes < this.maxWrites || !this.#isWrite(node, input))
+              this.#transitions(node, input).forEach(take);
+          }
+          inputsTaken.set(node, inputs.length);
+          yield;
+        }
+      }
+    }
+  }
+
+  #merge(added: Stage): void {
+    const key = [added.writes, ...added.logs].join(" ");
+    const known = this.#stages.get(key);
+    if (known === undefined) {
+      this.#stages.set(key, added);
+      this.#queue.add(added);
+      return;
+    }
+    const size = sizeOf(known);
+    for (const [member, nodes] of added.nodes.entries()) {
+      for (const node of nodes) known.nodes[member]!.add(node);
+      for (const input of added.inputs[member]!) known.inputs[member]!.add(input);
+    }
+    if (sizeOf(known) > size) this.#queue.add(known);
+  }
+
+  #listLocalInputs(id: NodeId): InputWithoutDraws[] {
+    const inputs: InputWithoutDraws[] = [
+      { kind: "tick", fires: false },
+      { kind: "tick", fires: true },
+    ];
+    if (this.maxWrites > 0) inputs.push({ kind: "propose" });
+    if (id === this.absent) {
+      const { electionTick, restartTicks } = this.cluster.bySlot[id - 1]!;
+      inputs.push({
+        kind: "restart",
+        advance: restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0,
+      });
+    }
+    return inputs;
+  }
+
+  #isWrite(node: number, input: number): boolean {
+    return isProposal(this.#inputs[input]!) && this.#nodes[node]!.role === "leader";
+  }
+
+  /** Runs the step function, records the edges, and returns the transitions that are not suspicious. */
+  readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
+    const node = this.#nodes[source]!;
+    const input = this.#inputs[inputId]!;
+    const before = input.kind === "restart" ? crashMember(createMember(node)).node : node;
+    const transitions: LocalTransition[] = [];
+    for (const outcome of this.cluster.steps.outcomes(before, input)) {
+      const after = this.#isSuspicious(node, input, outcome) ? null : outcome.result.node;
+      const target = after === null ? null : this.#nodeIds.idOf(after);
+      if (node.id === this.absent) this.mayDisrupt ||= target === null;
+      else this.#addEdge(source, input, target, outcome.step.sent);
+      if (target === null) continue;
+      const sent = outcome.step.sent.map((message) => ({
+        receiver: message.to - 1,
+        input: this.#inputIds.idOf({ kind: "deliver", message }),
+      }));
+      const log = entriesKey(this.#nodes[target]!.log);
+      transitions.push({
+        member: node.id - 1,
+        target,
+        log,
+        isWrite: this.#isWrite(source, inputId),
+        sent,
+      });
+    }
+    return transitions;
+  });
+
+  #isSuspicious(
+    before: NodeState,
+    input: InputWithoutDraws,
+    { step, result: { node, campaigns, isElected } }: StepOutcome,
+  ): boolean {
+    if (node === null || node.term !== before.term || campaigns > 0 || isElected) return true;
+    // The bound on writes is valid only if every proposal comes from a client.
+    const mayForward = isProposal(input) && node.role !== "leader";
+    if (step.sent.filter(({ type }) => type === "MsgProp").length > (mayForward ? 1 : 0))
+      return true;
+    if (node.id === this.absent) return node.role === "leader";
+    return (
+      node.role !== before.role ||
+      step.sent.some(({ type, reject }) => type === "MsgPreVoteResp" && !reject)
+    );
+  }
+
+  #addEdge(
+    source: number,
+    input: InputWithoutDraws,
+    targetId: number | null,
+    messages: readonly Message[],
+  ): void {
+    const target = targetId === null ? null : this.#timingState(targetId);
+    const sent = messages.filter((message) => this.#isTimed(message)).map(eraseCommit);
+    const key = nodeKey(this.#timingState(source)) + this.#labelOf(input);
+    if (!this.#edges.has(key)) this.#edges.set(key, new Map());
+    this.#edges
+      .get(key)!
+      .set([target && nodeKey(target), ...sent.map(messageKey)].join("|"), { target, sent });
+  }
+
+  readonly #timingState = memoizeByIds((node) => toTimingState(this.#nodes[node]!));
+
+  #labelOf(input: InputWithoutDraws): string {
+    if (input.kind === "tick") return `tick ${input.fires}`;
+    return input.kind === "deliver" && this.#isTimed(input.message)
+      ? messageKey(eraseCommit(input.message))
+      : "untimed";
+  }
+
+  #isTimed({ type, from, to }: Message): boolean {
+    return (
+      (type === "MsgHeartbeat" || type === "MsgHeartbeatResp") &&
+      from !== this.absent &&
+      to !== this.absent
+    );
+  }
+}
+
+const sizeOf = ({ nodes, inputs }: Stage): number =>
+  [...nodes, ...inputs].reduce((sum, { size }) => sum + size, 0);

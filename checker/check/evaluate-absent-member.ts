@@ -1,0 +1,106 @@
+/** Turns the proof that an absent member disturbs nobody into verdicts with their bounds. */
+
+import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import { scenarioTitle } from "../../model/cluster/scenarios.ts";
+import type { PropertyResult } from "../../traces/schema/documents.ts";
+import { verifyAbsentMember } from "../abstraction/absent-member.ts";
+import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
+import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts";
+import type { CheckSection } from "../report/check.ts";
+import { omitsRealExecutions } from "./fidelity.ts";
+import type { RequestedProperties } from "./plan.ts";
+import type { SearchContext } from "./search-context.ts";
+import type { ModelSetup } from "./setup.ts";
+
+const method = "absent-member";
+
+const faultsOfAbsentMember = [
+  "crashes",
+  "partitions",
+  "pauses",
+  "message loss",
+  "duplication",
+  "reordering",
+];
+
+/**
+ * Tries to decide the requested properties that follow from a leader that never changes.
+ *
+ * @returns A section in which they all hold, or null if the exact search has to decide them.
+ */
+export async function evaluateAbsentMember(
+  requested: ModelSetup,
+  asked: RequestedProperties,
+  context: SearchContext,
+): Promise<CheckSection | null> {
+  const consequences = listConsequences(asked);
+  const isDisabled =
+    requested.regime.reductions.abstraction === "none" || omitsRealExecutions(requested);
+  if (consequences.length === 0 || isDisabled) return null;
+  const regime = overrideConfig(requested.regime, {
+    termNormalization: false,
+    por: false,
+    symmetry: false,
+    abstraction: "none",
+  });
+  const setup = { ...requested, regime };
+  const proof = await verifyAbsentMember(setup, context);
+  if (proof === null) return null;
+
+  const { variant, scenario } = setup;
+  const subject = { variant: variant.name, scenario: scenarioTitle(scenario) };
+  const { states, transitions, depth, boundHits, frontier, stopReason } = proof.explored;
+  const explorations = [
+    { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },
+  ];
+  const budgets = { ...noFaults, proposals: scenario.budgets.proposals };
+  const others = describeAssumptions(
+    { ...setup, scenario: { ...scenario, budgets, targets: [] } },
+    false,
+  );
+  const assumptions = {
+    ...others,
+    faults: [
+      `${proof.memberName}: any number of partitions, pauses and restarts, any clock drift, and any ` +
+        "delay, loss, duplication and reordering on its links",
+      ...others.faults,
+    ],
+    excludedFaults: others.excludedFaults.map((name) =>
+      faultsOfAbsentMember.includes(name) ? `other ${name}` : name,
+    ),
+  };
+  return {
+    summary: { ...buildCheckSummary(setup, asked, explorations), method, assumptions },
+    results: consequences.map((result) => ({
+      ...subject,
+      ...regime,
+      method,
+      ...result,
+      verdict: "holds",
+    })),
+    explorations,
+    counterexamples: [],
+  };
+}
+
+type Consequence = Pick<PropertyResult, "property" | "worst" | "reason">;
+
+function listConsequences({ properties, progress }: RequestedProperties): Consequence[] {
+  const consequences: Consequence[] = [];
+  for (const { name, finding } of progress) {
+    const metric = worstCaseMetrics.find((known) => known === finding);
+    if (metric !== undefined) {
+      consequences.push({
+        property: name,
+        worst: 0,
+        reason: `at most 0 ${metricUnitNames[metric]}s`,
+      });
+    } else if (finding === "EventuallyStableLeader" || finding === "StableLeaderReachable") {
+      consequences.push({ property: name, reason: "the leader never changes" });
+    }
+  }
+  for (const { name, kind } of properties) {
+    if (kind === "counter") consequences.push({ property: name });
+  }
+  return consequences;
+}

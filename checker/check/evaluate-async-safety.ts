@@ -1,0 +1,163 @@
+/** Runs the term-by-term search for a variant, and turns its outcome into verdicts with their bounds. */
+
+import type { Variant } from "../../model/cluster/variants.ts";
+import { stepUnfrozen } from "../../model/raft/step.ts";
+import type {
+  Assumptions,
+  PropertyResult,
+  SearchStatistics,
+} from "../../traces/schema/documents.ts";
+import { assumptions } from "../abstraction/assumptions.ts";
+import { checkAsyncSafety } from "../abstraction/async-safety.ts";
+import type { AsyncSafetyOutcome, AsyncSafetyRequest } from "../abstraction/async-safety.ts";
+import { requireModule } from "../modules/load.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import { buildCheckSummary } from "../report/assumptions.ts";
+import type { CheckSection } from "../report/check.ts";
+import { omitsRealExecutions } from "./fidelity.ts";
+import type { SearchContext, TraceWriter } from "./search-context.ts";
+import { resolveSetup } from "./setup.ts";
+import type { ModelSetup, SetupOptions } from "./setup.ts";
+
+const method = "term-by-term";
+
+/** Returns the exact model in which the counterexamples of the term-by-term search are recorded. */
+export function createAsyncSetup(
+  variant: Variant | string,
+  options: Pick<SetupOptions, "members" | "tickMs" | "electionTick"> = {},
+): ModelSetup {
+  return resolveSetup(variant, {
+    ...options,
+    scenario: "bootstrap",
+    regime: {
+      delay: "async",
+      skew: "async",
+      order: "any",
+      por: false,
+      termNormalization: false,
+      maxCampaigns: null,
+    },
+  });
+}
+
+/** Checks safety on every network. The section has no results if the argument does not apply to the rules. */
+export async function evaluateAsyncSafety(
+  request: Omit<AsyncSafetyRequest, "step">,
+  context: SearchContext,
+  write: TraceWriter,
+): Promise<CheckSection> {
+  const { setup, properties, maxEntries } = request;
+  const outcome = await checkAsyncSafety({ ...request, step: selectStep(setup.variant) }, context);
+  const { states, transitions, depth, frontier, stopReason, counterexamples } = outcome;
+  const subject = { variant: setup.variant.name, scenario: setup.scenario.name };
+  const exploration: SearchStatistics = {
+    ...subject,
+    states,
+    transitions,
+    depth,
+    frontier,
+    stopReason,
+    endedEarly: counterexamples.size > 0 && frontier > 0,
+    boundHits: {},
+    actions: {},
+  };
+
+  const obstacle = describeObstacle(setup.variant, outcome);
+  const results = (obstacle === null ? properties : []).map((property) => {
+    const result: PropertyResult = {
+      ...subject,
+      ...setup.regime,
+      method,
+      property: property.name,
+      ...decide(property, outcome),
+    };
+    const trace = counterexamples.get(property);
+    const file = trace === undefined ? null : write(trace, "violated");
+    return file === null ? result : { ...result, trace: file };
+  });
+  const summary = buildCheckSummary(setup, { properties, progress: [] }, [exploration]);
+  return {
+    summary: {
+      ...summary,
+      method,
+      maxEntries,
+      assumptions: { ...summary.assumptions, ...describeCoverage(setup, maxEntries) },
+      complete: frontier === 0 && obstacle === null,
+      notes:
+        obstacle === null
+          ? []
+          : [
+              `Not verified: safety of ${subject.variant} on any network. ${obstacle} Only the exact search applies.`,
+            ],
+    },
+    results,
+    explorations: [exploration],
+    counterexamples: [...counterexamples.values()],
+  };
+}
+
+/** A module needs concrete election timeouts. It gets the shortest, as clocks drift freely anyway. */
+function selectStep(variant: Variant): AsyncSafetyRequest["step"] {
+  const moduleStep = requireModule(variant);
+  if (moduleStep === null) return stepUnfrozen;
+  return (node, input, rules) =>
+    moduleStep(
+      { ...node, timeoutOpen: false },
+      { ...input, draws: Array<number>(4).fill(rules.electionTick) },
+      rules,
+    );
+}
+
+/** Explains why a search that suspects nothing gives no verdict, or returns null if it gives one. */
+function describeObstacle(variant: Variant, outcome: AsyncSafetyOutcome): string | null {
+  const { suspected, brokenAssumption, moduleError, stopReason, states } = outcome;
+  if (suspected.length > 0) return null;
+  if (moduleError !== null)
+    return `The module failed on an input that may be unreachable (${moduleError}).`;
+  if (brokenAssumption !== null)
+    return `Its rules break the assumption that ${assumptions[brokenAssumption]}.`;
+  if (variant.rules.module === undefined || stopReason !== null) return null;
+  return (
+    `No violation was found in ${states.toLocaleString("en")} abstract states, but that is a proof ` +
+    "only for built-in rules."
+  );
+}
+
+function decide(
+  property: ClusterProperty,
+  { counterexamples, suspected, isVerified }: AsyncSafetyOutcome,
+): Pick<PropertyResult, "verdict" | "reason" | "depth"> {
+  const trace = counterexamples.get(property);
+  if (trace !== undefined)
+    return { verdict: "violated", reason: trace.reason, depth: trace.steps.length };
+  if (isVerified) return { verdict: "holds" };
+  if (counterexamples.size > 0)
+    return { verdict: "unknown", reason: "another invariant is violated" };
+  if (suspected.includes(property))
+    return { verdict: "unknown", reason: "suspected, but no real execution was found" };
+  if (suspected.length === 0) return { verdict: "unknown" };
+  const names = suspected.map(({ name }) => name).join(", ");
+  return {
+    verdict: "unknown",
+    reason: `the invariants are verified together; suspected: ${names}`,
+  };
+}
+
+function describeCoverage(setup: ModelSetup, maxEntries: number): Partial<Assumptions> {
+  return {
+    scenario: "bootstrap: empty logs, searched one term at a time",
+    network: "asynchronous: any delay, loss, duplication and reordering",
+    clocks: "any timer may expire at any time",
+    bounds: [
+      `${maxEntries} ${maxEntries === 1 ? "entry" : "entries"} per log (--max-entries)`,
+      "any number of terms",
+    ],
+    faults: ["any number of crashes, restarts, pauses and partitions; client writes"],
+    excludedFaults: [
+      "membership changes (--scenario replace-member)",
+      "snapshots (--scenario rejoin-far-behind)",
+      "leader transfers (--transfers 1)",
+      omitsRealExecutions(setup) ? "reads (not modeled)" : "reads (--property LinearizableReads)",
+    ],
+  };
+}

@@ -1,0 +1,138 @@
+/** Decides which engines answer a check, and runs them: the over-approximations first, then the exact search. */
+
+import type { Trace } from "../../traces/schema/documents.ts";
+import type { ModelOptions } from "../../traces/schema/options.ts";
+import { buildCheckSummary } from "../report/assumptions.ts";
+import { UsageError } from "../usage-error.ts";
+import { evaluateAbsentMember } from "./evaluate-absent-member.ts";
+import { createAsyncSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
+import { evaluateProperties } from "./evaluate.ts";
+import type { RequestedProperties } from "./plan.ts";
+import { resolveCheck } from "./resolve.ts";
+import type { CheckRequest } from "./resolve.ts";
+import { allocateTimeShare, startSearchClock } from "./search-context.ts";
+import type { SearchContext, TraceWriter } from "./search-context.ts";
+import type { CheckSection } from "../report/check.ts";
+import type { ModelSetup } from "./setup.ts";
+
+export interface PlannedCheck extends CheckRequest {
+  /** The term-by-term search that precedes the exact one, if any. */
+  readonly asyncSafety?: {
+    readonly setup: ModelSetup;
+    readonly maxEntries: number;
+    /** The exact search checks safety only if this search does not apply to the rules. */
+    readonly replacesExact: boolean;
+    /** A violation ends the check, because the user has not named any other property. */
+    readonly stopsOnViolation: boolean;
+  };
+}
+
+/** Two entries suffice for every mutant, including Figure 8 of the Raft paper. */
+const defaultMaxEntries = 2;
+
+const timingOptions = ["tickMs", "electionTick", "electionTimeout"];
+
+/** Any other option describes faults, bounds or reductions of the exact search. */
+const asyncSafetyOptions = ["network", "delay", "members", "preVote", ...timingOptions];
+
+/**
+ * Resolves the options of `check`. Without a scenario, safety is also checked on every network.
+ *
+ * @param properties - Null selects the default properties.
+ * @throws UsageError if an option is invalid or has no effect.
+ */
+export function planCheck(
+  variant: Parameters<typeof resolveCheck>[0],
+  { maxEntries, ...options }: ModelOptions & { readonly maxEntries?: number | undefined },
+  properties: RequestedProperties | null,
+): PlannedCheck[] {
+  const given = Object.entries(options).flatMap(([name, value]) =>
+    value === undefined ? [] : [name],
+  );
+  const isEnabled =
+    options.scenario === undefined &&
+    ![options.abstraction, options.symmetry, options.termNormalization].includes(false);
+  const checks = resolveCheck(variant, options, properties).map((request): PlannedCheck => {
+    const { setup, asked } = request;
+    if (!isEnabled || !asked.properties.some(({ kind }) => kind === "safety")) return request;
+    const { members, tickMs, electionTick } = setup.scenario;
+    const timing = given.some((name) => timingOptions.includes(name))
+      ? { tickMs, electionTick }
+      : {};
+    const asyncSafety = {
+      setup: createAsyncSetup(setup.variant, { members, ...timing }),
+      maxEntries: maxEntries ?? defaultMaxEntries,
+      replacesExact:
+        setup.regime.network.delay === "async" &&
+        given.every((name) => asyncSafetyOptions.includes(name)),
+      stopsOnViolation: properties === null,
+    };
+    return { ...request, asyncSafety };
+  });
+  if (maxEntries !== undefined && checks.every(({ asyncSafety }) => asyncSafety === undefined)) {
+    throw new UsageError(
+      "--max-entries has no effect: it bounds the safety check on any network, which needs a safety " +
+        "property and is disabled by --scenario, --no-abstraction, --no-symmetry and --no-term-normalization.",
+    );
+  }
+  return checks;
+}
+
+/** Runs a check, and returns one section for each engine that took part. */
+export async function runCheck(
+  { setup, asked, asyncSafety }: PlannedCheck,
+  given: SearchContext,
+  write: TraceWriter,
+): Promise<CheckSection[]> {
+  const context = startSearchClock(given);
+  const sections: CheckSection[] = [];
+  let remaining = asked;
+  const removeAnswered = ({ results }: CheckSection): void => {
+    // A user's property may have the name of a built-in one.
+    const answered = new Set(results.map(({ property }) => property));
+    remaining = {
+      properties: remaining.properties.filter(
+        ({ name, kind }) => kind === "user" || !answered.has(name),
+      ),
+      progress: remaining.progress.filter(({ name }) => !answered.has(name)),
+    };
+  };
+
+  if (asyncSafety !== undefined) {
+    const properties = asked.properties.filter(({ kind }) => kind === "safety");
+    const share = allocateTimeShare(asyncSafety.replacesExact ? 1 : 2, context);
+    const section = await evaluateAsyncSafety({ ...asyncSafety, properties }, share, write);
+    // The exact search of an unsafe protocol may be infinite, and could not change the verdict.
+    const isViolated = section.counterexamples.length > 0;
+    if (isViolated && !asyncSafety.replacesExact) {
+      const { name } = setup.scenario;
+      const subject = asyncSafety.stopsOnViolation ? "the scenario" : "safety in the scenario";
+      const notes = [`Not checked after this violation: ${subject} ${name} (--scenario ${name}).`];
+      sections.push({ ...section, summary: { ...section.summary, notes } });
+    } else {
+      sections.push(section);
+    }
+    if (isViolated && asyncSafety.stopsOnViolation) return sections;
+    if (isViolated || asyncSafety.replacesExact) removeAnswered(section);
+  }
+
+  const prevention = await evaluateAbsentMember(setup, remaining, allocateTimeShare(2, context));
+  if (prevention !== null) {
+    sections.push(prevention);
+    removeAnswered(prevention);
+  }
+
+  if (remaining.properties.length + remaining.progress.length > 0) {
+    const counterexamples: Trace[] = [];
+    const found = await evaluateProperties(setup, remaining, context, (trace, verdict) => {
+      if (verdict === "violated") counterexamples.push(trace);
+      return write(trace, verdict);
+    });
+    sections.push({
+      ...found,
+      summary: buildCheckSummary(setup, remaining, found.explorations),
+      counterexamples,
+    });
+  }
+  return sections;
+}
