@@ -31,12 +31,19 @@ export type WitnessPath =
   | { readonly kind: "witness"; readonly path: GraphPath }
   | { readonly kind: "lasso"; readonly lasso: Lasso };
 
+/** The verdict that replaces "holds" after a complete search, and why. */
+export interface WithheldVerdict {
+  readonly verdict: "vacuous" | "unknown";
+  readonly reason: string;
+}
+
 export interface WorstCaseFinding {
   readonly name: WorstCaseMetric;
   /** null: unknown, as the search was cut or a bound was hit. */
   readonly worst: number | "unbounded" | null;
   /** The most that was found, if `worst` is null. */
   readonly atLeast: number | null;
+  readonly withheld?: WithheldVerdict;
   readonly shown: WitnessPath | null;
 }
 

@@ -1,6 +1,5 @@
 /** A row of a comparison: safety, exact worst cases, liveness and odds of one setup. */
 
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type {
   ComparisonRow,
   SearchStatistics,
@@ -80,7 +79,7 @@ export async function computeProgressRow(
     states: 0,
     transitions: 0,
     depth: 0,
-    scenario: scenarioTitle(scenario),
+    scenario: scenario.name,
     ...regime,
     electionTick: scenario.electionTick,
     tickMs: scenario.tickMs,
@@ -144,7 +143,7 @@ const noOdds: Pick<Odds, "meanTicks" | "p99Ticks" | "atLeast"> = {
 
 function verdictOf(results: readonly Pick<PropertyResult, "verdict">[]): Verdict {
   const has = (verdict: Verdict): boolean => results.some((result) => result.verdict === verdict);
-  return has("violated") ? "violated" : has("unknown") ? "unknown" : "holds";
+  return (["violated", "unknown", "holds"] as const).find(has) ?? "vacuous";
 }
 
 const shown = (

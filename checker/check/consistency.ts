@@ -25,20 +25,20 @@ export function rejectIneffectiveOptions(
   const { scenario } = setup;
   const { budgets, targets, pauseTicks, flappingLinks = [], unlimitedFaults = false } = scenario;
   const reject = (name: string, problem: string): never => {
-    const location =
-      name in given
-        ? `--${toFlagName(name)}`
-        : `scenario ${scenario.own ?? scenario.name}: ${name}`;
+    const location = name in given ? `--${toFlagName(name)}` : `scenario ${scenario.name}: ${name}`;
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
 
   const inherited = {
-    ...scenarios.find(({ name }) => name === scenario.name)?.budgets,
+    ...scenarios.find(({ name }) => name === scenario.start)?.budgets,
     ...defaults,
   };
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name] ?? 0;
-    if (count > 0 && count !== inherited[name]) reject(name, problem);
+    // Without free timers, timeouts and heartbeats are unlimited, so a limit of 0 would be ignored too.
+    const isTimerLimit =
+      (name === "expiries" || name === "heartbeats") && budgets[name] !== undefined;
+    if ((count > 0 || isTimerLimit) && count !== inherited[name]) reject(name, problem);
   }
   if (unlimitedFaults && flappingLinks.length > 0 && budgets.partitions > 0 && targets.length > 0) {
     throw new UsageError(

@@ -1,7 +1,6 @@
 /** Turns the proof that an absent member disturbs nobody into verdicts with their bounds. */
 
 import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import { verifyAbsentMember } from "../abstraction/absent-member.ts";
 import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
@@ -48,7 +47,7 @@ export async function evaluateAbsentMember(
   if (proof === null) return null;
 
   const { variant, scenario } = setup;
-  const subject = { variant: variant.name, scenario: scenarioTitle(scenario) };
+  const subject = { variant: variant.name, scenario: scenario.name };
   const { states, transitions, depth, boundHits, frontier, stopReason } = proof.explored;
   const explorations = [
     { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },

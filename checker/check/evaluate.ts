@@ -7,7 +7,6 @@ import type { Cluster } from "../../model/cluster/system.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type {
   SearchStatistics,
   CheckReport,
@@ -33,10 +32,16 @@ import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
 import { startSearchClock, remainingLimits, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
-import { planSearches, withConcreteTerms } from "./plan.ts";
+import {
+  planSearches,
+  withConcreteTerms,
+  listAppliedReductions,
+  resolveEffectiveReductions,
+} from "./plan.ts";
 import type { RequestedProperties } from "./plan.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
+import { describeTimerBounds, findInvariantVacuity } from "./vacuity.ts";
 
 /** One search, and its result for each property, in order. */
 export interface SearchEvaluation extends FinishedSearch {
@@ -97,7 +102,7 @@ export async function evaluateInvariants(
   run: SearchContext,
 ): Promise<SearchEvaluation> {
   const cluster = clusterFor(setup, properties);
-  const label = `${setup.variant.name}, ${scenarioTitle(setup.scenario)}`;
+  const label = `${setup.variant.name}, ${setup.scenario.name}`;
   // If the search keeps less of a state, a violation is certain only once it is found among whole states.
   let isUnconfirmed = false;
   const explored = await explore(cluster, {
@@ -237,7 +242,7 @@ function counterexample(
 }
 
 function resultOf(
-  { setup: { variant, scenario, regime }, explored }: FinishedSearch,
+  { setup, explored }: FinishedSearch,
   property: ClusterProperty,
   trace: Trace | null,
   relevant: number,
@@ -245,18 +250,25 @@ function resultOf(
 ): PropertyResult {
   const limitingBounds = trace === null ? hidingBounds(explored) : [];
   const isComplete = explored.stopReason === null && limitingBounds.length === 0;
-  const verdict: Verdict = trace !== null ? "violated" : isComplete ? "holds" : "unknown";
+  const { variant, scenario, regime } = setup;
+  const vacuity =
+    trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
+  let verdict: Verdict = isComplete ? "holds" : "unknown";
+  if (vacuity !== null) verdict = "vacuous";
+  if (trace !== null) verdict = "violated";
   const notes = [
     ...furtherNotes,
-    ...(verdict === "holds" && relevant === 0 ? ["vacuous: no state exercises it"] : []),
+    ...(verdict === "holds" ? describeTimerBounds(setup) : []),
     ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];
   return {
     variant: variant.name,
-    scenario: scenarioTitle(scenario),
+    scenario: scenario.name,
     ...regime,
+    reductions: resolveEffectiveReductions(setup),
     property: property.name,
     verdict,
+    ...(vacuity !== null && { reason: vacuity }),
     ...(trace === null ? {} : { reason: trace.reason, depth: trace.steps.length }),
     ...(notes.length > 0 ? { notes } : {}),
   };
@@ -291,17 +303,16 @@ function hidingNote(
   }
 }
 
-function explorationOf(
-  { variant, scenario }: ModelSetup,
-  explored: ClusterSearchResult,
-): SearchStatistics {
+function explorationOf(setup: ModelSetup, explored: ClusterSearchResult): SearchStatistics {
+  const { variant, scenario } = setup;
   const { states, transitions, depth, boundHits, actions, frontier, stopReason } = explored;
   return {
     variant: variant.name,
-    scenario: scenarioTitle(scenario),
+    scenario: scenario.name,
     states,
     transitions,
     depth,
+    reductions: listAppliedReductions(setup),
     boundHits,
     actions,
     frontier,

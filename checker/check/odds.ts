@@ -2,7 +2,6 @@
 
 import type { Cluster } from "../../model/cluster/system.ts";
 import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import { lastIndex } from "../../model/raft/log.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
@@ -57,7 +56,7 @@ export function assertOddsApply({ scenario }: ModelSetup): void {
   const faults = listUnscheduledFaults(scenario);
   if (faults.length === 0) return;
   throw new UsageError(
-    `odds: scenario ${scenarioTitle(scenario)} allows ${faults.join(", ")} at any time, with no probability. ` +
+    `odds: scenario ${scenario.name} allows ${faults.join(", ")} at any time, with no probability. ` +
       'Use a scenario without fault budgets that starts after the fault, such as rejoin or a file with "condition": "down"; ' +
       "or get the worst case with check --property TimeToStableLeader.",
   );
@@ -84,7 +83,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds 
     format: "quorate-odds",
     version: 2,
     variant: variant.name,
-    scenario: scenarioTitle(scenario),
+    scenario: scenario.name,
     members,
     term,
     electionTick,

@@ -4,7 +4,10 @@
  */
 
 import { overrideConfig } from "../../model/cluster/config.ts";
-import type { ConfigOverrides, SearchConfig } from "../../model/cluster/config.ts";
+import type { ConfigOverrides, SearchConfig, Reductions } from "../../model/cluster/config.ts";
+import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
+import type { ReductionName } from "../../model/reductions/registry.ts";
+import { reductionRegistry, selectReductions } from "../../model/reductions/registry.ts";
 import type { ClusterProperty, InvariantKind } from "../properties/invariants.ts";
 import type { ProgressProperty } from "../properties/properties.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
@@ -105,18 +108,42 @@ export function planSearches(
 export const withoutReductions = (regime: SearchConfig): SearchConfig =>
   overrideConfig(withConcreteTerms(regime), { por: false, symmetry: false, abstraction: "none" });
 
-/** Throws if the user asks for a reduction that could hide what a search looks for. */
+/** Returns the reductions that a search of this setup applies. */
+export function listAppliedReductions({ variant, scenario, regime }: ModelSetup): ReductionName[] {
+  return selectReductions({ ...variant.rules, ...clusterSettingsOf(scenario) }, scenario, regime);
+}
+
+/** Returns the reduction options of a setup, with those that have no effect on it switched off. */
+export function resolveEffectiveReductions(setup: ModelSetup): Required<Reductions> {
+  const used = new Set(listAppliedReductions(setup).map((name) => reductionRegistry[name].option));
+  const { timeouts, abstraction = "safety" } = setup.regime.reductions;
+  return {
+    timeouts,
+    termNormalization: used.has("termNormalization"),
+    por: used.has("por"),
+    symmetry: used.has("symmetry"),
+    abstraction: used.has("abstraction") ? abstraction : "none",
+  };
+}
+
+/** Throws `UsageError` if the user requires a reduction that one of the searches cannot use. */
 export function rejectUnsoundReductions(
   asked: RequestedProperties,
-  { regime }: ModelSetup,
+  setup: ModelSetup,
   given: ModelOptions,
 ): void {
-  for (const { properties, progress, regime: own } of planSearches(asked, regime)) {
-    for (const name of ["termNormalization", "por", "symmetry"] as const) {
-      if (given[name] === undefined || given[name] === own.reductions[name]) continue;
-      const [property] = [...properties, ...progress];
+  for (const name of ["termNormalization", "por", "symmetry", "abstraction"] as const) {
+    if (given[name] !== true) continue;
+    for (const { properties, progress, regime } of planSearches(asked, setup.regime)) {
+      if (
+        listAppliedReductions({ ...setup, regime }).some(
+          (used) => reductionRegistry[used].option === name,
+        )
+      )
+        continue;
+      const names = [...properties, ...progress].map((property) => property.name).join(", ");
       throw new UsageError(
-        `--${toFlagName(name)}: this reduction could hide what ${property?.name ?? "progress"} asks; leave it out.`,
+        `--${toFlagName(name)}: this reduction is not known to be sound for ${names} in this model; leave it out.`,
       );
     }
   }

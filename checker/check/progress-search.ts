@@ -1,7 +1,6 @@
 /** Explores the state graph for liveness properties and worst cases, analyzing it as it grows. */
 
 import { maxDelayTicks, overrideConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import { analyzeProgress, standardFindings } from "../analysis/progress.ts";
 import type { ClusterSearchResult, FindingName, ProgressFindings } from "../analysis/progress.ts";
 import { explore } from "../explore/explore.ts";
@@ -79,7 +78,7 @@ async function searchAndAnalyze(
   findings: readonly FindingName[],
 ): Promise<ProgressAnalysis> {
   const cluster = createCluster(setup);
-  const label = `${setup.variant.name}, ${scenarioTitle(setup.scenario)}`;
+  const label = `${setup.variant.name}, ${setup.scenario.name}`;
   let latest: ProgressFindings | undefined;
   let checkpoint = firstCheckpointStates;
 

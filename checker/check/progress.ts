@@ -3,7 +3,6 @@
 import { overrideConfig } from "../../model/cluster/config.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { PropertyResult, Trace, Verdict } from "../../traces/schema/documents.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { GraphPath } from "../analysis/paths.ts";
@@ -13,8 +12,10 @@ import type { ProgressProperty } from "../properties/properties.ts";
 import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { PathEdge } from "./concretize.ts";
 import { omitsRealExecutions, omittedExecutionsNote, withholdUpperBounds } from "./fidelity.ts";
+import { resolveEffectiveReductions } from "./plan.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
+import { withholdVacuousProgress } from "./vacuity.ts";
 
 export interface FinishedSearch {
   readonly setup: ModelSetup;
@@ -50,8 +51,9 @@ export function evaluateProgress(
   return {
     result: {
       variant: variant.name,
-      scenario: scenarioTitle(scenario),
+      scenario: scenario.name,
       ...regime,
+      reductions: resolveEffectiveReductions(searched.setup),
       property: property.name,
       verdict,
       ...(reason === null ? {} : { reason }),
@@ -88,6 +90,7 @@ function findingFor(
   if (max !== null && seen > max) {
     return { verdict: "violated", worst, reason: `an execution has ${counted(seen)}`, shown };
   }
+  if (found.withheld !== undefined) return { ...found.withheld, worst: null, shown: null };
   if (worst === null)
     return { verdict: "unknown", worst, reason: `at least ${counted(seen)}`, shown };
   return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
@@ -101,7 +104,8 @@ export function confirmProgressFindings(
   findings: ProgressFindings,
   searched: FinishedSearch,
 ): ProgressFindings {
-  const progress = omitsRealExecutions(searched.setup) ? withholdUpperBounds(findings) : findings;
+  const supported = withholdVacuousProgress(findings, searched);
+  const progress = omitsRealExecutions(searched.setup) ? withholdUpperBounds(supported) : supported;
   if (progress.limitingBounds["farGap"] === undefined) return progress;
   const isReal = ({
     name,

@@ -6,7 +6,6 @@ import {
   leaseReadsSuffix,
   mutants,
   nonEtcdVariants,
-  findReleaseVariant,
   variants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
@@ -22,13 +21,12 @@ import {
   scenarioNames,
   scenarios,
   clusterSettingsOf,
-  scenarioTitle,
+  initialStates,
 } from "../../model/cluster/scenarios.ts";
 import type { FaultConfig, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import { isJsonEqual, formatUnknownName } from "../../traces/schema/parse-json.ts";
-import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
 import { UsageError } from "../usage-error.ts";
 import { currentVariantName } from "../../traces/schema/upgrade.ts";
 import {
@@ -39,6 +37,7 @@ import {
   parseScenario,
   readVariantFile,
   parseVariant,
+  findBuiltInVariant,
 } from "./user-files.ts";
 import { isCodeVariantName, loadCodeVariant, requireModule } from "../modules/load.ts";
 
@@ -106,7 +105,11 @@ export function resolveSetup(
   const targets =
     options.targets?.map((name) => parseMember(name, names, "--targets")) ?? scenario.targets;
   // As hashicorp/raft has it, whose reads have other rules.
-  if (variant.rules.followersTimer === "runsOn" && (budgets.reads ?? 0) > 0)
+  const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
+  if (
+    allRules.some(({ followersTimer }) => followersTimer === "runsOn") &&
+    (budgets.reads ?? 0) > 0
+  )
     throw new UsageError(`${variant.name}: the model has only the reads of etcd.`);
   return {
     variant,
@@ -161,8 +164,7 @@ const scenarioGiven = (given: string | ScenarioFile): Scenario =>
 export function resolveVariant(name: string): Variant {
   if (name.endsWith(leaseReadsSuffix))
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
-  const found =
-    variantsAndMutants.find((variant) => variant.name === name) ?? findReleaseVariant(name);
+  const found = findBuiltInVariant(name);
   if (found !== null) return found;
   if (isCodeVariantName(name)) return loadCodeVariant(name, (base) => resolveVariant(base).rules);
   if (isJsonFile(name)) return readVariantFile(name);
@@ -172,10 +174,6 @@ export function resolveVariant(name: string): Variant {
       `variant "${name}" was renamed: use "${current}" (the feature is switched off)`,
     );
   }
-  const [, version = null] = /^(?:etcd-|v)?(3\.[1-6](?:\.\d+)?)$/.exec(name) ?? [];
-  const byVersion = variantNameForVersion(version, { preVote: null, tickAdvance: null });
-  const ofVersion = variants.find((one) => one.name === byVersion);
-  if (ofVersion !== undefined) return ofVersion;
   const unknown = formatUnknownName(
     "variant",
     name,
@@ -208,20 +206,29 @@ function refuseNumbers(
   const refuse = (why: string): never => {
     throw new UsageError(why);
   };
+  const { sizes, minTerm } = initialStates[scenario.start];
   if (scenario.cluster !== undefined) {
-    const title = scenarioTitle(scenario);
     for (const name of ["members", "term"] as const) {
-      if (given[name] !== undefined)
-        refuse(`--${name}: ${title} gives every member itself; change its "cluster".`);
+      if (given[name] !== undefined && given[name] !== scenario[name])
+        refuse(`--${name}: ${scenario.name} gives every member itself; change its "cluster".`);
     }
+  } else if (!sizes.includes(members)) {
+    refuse(
+      `--members ${members}: ${scenario.name} has ${sizes.slice(0, -1).join(", ")} or ${sizes.at(-1)} members.`,
+    );
+  } else if (minTerm === null ? term !== scenario.term : term < minTerm) {
+    refuse(
+      `--term ${term}: the initial term of ${scenario.name} is ${minTerm === null ? "fixed" : `${minTerm} or more`}.`,
+    );
   }
+  const { broken = [], flappingLinks = [], memberOverrides = {} } = scenario;
+  const linked = [...broken, ...flappingLinks].flatMap(({ from, to }) => [from, to]);
+  const missing = [...linked, ...Object.keys(memberOverrides).map(Number)].find(
+    (id) => id > members,
+  );
+  if (missing !== undefined)
+    refuse(`--members ${members}: ${scenario.name} refers to member ${missing}.`);
   const isReplaced = scenario.steps !== undefined;
-  // With fewer members no quorum would be left without the dead one.
-  const least = scenario.name === "replace-dead-member" ? 4 : 2;
-  if (isReplaced ? members < least || members > 7 : members !== 3 && members !== 5) {
-    const sizes = isReplaced ? `${least} to 7 members, with the new one` : "3 or 5 members";
-    refuse(`--members ${members}: ${scenario.name} has ${sizes}.`);
-  }
   if (given.changes !== undefined && !isReplaced) {
     refuse(`--changes: in ${scenario.name} no member is replaced. Add --scenario replace-member.`);
   }
@@ -235,12 +242,6 @@ function refuseNumbers(
     refuse(
       `--election-tick ${electionTick}: must be at least 2, as it must be above the heartbeat tick (1).`,
     );
-  }
-  if (scenario.name === "figure-8" && term !== scenario.term) {
-    refuse("--term: the terms of figure-8 are those of the paper's figure.");
-  }
-  if (scenario.name !== "bootstrap" && term < 1) {
-    refuse(`--term ${term}: ${scenario.name} starts with a leader, so its term is 1 or more.`);
   }
 }
 

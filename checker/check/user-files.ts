@@ -4,8 +4,20 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
-import { defaultMemberIdentities, scenarios } from "../../model/cluster/scenarios.ts";
+import {
+  mutants,
+  nonEtcdVariants,
+  variants,
+  findReleaseVariant,
+  latestKnownPatches,
+  leaseReadsSuffix,
+  withLeaseReads,
+} from "../../model/cluster/variants.ts";
+import {
+  defaultMemberIdentities,
+  scenarios,
+  initialStates,
+} from "../../model/cluster/scenarios.ts";
 import type { Link, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import { asNodeId } from "../../model/raft/node.ts";
@@ -60,6 +72,34 @@ export function readTextFile(path: string): string {
   }
 }
 
+/**
+ * Looks up a built-in variant, a mutant or an etcd release. Returns null for any other name.
+ *
+ * @throws UsageError for a release that is newer than those whose rules are known.
+ */
+export function findBuiltInVariant(name: string): Variant | null {
+  if (name.endsWith(leaseReadsSuffix)) {
+    const base = findBuiltInVariant(name.slice(0, -leaseReadsSuffix.length));
+    return base && withLeaseReads(base);
+  }
+  const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
+  const listed = [...variants, ...nonEtcdVariants, ...mutants].find(
+    (variant) => variant.name === fullName,
+  );
+  if (listed !== undefined) return listed;
+  const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
+  const latest = latestKnownPatches[minor];
+  if (latest === undefined) return null;
+  if (Number(patch) > latest) {
+    throw new UsageError(
+      `${name}: the latest known release of etcd ${minor} is ${minor}.${latest}; use etcd-${minor} for its rules.`,
+    );
+  }
+  return findReleaseVariant(
+    patch === undefined ? fullName.replace(minor, `${minor}.${latest}`) : fullName,
+  );
+}
+
 function madeVariant(text: string, where: string): Variant {
   const {
     name,
@@ -68,8 +108,8 @@ function madeVariant(text: string, where: string): Variant {
     rules,
   } = unwrap(parseDocument("quorate-variant", text), where);
   const builtIn = [...variants, ...nonEtcdVariants];
-  const known = named(extended, builtIn, "variant", where);
-  refuseTaken(name, [...builtIn, ...mutants], "variant", where);
+  const known = findBuiltInVariant(extended) ?? named(extended, builtIn, "variant", where);
+  refuseTaken(name, findBuiltInVariant(name) === null ? [] : [{ name }], "variant", where);
   return {
     name,
     description: description ?? `${extended}, changed by ${where}.`,
@@ -90,16 +130,27 @@ function madeScenario(text: string, where: string): Scenario {
       `${where}: term: each member in "cluster" has its own; leave it out here.`,
     );
   }
-  if (base.name === "figure-8" && file.term !== undefined) {
+  if (initialStates[base.start].minTerm === null && (file.term ?? base.term) !== base.term) {
     throw new UsageError(
-      `${where}: term: the terms of figure-8 are those of the paper's figure; leave it out.`,
+      `${where}: term: the initial term of ${base.name} is fixed; leave it out.`,
     );
+  }
+  if (cluster === null && (file.voters !== undefined || (file.changes && !base.steps))) {
+    throw new UsageError(
+      `${where}: ${file.voters ? "voters" : "changes"}: expected together with "cluster".`,
+    );
+  }
+  for (const field of ["voters", "targets", "broken", "flappingLinks", "changes"] as const) {
+    const values: readonly string[] = file[field] ?? [];
+    const duplicate = values.find((value, i) => values.indexOf(value) !== i);
+    if (duplicate !== undefined)
+      throw new UsageError(`${where}: ${field}: "${duplicate}" is listed twice.`);
   }
   const { description, term, electionTick, tickMs, budgets, targets, oneEntryPerAppend } = file;
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
   return {
     ...base,
-    own: file.name,
+    name: file.name,
     description: description ?? `${base.name}, changed by ${where}.`,
     members: size,
     term: term ?? highest,

@@ -22,6 +22,7 @@ import { runWithProgress } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { resolveSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
+import { isInconclusive } from "../report/expectations.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
 
@@ -240,7 +241,7 @@ function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
     isOwn
       ? one.result.verdict === "holds" || one.exhibit.fix === null
       : one.result.verdict === (isCure(one) ? "holds" : "violated");
-  const decided = shown.filter(({ result }) => result.verdict !== "unknown");
+  const decided = shown.filter(({ result }) => !isInconclusive(result.verdict));
   if (!decided.every(isAsWanted)) return 1;
   return decided.length < shown.length ? 3 : 0;
 }
@@ -322,6 +323,7 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
       ...wrapped(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
     ]),
     ...named("Proved not to fail", by("holds")),
+    ...named("Vacuous (the scenario does not exercise the property)", by("vacuous")),
     ...named("Unknown (search incomplete)", by("unknown")),
   ];
 }
@@ -329,6 +331,7 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
 /** In a few words. */
 function inWords({ result, ticks }: KnownBugResult): string {
   const { verdict, property, worst, depth } = result;
+  if (verdict === "vacuous") return "vacuous: the property is not exercised";
   if (verdict === "unknown") return "stopped early: not all states were searched";
   if (verdict === "violated") {
     if (property === "StepDowns:0") return "a healthy leader is deposed";

@@ -6,6 +6,7 @@ import type {
   SearchStatistics,
   CheckReport,
   PropertyResult,
+  CheckSummary,
 } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
@@ -14,6 +15,7 @@ import { startSearchClock, createTraceWriter, runWithProgress } from "../check/s
 import type { LimitOptions } from "../check/search-context.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
+import { buildCheckSummary } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
 import { fitTableToWidth, formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
 import { getTerminalWidth } from "../report/terminal.ts";
@@ -53,6 +55,7 @@ export async function compareReads(
   const variants = (names.length === 0 ? ["etcd-3.6"] : names).map(resolveVariant).flatMap(waysOf);
   const write = options.out === undefined ? null : createTraceWriter(options.out);
   const asked = resolveProperties([options.property]);
+  const checks: CheckSummary[] = [];
   const results: PropertyResult[] = [];
   const explorations: SearchStatistics[] = [];
   const rows: (readonly string[])[] = [];
@@ -62,12 +65,9 @@ export async function compareReads(
     for (const variant of variants) {
       const cells: string[] = [];
       for (const network of networks) {
-        const found = await evaluateProperties(
-          resolveModel(variant, network.options),
-          asked,
-          run,
-          write,
-        );
+        const setup = resolveModel(variant, network.options);
+        const found = await evaluateProperties(setup, asked, run, write);
+        checks.push(buildCheckSummary(setup, asked, found.explorations));
         results.push(...found.results);
         explorations.push(...found.explorations);
         cells.push(...found.results.map(cellOf));
@@ -83,6 +83,7 @@ export async function compareReads(
   const report: CheckReport = {
     format: "quorate-report",
     version: 2,
+    checks,
     results,
     explorations,
     run: { elapsedMs },
@@ -106,7 +107,10 @@ export async function compareReads(
 }
 
 const legend = [
-  "fresh: verified, each read sees all that was committed when it was asked.",
+  "fresh: no stale read within these bounds: 1 read, no retry, timeout 3 ticks;",
+  "  in the last column 2 reads, 1 retry, 1 election timeout, no periodic heartbeat.",
+  "  No column has client writes, crashes, leader transfers, loss or duplication.",
+  "vacuous: the leader cannot change, so any read protocol would pass.",
   "stale: a client may read stale data.",
   "quorum: the leader first asks the others whether it still leads, as in etcd's",
   "server. lease: it believes so for an election timeout.",
@@ -134,5 +138,7 @@ const waysOf = (variant: Variant): readonly Variant[] =>
 
 const isByLease = ({ rules }: Variant): boolean => rules.readOnly === "leaseBased";
 
-const cellOf = ({ verdict, depth }: PropertyResult): string =>
-  verdict === "holds" ? "fresh" : verdict === "unknown" ? "unknown" : `stale (${depth ?? 0} steps)`;
+function cellOf({ verdict, depth }: PropertyResult): string {
+  if (verdict === "violated") return `stale (${depth} steps)`;
+  return verdict === "holds" ? "fresh" : verdict;
+}

@@ -8,6 +8,7 @@ import type { JobResult } from "../../traces/schema/sweep.ts";
 import { withSafetyVerdict } from "../check/comparison.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
+import { isInconclusive } from "../report/expectations.ts";
 import { cartesianProduct, createJob } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
@@ -56,7 +57,9 @@ export async function runCompareCommand(
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
   const { rows } = await compared(createComparisonJobs(names, options), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
-  return rows.some(({ stopReason, safety }) => stopReason !== null || safety === "unknown") ? 3 : 0;
+  return rows.some(({ stopReason, safety }) => stopReason !== null || isInconclusive(safety))
+    ? 3
+    : 0;
 }
 
 export const incidentVariants = [

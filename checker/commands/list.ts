@@ -5,6 +5,7 @@ import { regimeSays } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RuleDefinition } from "../../model/raft/rules.ts";
+import { reductionRegistry } from "../../model/reductions/registry.ts";
 import { toFlagName } from "../check/flags.ts";
 import { allProperties, livenessGroup } from "../properties/properties.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
@@ -50,6 +51,10 @@ const topics = {
     { name: "liveness", description: `${livenessGroup.join(", ")}.` },
     ...allProperties,
   ],
+  reductions: Object.entries(reductionRegistry).map(([name, { description, option }]) => ({
+    name,
+    description: `${description} Disable: ${option === "timeouts" ? "--timeouts eager" : `--no-${toFlagName(option)}`}.`,
+  })),
   exports: traceExporters,
 } as const;
 

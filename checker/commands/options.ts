@@ -12,6 +12,7 @@ import {
   regimeSays,
 } from "../../model/cluster/config.ts";
 import type { ReplacementStep } from "../../model/cluster/config.ts";
+import { parseGoDurationMs } from "../../traces/logs/history/timestamps.ts";
 import { toFlagName } from "../check/flags.ts";
 
 /** A whole number from `least`, as an option's reader. */
@@ -33,19 +34,18 @@ function changes(text: string): readonly ReplacementStep[] {
   );
 }
 
-const msOfUnit: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-};
-
-/** In milliseconds; a number alone is in `unit`. null: no time, or none above 0. */
-function parseDurationMs(text: string, unit: "ms" | "s"): number | null {
-  const [, amount, given = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|min|h)?$/.exec(text) ?? [];
-  const ms = Number(amount) * (msOfUnit[given] ?? 0);
-  return ms > 0 ? ms : null;
+/**
+ * Parses a duration in Go's notation, such as "300ms" or "1m30s".
+ *
+ * @param defaultUnit - Applied when `text` is a bare number.
+ * @returns Milliseconds, or null if `text` is malformed or not positive.
+ */
+function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number | null {
+  const duration = /^[\d.]+$/.test(text)
+    ? text + defaultUnit
+    : text.replace(/ (?=[hms])/, "").replace("min", "m");
+  if (!/^(\d{1,15}(\.\d{1,15})?(ms|[hms]))+$/.test(duration)) return null;
+  return parseGoDurationMs(duration) || null;
 }
 
 /** Such as 13s or 2m, in seconds; a number alone is in seconds. */
@@ -227,7 +227,7 @@ const withFaultOptions = (command: Command): Command => {
   return withReductionOptions(command);
 };
 
-/** Reductions are on wherever they are sound. Their switches are documented by `list options` only. */
+/** Reductions are on wherever they are sound. Their switches are documented by `list reductions` only. */
 function withReductionOptions(command: Command): Command {
   command.addOption(new Option("--timeouts <when>").choices(["lazy", "eager"]).hideHelp());
   for (const name of ["term-normalization", "por", "symmetry", "abstraction"]) {
@@ -237,7 +237,7 @@ function withReductionOptions(command: Command): Command {
   }
   return command.addHelpText(
     "after",
-    "\nTo switch off state-space reductions, see: quorate list options",
+    "\nTo switch off state-space reductions, see: quorate list reductions",
   );
 }
 

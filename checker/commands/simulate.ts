@@ -1,7 +1,6 @@
 /** `quorate simulate`: random walks far beyond the bounds of any search, with every step evaluated. */
 
 import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Simulation, SimulationResult, Trace } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
@@ -94,7 +93,7 @@ export async function runSimulateCommand(
         const found = outcome.found[i] ?? null;
         const common = {
           variant: variant.name,
-          scenario: scenarioTitle(scenario),
+          scenario: scenario.name,
           ...regime,
           property: property.name,
         };
@@ -126,7 +125,7 @@ export async function runSimulateCommand(
     format: "quorate-simulation",
     version: 2,
     variant: variant.name,
-    scenario: scenarioTitle(scenario),
+    scenario: scenario.name,
     ...overrideConfig(regime),
     assumptions: describeAssumptions(setup, false),
     seed,

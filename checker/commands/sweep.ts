@@ -166,7 +166,8 @@ function measuresOf(answer: JobResult): Found {
       const others = answer.results.filter((result) => !isSafety(result));
       const states = answer.explorations.reduce((sum, exploration) => sum + exploration.states, 0);
       const worst =
-        (["violated", "unknown"] as const).find((verdict) => safety.includes(verdict)) ?? "holds";
+        (["violated", "unknown", "holds"] as const).find((verdict) => safety.includes(verdict)) ??
+        "vacuous";
       return {
         ...(safety.length === 0 ? {} : { safety: worst }),
         ...Object.fromEntries(others.map((result) => [result.property, worstCase(result)])),

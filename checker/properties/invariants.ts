@@ -266,7 +266,9 @@ export const linearizableReads: ClusterProperty = {
     );
   },
   checkTransition: null,
-  relevant: ({ shared }) => shared.reads?.hasRead === true,
+  // Under one undisputed leader, even a protocol without any read check returns fresh data.
+  relevant: ({ shared, parts }) =>
+    shared.reads?.hasRead === true && hasPair(parts, (a, b) => a.up && b.up && a.term !== b.term),
 };
 
 /*

@@ -1,12 +1,12 @@
 /** Describes what a check assumed, so that no report shows a verdict without its bounds. */
 
 import type { Budgets } from "../../model/cluster/config.ts";
-import { scenarioTitle } from "../../model/cluster/scenarios.ts";
 import type { Link } from "../../model/cluster/scenarios.ts";
 import { wrapped } from "../../traces/logs/diagnosis/render.ts";
 import type { Assumptions, CheckSummary, SearchStatistics } from "../../traces/schema/documents.ts";
 import { formatDuration, pluralize } from "../../traces/timeline/narrate.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
+import { findUnusableBudgets } from "../check/consistency.ts";
 import type { RequestedProperties } from "../check/plan.ts";
 import { createStateMachine } from "../check/concretize.ts";
 import { createCluster } from "../check/setup.ts";
@@ -43,7 +43,7 @@ export function buildCheckSummary(
     searchBoundNames.every((bound) => !boundHits[bound]);
   return {
     variant: setup.variant.name,
-    scenario: scenarioTitle(setup.scenario),
+    scenario: setup.scenario.name,
     scenarioSettings: setup.scenario,
     network: setup.regime.network,
     bounds: setup.regime.bounds,
@@ -58,7 +58,7 @@ export function describeAssumptions(setup: ModelSetup, checksProgress: boolean):
   const names = createStateMachine(createCluster(setup)).members.map(({ name }) => name);
   return {
     model: describeModel(setup, names),
-    scenario: `${scenarioTitle(scenario)}: ${scenario.description}`,
+    scenario: `${scenario.name}: ${scenario.description}`,
     network: describeNetwork(setup),
     clocks: describeClocks(setup),
     bounds: listBounds(setup),
@@ -68,10 +68,18 @@ export function describeAssumptions(setup: ModelSetup, checksProgress: boolean):
   };
 }
 
+const retryDescriptions = {
+  newId: "a retried read gets a new id, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
+  sameId: "a retried read keeps its id",
+  none: "reads are not retried",
+};
+
 function describeModel({ variant, scenario }: ModelSetup, names: readonly string[]): string {
   const { checkQuorum, preVote } = variant.rules;
   const options = `CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`;
   const parts = [`${variant.name} (${options}), ${scenario.members} members`];
+  if ((scenario.budgets.reads ?? 0) > 0)
+    parts.push(retryDescriptions[variant.rules.repeatedRead ?? "newId"]);
   for (const [id, rules] of Object.entries(scenario.memberOverrides ?? {})) {
     const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
     parts.push(`${names[Number(id) - 1]} has ${settings.join(", ")}`);
@@ -99,28 +107,32 @@ function describeClocks({
   scenario: { tickMs, electionTick },
   regime: { network },
 }: ModelSetup): string {
+  if (network.timers === "free") return "not counted; a timer may expire at any time";
   const skew =
     network.skew === "async" ? "unbounded skew" : `skew up to ${pluralize(network.skew, "tick")}`;
   const timeout = `${formatDuration(tickMs * electionTick)} (${electionTick} ticks)`;
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
 
-function listBounds({ scenario, regime: { bounds } }: ModelSetup): string[] {
-  const list = [
-    `${pluralize(bounds.capacity, "message")} per channel`,
-    bounds.maxCampaigns === null
-      ? "any number of election rounds"
-      : pluralize(bounds.maxCampaigns, "election round"),
-  ];
+function listBounds({ scenario, regime: { bounds, network } }: ModelSetup): string[] {
+  const list = [`${pluralize(bounds.capacity, "message")} per channel`];
+  const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
+  if (bounds.maxCampaigns !== null) list.push(pluralize(bounds.maxCampaigns, "election round"));
+  if (network.timers === "free")
+    list.push(pluralize(expiries, "election timeout"), pluralize(heartbeats, "periodic heartbeat"));
+  else if (bounds.maxCampaigns === null) list.push("any number of election rounds");
+  if (soloCampaigns === 0) list.push("no campaign while partitioned");
   if (scenario.oneEntryPerAppend) list.push("one entry per append");
   return list;
 }
 
 /** Lists the faults and client requests that may occur. */
-function listFaults(
-  { scenario, regime: { network } }: ModelSetup,
-  names: readonly string[],
-): string[] {
+function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
+  const {
+    scenario,
+    regime: { network },
+  } = setup;
+  const unusable = findUnusableBudgets(setup);
   const {
     budgets,
     targets,
@@ -138,6 +150,11 @@ function listFaults(
   };
   for (const [name, nouns] of Object.entries(budgetNouns)) {
     const isUnlimited = unlimitedFaults === true && (name === "partitions" || name === "heals");
+    if (
+      !isUnlimited &&
+      (name === "expiries" || name === "heartbeats" || unusable.has(name as keyof Budgets))
+    )
+      continue;
     add(isUnlimited ? unlimitedBudget : (budgets[name as keyof Budgets] ?? 0), nouns);
   }
   add(network.loss, ["lost message", "lost messages"]);
@@ -149,7 +166,7 @@ function listFaults(
   if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
   if (unlimited.length > 0) faults.push(`any number of ${unlimited.join(", ")}`);
   if (
-    budgets.crashes + budgets.partitions > 0 ||
+    budgets.crashes + budgets.restarts + budgets.partitions + budgets.heals > 0 ||
     (unlimitedFaults === true && flappingLinks.length === 0)
   ) {
     faults.push(

@@ -13,7 +13,7 @@ import { colours } from "./terminal.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import { formatAssumptions } from "./assumptions.ts";
 import { formatCounterexample } from "./counterexample.ts";
-import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
+import { isAsExpected, summarizeVerdicts, isInconclusive } from "./expectations.ts";
 
 /** Results that share one variant, scenario and network model. */
 export interface CheckSection {
@@ -60,6 +60,7 @@ function formatSection(section: CheckSection, verbose: boolean): (readonly strin
     ),
     [
       ...formatSearch(section),
+      ...formatReductions(section),
       ...(verbose && summary.method === undefined
         ? section.explorations.flatMap(formatStatistics)
         : []),
@@ -101,8 +102,8 @@ function collapseSafety(results: readonly PropertyResult[]): readonly PropertyRe
 /** Formats one row of the verdict table, followed by its notes. */
 export function formatResult(result: PropertyResult): string[] {
   const { property, verdict, reason, expected, notes = [] } = result;
-  let paint = verdict === "unknown" ? colours.yellow : colours.red;
-  if (isAsExpected(result)) paint = colours.green;
+  let paint = isInconclusive(verdict) ? colours.yellow : colours.red;
+  if (isAsExpected(result) && verdict !== "vacuous") paint = colours.green;
   const details = reason === undefined ? [] : [reason];
   if (expected !== undefined)
     details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
@@ -151,6 +152,12 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   return wrapped(text, "", "  ", pageWidth);
 }
 
+function formatReductions({ explorations }: CheckSection): readonly string[] {
+  if (explorations.every(({ reductions }) => reductions === undefined)) return [];
+  const names = new Set(explorations.flatMap(({ reductions = [] }) => reductions));
+  return wrapped(`Reductions: ${[...names].join(", ") || "none"}.`, "", "  ", pageWidth);
+}
+
 function formatStatistics(
   { states, transitions, depth, boundHits, actions }: SearchStatistics,
   i: number,
@@ -181,7 +188,10 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
   const adversary =
     "Raft relies on random timeouts, so a scheduler that controls both timeouts and delays can prevent an " +
     "election from succeeding, with or without PreVote.";
-  if (summary.network.delay === "sync" && results.every(({ verdict }) => verdict === "holds")) {
+  if (
+    summary.network.delay === "sync" &&
+    results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous")
+  ) {
     return wrapped(
       `Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`,
       "",
@@ -202,7 +212,7 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
 
 function formatConclusion(results: readonly PropertyResult[]): string {
   const totals = `Result: ${summarizeVerdicts(results)}`;
-  if (results.every(({ verdict }) => verdict === "holds"))
+  if (results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous"))
     return colours.bold(`${totals} within the bounds above.`);
   const isViolated = results.some(({ verdict }) => verdict === "violated");
   return colours.bold(isViolated ? `${totals}.` : `${totals}. No violation found so far.`);

@@ -1,11 +1,12 @@
 /** Compares verdicts with `--expect`, and derives the exit code. */
 
 import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
+import { findInvariant } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 
 export type Expectations = ReadonlyMap<string, Verdict>;
 
-const verdicts: readonly Verdict[] = ["holds", "violated", "unknown"];
+const verdicts: readonly Verdict[] = ["holds", "violated", "unknown", "vacuous"];
 
 /**
  * Parses `--expect` values of the form `NAME=VERDICT`.
@@ -48,21 +49,36 @@ export function applyExpectations<T extends PropertyResult>(
   });
 }
 
-/** A property without an explicit expectation is expected to hold. */
-export const isAsExpected = ({ verdict, expected }: PropertyResult): boolean =>
-  verdict === (expected ?? "holds");
+/**
+ * A property without an explicit expectation is expected to hold. Few scenarios exercise all safety
+ * invariants, so one of those may also be vacuous.
+ */
+export function isAsExpected({ property, verdict, expected }: PropertyResult): boolean {
+  if (expected !== undefined) return verdict === expected;
+  return (
+    verdict === "holds" || (verdict === "vacuous" && findInvariant(property)?.kind === "safety")
+  );
+}
 
-/** Returns 0 if all results are as expected, 3 if all the unexpected ones are unknown, and 1 otherwise. */
+/** Tests whether a verdict neither verifies nor refutes its property. */
+export const isInconclusive = (verdict: Verdict): boolean =>
+  verdict === "unknown" || verdict === "vacuous";
+
+/** Returns 0 if all results are as expected, 3 if the unexpected ones are inconclusive or all are vacuous, else 1. */
 export function exitCodeOf(results: readonly PropertyResult[]): 0 | 1 | 3 {
   const unexpected = results.filter((result) => !isAsExpected(result));
-  if (unexpected.length === 0) return 0;
-  return unexpected.every(({ verdict }) => verdict === "unknown") ? 3 : 1;
+  if (unexpected.length > 0)
+    return unexpected.every(({ verdict }) => isInconclusive(verdict)) ? 3 : 1;
+  const isAllVacuous = results.every(
+    ({ verdict, expected }) => verdict === "vacuous" && expected === undefined,
+  );
+  return results.length > 0 && isAllVacuous ? 3 : 0;
 }
 
 /** Summarizes verdicts, such as "2 violated, 10 hold". */
 export function summarizeVerdicts(results: readonly PropertyResult[]): string {
   const parts: string[] = [];
-  for (const verdict of ["violated", "unknown", "holds"] as const) {
+  for (const verdict of ["violated", "unknown", "vacuous", "holds"] as const) {
     const count = results.filter((result) => result.verdict === verdict).length;
     if (count > 0) parts.push(`${count} ${verdict === "holds" && count > 1 ? "hold" : verdict}`);
   }

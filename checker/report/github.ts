@@ -2,7 +2,7 @@
 
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import { summarizeCheck } from "./assumptions.ts";
-import { isAsExpected, summarizeVerdicts } from "./expectations.ts";
+import { isAsExpected, summarizeVerdicts, isInconclusive } from "./expectations.ts";
 
 /** Emits an error per unexpected verdict (a warning if it is unknown), then a notice with totals and bounds. */
 export function formatGithub({ results, checks = [] }: CheckReport): string {
@@ -32,7 +32,7 @@ function formatAnnotation({
   const title = escapeData(`quorate: ${property} ${verdict} (${variant}, ${scenario})`)
     .replaceAll(":", "%3A")
     .replaceAll(",", "%2C");
-  return `::${verdict === "unknown" ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
+  return `::${isInconclusive(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
 }
 
 const escapeData = (text: string): string =>

@@ -20,6 +20,8 @@ export function formatJunit({ results, checks = [] }: CheckReport): string {
 function formatTestCase(result: PropertyResult): readonly string[] {
   const { variant, scenario, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scenario}`)}" name="${escapeXml(property)}"`;
+  if (verdict === "vacuous" && isAsExpected(result))
+    return [`${start}>`, '      <skipped message="vacuous"/>', "    </testcase>"];
   if (isAsExpected(result)) return [`${start}/>`];
   const message = escapeXml(reason === undefined ? verdict : `${verdict}: ${reason}`);
   return [`${start}>`, `      <failure message="${message}"/>`, "    </testcase>"];

@@ -118,8 +118,8 @@ function deriveScenario(episode: LogEpisode, { tickMs, electionTick }: TimerSett
   const moment =
     restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
-    name: "rejoin",
-    own: "from-logs",
+    name: "from-logs",
+    start: "rejoin",
     description: `The state ${moment}, derived from the logs.`,
     members: cluster.length,
     term: Math.max(...cluster.map(({ term }) => term)),

@@ -70,6 +70,7 @@ export function createUnreducedCluster(
     isTarget: (slot) => scenario.targets.includes(slot + 1),
     isPossible: (spending) =>
       (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
+    limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
     breakages: scenario,
     changes: planMembershipChanges(scenario, rules),
   };

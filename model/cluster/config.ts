@@ -112,34 +112,57 @@ export const regimeSays = {
   abstraction: "merge states that the checked properties cannot tell apart",
 };
 
-/** How often the environment may take each kind of step, as said in `--help`. */
+/** Help texts for the budgets that every scenario has. */
 export const faultBudgetDescriptions = {
   crashes: "crashes",
-  restarts: "restarts after a crash",
-  partitions: "times that a member is cut off",
-  heals: "times that it is connected again",
-  soloCampaigns: "campaigns while cut off",
-  proposals: "proposals",
+  restarts: "restarts of a member that is down",
+  partitions: "partitions that isolate one member",
+  heals: "heals of a partition",
+  soloCampaigns: "campaigns of partitioned members; default: unlimited, or as in the scenario",
+  proposals: "client writes",
   transfers: "leader transfers",
 };
-/** Only where clients read; the last two only with free timers. */
+
+/** Help texts for the budgets of client reads and of free timers. */
 export const readBudgetDescriptions = {
-  reads: "clients' reads",
-  readRetries: "times that a server asks its leader again for a read",
-  expiries: "election timeouts that expire, if clients read and --network is async",
-  heartbeats: "heartbeats that no read asks for, likewise",
+  reads: "client reads",
+  readRetries: "retries of a ReadIndex request",
+  expiries: "with --network async: election timeouts, which then replace the counting of ticks",
+  heartbeats: "with --expiries: periodic heartbeats; default: 0",
 };
 
-export interface Budgets
-  extends
-    Readonly<Record<keyof typeof faultBudgetDescriptions, number>>,
-    Readonly<Partial<Record<keyof typeof readBudgetDescriptions, number>>> {}
+/** The maximum number of each fault and client request in one execution. */
+export interface Budgets {
+  readonly crashes: number;
+  readonly restarts: number;
+  /** Partitions that isolate one member. */
+  readonly partitions: number;
+  readonly heals: number;
+  /** Campaigns of partitioned members. Absent: unlimited. */
+  readonly soloCampaigns?: number;
+  /** Client writes. */
+  readonly proposals: number;
+  /** Leader transfers. */
+  readonly transfers: number;
+  /** Client reads. Absent: none. */
+  readonly reads?: number;
+  /** Retries of a ReadIndex request. Absent: none. */
+  readonly readRetries?: number;
+  /** Election timeouts, on the async network only. Absent: ticks are counted and timeouts are unlimited. */
+  readonly expiries?: number;
+  /** Periodic heartbeats, together with `expiries` only. Absent: none. */
+  readonly heartbeats?: number;
+}
 
-/** Each kind of step, so many times. */
-export const uniformBudgets = (most: number): Budgets =>
-  Object.fromEntries(
-    Object.keys(faultBudgetDescriptions).map((name) => [name, most]),
-  ) as unknown as Budgets;
+/** Returns budgets that allow each fault, and client writes, `count` times. */
+export const uniformBudgets = (count: number): Budgets => ({
+  crashes: count,
+  restarts: count,
+  partitions: count,
+  heals: count,
+  proposals: count,
+  transfers: count,
+});
 export const noFaults = uniformBudgets(0);
 
 /** A LAN whose round trip is shorter than a tick, with clocks that keep step. */

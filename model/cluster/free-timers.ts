@@ -8,27 +8,15 @@
  * check. A lease that holds only delays an answer, as a slow message would. So one state stands for all
  * states of the timers. Budgets bound how often timeouts expire and heartbeats are sent, as nothing else
  * does.
- *
- * A message that can never do anything any more is as good as lost, so it leaves the inbox at once:
- *  - one of a lower term that is ignored now, as terms never fall;
- *  - the answer to a read for which its server waits no more;
- *  - an answer of the member's own term that changes nothing. Only a member that leads or campaigns reads
- *    it. If this one does neither, it will not at this term. If it leads, an answer tells what the peer
- *    holds, which only grows, and confirms a read. No read comes again later with the same id, unless a
- *    server repeats one, or a message arrives twice; and a leader wants to know more only after a proposal.
- *    Then these answers stay.
  */
 
 import { timeoutOfAtLeast } from "../raft/election.ts";
-import { noTerm } from "../raft/node.ts";
 import type { NodeState } from "../raft/node.ts";
-import type { Message } from "../raft/message.ts";
 import type { Rules } from "../raft/rules.ts";
 import { memoizeByObject } from "../memoize.ts";
 import type { BudgetKind } from "./environment.ts";
 import { nodeKey } from "./member.ts";
 import type { Member } from "./member.ts";
-import type { StepCache } from "./transitions.ts";
 
 /** A tick that something comes of. */
 export interface TimerExpiry {
@@ -55,44 +43,17 @@ export function listTimerExpiries(
   ];
 }
 
-/** Answers that may count later, though they change nothing now. */
-export type RetainedResponses = "none" | "ofReads" | "all";
-
-/** Members with the timers that stand for all others, and without messages that can do nothing. */
+/** Returns a function that gives a node the one timer state that represents all others. */
 export function createFreeTimerNormalizer(
-  rules: Rules,
-  steps: StepCache,
-  lasting: RetainedResponses,
-): (member: Member) => Member {
-  const timeless = memoizeByObject((node: NodeState): NodeState => {
-    const timed = { ...node, ...timersOf(node, rules) };
-    return nodeKey(timed) === nodeKey(node) ? node : timed;
-  });
-  const isSpent = (node: NodeState, message: Message, waiting: readonly string[]): boolean => {
-    const isLate = message.type === "MsgReadIndexResp" && message.term <= node.term;
-    if (isLate && !waiting.includes(message.context)) return true;
-    const isOld = message.term !== noTerm && message.term < node.term;
-    const isAnswer = message.term === node.term && answers.includes(message.type);
-    const mayLast = lasting === "all" || (lasting === "ofReads" && message.context !== "");
-    if (!isOld && (!isAnswer || (mayLast && node.role === "leader"))) return false;
-    const [outcome] = steps.outcomes(node, { kind: "deliver", message });
-    if (outcome === undefined) return false;
-    const { sent, readStates, node: after } = outcome.step;
-    return (
-      sent.length === 0 && readStates === undefined && nodeKey(timeless(after)) === nodeKey(node)
-    );
-  };
-  return memoizeByObject((member) => {
-    if (!member.up) return member;
-    const node = timeless(member.node);
-    const waiting = member.reading?.waiting ?? [];
-    const inbox = member.inbox.filter(({ message }) => !isSpent(node, message, waiting));
-    const isSame = node === member.node && inbox.length === member.inbox.length;
-    return isSame ? member : { ...member, node, inbox };
+  memberRules: readonly Rules[],
+): (node: NodeState) => NodeState {
+  return memoizeByObject((node) => {
+    const rules = memberRules[node.id - 1];
+    if (rules === undefined) throw new Error(`member ${node.id} has no rules`);
+    const normalized = { ...node, ...timersOf(node, rules) };
+    return nodeKey(normalized) === nodeKey(node) ? node : normalized;
   });
 }
-
-const answers: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];
 
 const timersOf = ({ role, progress }: NodeState, rules: Rules): Partial<NodeState> => ({
   ...timeoutOfAtLeast(rules.electionTick, rules),

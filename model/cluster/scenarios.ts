@@ -52,7 +52,10 @@ export interface FaultConfig {
 }
 
 export interface Scenario extends FaultConfig {
-  readonly name: ScenarioName;
+  /** A label for reports. No behavior depends on it. */
+  readonly name: string;
+  /** The built-in initial state that it uses, unless `cluster` replaces it. */
+  readonly start: ScenarioName;
   readonly description: string;
   /** 3 or 5; from 2 to 7 where a new member replaces another. */
   readonly members: number;
@@ -71,9 +74,7 @@ export interface Scenario extends FaultConfig {
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
   /** Absent: the membership never changes. */
   readonly steps?: readonly ReplacementStep[];
-  /** The name of a user's own scenario, which changes the one called `name`. */
-  readonly own?: string;
-  /** Every member of a user's own scenario, if it does not start like the one called `name`. */
+  /** Every member of a user's own scenario, if it does not start from `start`. */
   readonly cluster?: readonly InitialMemberSpec[];
   /**
    * The voters at the start of the logs, by number; the other members are learners. Absent: all vote, and
@@ -81,9 +82,6 @@ export interface Scenario extends FaultConfig {
    */
   readonly voters?: readonly NodeId[];
 }
-
-/** The name of a scenario: a user's own, or the built-in one. */
-export const scenarioTitle = ({ own, name }: Scenario): string => own ?? name;
 
 export const scenarioNames = [
   "rejoin",
@@ -112,6 +110,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "rejoin",
+    start: "rejoin",
     description:
       "The incident after the reboot: mn-1 is back, with a stale log and one term ahead.",
     budgets: noFaults,
@@ -120,6 +119,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "rejoin-far-behind",
+    start: "rejoin-far-behind",
     description:
       "The same, but the others have compacted the entries that mn-1 lacks: it needs a snapshot.",
     budgets: noFaults,
@@ -128,6 +128,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "partition",
+    start: "partition",
     description:
       "The incident from its beginning: mn-1 may be cut off, campaign alone, crash, restart and return.",
     budgets: { ...noFaults, crashes: 1, restarts: 1, partitions: 1, heals: 1, soloCampaigns: 1 },
@@ -137,6 +138,7 @@ export const scenarios: readonly Scenario[] = [
     ...incident,
     ...etcdsOwn,
     name: "leader-crash",
+    start: "leader-crash",
     description: "A healthy cluster whose leader may crash and restart.",
     budgets: { ...noFaults, crashes: 1, restarts: 1, proposals: 1 },
     targets: [3],
@@ -144,6 +146,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "bootstrap",
+    start: "bootstrap",
     description:
       "A new cluster: no term, no log, no leader; any member may crash and restart once.",
     term: 0,
@@ -154,6 +157,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "figure-8",
+    start: "figure-8",
     description:
       "Raft's Figure 8 (c): a new leader still holds an entry of an older term, a rival a newer one.",
     term: 4,
@@ -165,6 +169,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "replace-member",
+    start: "replace-member",
     description:
       "mn-1 is replaced by mn-3, which may never come up, while any one member may fail.",
     members: 4,
@@ -176,6 +181,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "replace-dead-member",
+    start: "replace-dead-member",
     description: "mn-1 has died and is replaced by mn-3, which may never come up.",
     members: 4,
     electionTick: 3,
@@ -186,6 +192,7 @@ export const scenarios: readonly Scenario[] = [
   {
     ...incident,
     name: "reads",
+    start: "reads",
     description:
       "Clients read while any one member may time out. Only the leader knows yet that the last write is committed.",
     budgets: { ...noFaults, reads: 2, readRetries: 1, expiries: 1 },
@@ -275,10 +282,11 @@ function initialMembers(
     const learners = members.filter((id) => voters?.includes(id) === false);
     return startingMembers(cluster, bySlot, voters && { voters, learners });
   }
-  const given = members.map((id) => memberOfScenario(id, scenario, rules));
-  if (scenario.name === "figure-8") return startingMembers(given, bySlot).map(justElected);
+  const { member, hasNewLeader = false } = initialStates[scenario.start];
+  const given = members.map((id) => member(id, scenario.term, rules));
   const others = members.filter((id) => id !== replacedIn(rules).fresh);
-  return startingMembers(given, bySlot, steps && { voters: others, learners: [] });
+  const started = startingMembers(given, bySlot, steps && { voters: others, learners: [] });
+  return hasNewLeader ? started.map(justElected) : started;
 }
 
 /** The last index of mn-1, and that of the others (incident, events 1 and 3). */
@@ -289,41 +297,72 @@ const freshIndex = 2603551;
 const leaderId = asNodeId(3);
 const rejoinerId = asNodeId(2);
 
-function memberOfScenario(id: NodeId, { name, term: at }: Scenario, rules: Rules): Given {
-  const healthy = { ...following(leaderId, at, freshIndex, id), compacted: staleIndex };
-  switch (name) {
-    case "partition":
-    case "leader-crash":
-      return healthy;
-    case "reads":
-      return id === leaderId ? healthy : { ...healthy, commit: freshIndex - 1 };
-    case "rejoin":
-    case "rejoin-far-behind":
-      if (id === rejoinerId) {
-        // Terms 151, 152, 151: it campaigned alone, voted for itself, and has just restarted.
-        const log = [{ term: at, last: staleIndex }];
-        return {
-          ...healthy,
-          condition: "restarted",
-          term: at + 1,
-          vote: id,
-          commit: staleIndex,
-          log,
-        };
-      }
-      return name === "rejoin" ? healthy : { ...healthy, compacted: freshIndex };
-    case "bootstrap":
-      return neverRun;
-    case "figure-8":
-      return memberOfFigure8(id, rules);
-    case "replace-member":
-    case "replace-dead-member": {
-      const { old, leader, fresh } = replacedIn(rules);
-      if (id === fresh) return { ...neverRun, condition: "down" };
-      const isDead = id === old && name === "replace-dead-member";
-      return { ...following(leader, at, 1, id), condition: isDead ? "down" : "up" };
-    }
-  }
+/** A built-in initial state, and the parameters for which it is defined. */
+interface InitialStateDefinition {
+  readonly member: (id: NodeId, term: number, settings: Rules) => Given;
+  /** The allowed cluster sizes. */
+  readonly sizes: readonly number[];
+  /** The lowest allowed initial term, or null if the terms are fixed. */
+  readonly minTerm: number | null;
+  /** The leader has not yet heard from any follower. */
+  readonly hasNewLeader?: boolean;
+}
+
+const usualLimits = { sizes: [3, 5], minTerm: 1 };
+
+export const initialStates: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
+  rejoin: { ...usualLimits, member: (id, term) => rejoinMember(id, term, staleIndex) },
+  "rejoin-far-behind": { ...usualLimits, member: (id, term) => rejoinMember(id, term, freshIndex) },
+  partition: { ...usualLimits, member: healthyMember },
+  "leader-crash": { ...usualLimits, member: healthyMember },
+  reads: {
+    ...usualLimits,
+    member: (id, term) => ({
+      ...healthyMember(id, term),
+      commit: id === leaderId ? freshIndex : freshIndex - 1,
+    }),
+  },
+  bootstrap: { ...usualLimits, minTerm: null, member: () => neverRun },
+  "figure-8": {
+    ...usualLimits,
+    minTerm: null,
+    hasNewLeader: true,
+    member: (id, _term, settings) => memberOfFigure8(id, settings),
+  },
+  "replace-member": {
+    sizes: [2, 3, 4, 5, 6, 7],
+    minTerm: 1,
+    member: (id, term, settings) => replacementMember(id, term, settings, "up"),
+  },
+  // A smaller cluster would have no quorum without the dead member.
+  "replace-dead-member": {
+    sizes: [4, 5, 6, 7],
+    minTerm: 1,
+    member: (id, term, settings) => replacementMember(id, term, settings, "down"),
+  },
+};
+
+function healthyMember(id: NodeId, term: number): Given {
+  return { ...following(leaderId, term, freshIndex, id), compacted: staleIndex };
+}
+
+/** The rejoining member campaigned alone and has just restarted. The others have compacted up to `compacted`. */
+function rejoinMember(id: NodeId, term: number, compacted: number): Given {
+  const healthy = healthyMember(id, term);
+  if (id !== rejoinerId) return { ...healthy, compacted };
+  const log = [{ term, last: staleIndex }];
+  return { ...healthy, condition: "restarted", term: term + 1, vote: id, commit: staleIndex, log };
+}
+
+function replacementMember(
+  id: NodeId,
+  term: number,
+  settings: Rules,
+  oldCondition: "up" | "down",
+): Given {
+  const { old, leader, fresh } = replacedIn(settings);
+  if (id === fresh) return { ...neverRun, condition: "down" };
+  return { ...following(leader, term, 1, id), condition: id === old ? oldCondition : "up" };
 }
 
 /** A member that has this leader, or leads, and whose log ends at `last`; all of it is committed. */

@@ -47,6 +47,7 @@ export interface TransitionContext {
   readonly isTarget: (slot: number) => boolean;
   /** Was there a budget for this from the start? If not, the move is not offered, and counts as no hit. */
   readonly isPossible: (spending: BudgetKind) => boolean;
+  readonly limitsSoloCampaigns: boolean;
   readonly breakages: FaultConfig;
   /** The membership changes that an operator makes, in this order. */
   readonly changes: readonly ConfChange[];
@@ -125,7 +126,7 @@ function ticks(
       fires,
     }),
   );
-  const isCounted = member.cut && context.isPossible("soloCampaigns");
+  const isCounted = member.cut && context.limitsSoloCampaigns;
   return isCounted ? ticked.map(spendingSolo) : ticked;
 }
 

@@ -133,7 +133,7 @@ export const variants: readonly Variant[] = [
   ),
   variant(
     "etcd-3.4",
-    "Its defaults: check-quorum, no pre-vote. Version 3.4.23 was recorded.",
+    "Its defaults: check-quorum, no pre-vote. Reads as in 3.4.42 and later.",
     etcd34Rules,
   ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
@@ -151,14 +151,10 @@ export const variants: readonly Variant[] = [
   ),
   ...withOptions(
     "etcd-3.5",
-    "Its defaults: check-quorum and pre-vote. Version 3.5.33 was recorded.",
+    "Its defaults: check-quorum and pre-vote. Reads as in 3.5.28 and later.",
     etcd35Rules,
   ),
-  ...withOptions(
-    "etcd-3.6",
-    "Its defaults, as in 3.5. Version 3.6.0 of the library was recorded.",
-    etcd36Rules,
-  ),
+  ...withOptions("etcd-3.6", "Its defaults, as in 3.5. Reads as in 3.6.9 and later.", etcd36Rules),
   variant(
     "raft-basic",
     "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.",
@@ -223,6 +219,20 @@ const releases: Readonly<
       { from: 13, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
     ],
   },
+  "3.2": {
+    like: "etcd-3.1.4",
+    changed: [
+      { from: 0, rules: {} },
+      { from: 18, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
+    ],
+  },
+  "3.3": {
+    like: "etcd-3.1.4+lead-fix",
+    changed: [
+      { from: 0, rules: {} },
+      { from: 3, rules: { restartTicks: "electionTickLess2OncePeersConnect" } },
+    ],
+  },
   "3.4": {
     like: "etcd-3.4",
     changed: [
@@ -247,6 +257,16 @@ const releases: Readonly<
   },
 };
 
+/** The highest patch number of each minor version that the table above is known to describe. */
+export const latestKnownPatches: Readonly<Record<string, number>> = {
+  "3.1": 20,
+  "3.2": 32,
+  "3.3": 27,
+  "3.4": 45,
+  "3.5": 33,
+  "3.6": 14,
+};
+
 /**
  * The variant of a release, such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance"; null: its
  * version is not modelled.
@@ -256,7 +276,7 @@ export function findReleaseVariant(name: string): Variant | null {
     /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
   const base = variants.find((one) => one.name === `${version?.like ?? ""}${options}`);
-  const isMixed = minor === "3.1" && options !== "";
+  const isMixed = version?.like !== `etcd-${minor}` && options !== "";
   if (version === undefined || base === undefined || isMixed) return null;
   const changed = version.changed.findLast(({ from }) => from <= Number(patch));
   const release = `${minor}.${patch}`;

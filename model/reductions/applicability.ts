@@ -7,8 +7,12 @@ import type { Budgets, SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Rules, VersionRules } from "../raft/rules.ts";
 
-/** "numbers": canonical.ts. "names": symmetry.ts. "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts. */
-export type ReductionName = "numbers" | "names" | "ample" | "timers";
+/**
+ * Where each soundness argument stands. "numbers": canonical.ts. "names": symmetry.ts.
+ * "ample": partial-order.ts. "timers": stable-leader.ts and idle-members.ts.
+ * "messages": dead-messages.ts.
+ */
+export type ReductionArgument = "numbers" | "names" | "ample" | "timers" | "messages";
 
 type Known<Of> = {
   readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
@@ -109,20 +113,21 @@ const unnumbered = [
   "appendWithoutConsistencyCheck",
 ] as const;
 
-const rulesKnown: Readonly<Record<ReductionName, Known<VersionRules>>> = {
+const rulesKnown: Readonly<Record<ReductionArgument, Known<VersionRules>>> = {
   numbers: everyones,
   names: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
   ample: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
   timers: etcds,
+  messages: everyones,
 };
 
 /** By fault or option that a question may have: the reductions that know it. */
-type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionName[]>>;
+type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionArgument[]>>;
 
 /** Every reduction knows these. */
 type StartFields =
   | "name"
-  | "own"
+  | "start"
   | "defaultNetwork"
   | "description"
   | "members"
@@ -135,29 +140,29 @@ type StartFields =
   | "cluster";
 
 const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
-  broken: ["numbers", "names", "ample"],
-  flappingLinks: ["numbers", "names", "ample"],
-  unlimitedFaults: ["numbers", "names", "ample"],
-  pauseTicks: ["numbers", "names", "ample"],
-  memberOverrides: ["numbers", "names", "ample"],
+  broken: ["numbers", "names", "ample", "messages"],
+  flappingLinks: ["numbers", "names", "ample", "messages"],
+  unlimitedFaults: ["numbers", "names", "ample", "messages"],
+  pauseTicks: ["numbers", "names", "ample", "messages"],
+  memberOverrides: ["numbers", "names", "ample", "messages"],
   // Logs then name members, and not all members are alike.
-  steps: ["numbers", "ample"],
-  voters: ["numbers", "ample"],
+  steps: ["numbers", "ample", "messages"],
+  voters: ["numbers", "ample", "messages"],
 };
 
 /** What the environment may still do. */
 const budgetsKnownBy: KnownBy<keyof Budgets> = {
-  crashes: ["numbers", "names", "ample"],
-  restarts: ["numbers", "names", "ample"],
-  partitions: ["numbers", "names", "ample"],
-  heals: ["numbers", "names", "ample"],
-  soloCampaigns: ["numbers", "names", "ample"],
-  proposals: ["numbers", "names", "ample"],
-  transfers: ["numbers", "names", "ample"],
-  reads: ["numbers", "names", "ample"],
-  readRetries: ["numbers", "names", "ample"],
-  expiries: ["numbers", "names"],
-  heartbeats: ["numbers", "names"],
+  crashes: ["numbers", "names", "ample", "messages"],
+  restarts: ["numbers", "names", "ample", "messages"],
+  partitions: ["numbers", "names", "ample", "messages"],
+  heals: ["numbers", "names", "ample", "messages"],
+  soloCampaigns: ["numbers", "names", "ample", "messages"],
+  proposals: ["numbers", "names", "ample", "messages"],
+  transfers: ["numbers", "names", "ample", "messages"],
+  reads: ["numbers", "names", "ample", "messages"],
+  readRetries: ["numbers", "names", "ample", "messages"],
+  expiries: ["numbers", "names", "ample", "messages"],
+  heartbeats: ["numbers", "names", "messages"],
 };
 
 /** Every reduction knows these, or looks at them itself. */
@@ -166,12 +171,12 @@ type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 const regimeKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> = {
   // Members then tick in the order of their names.
   lockStep: ["numbers"],
-  timers: ["numbers", "names"],
+  timers: ["numbers", "names", "messages"],
 };
 
 /** Does the argument of this reduction cover the rules of all members, the scenario and the regime? */
 export function isReductionApplicable(
-  reduction: ReductionName,
+  reduction: ReductionArgument,
   bySlot: readonly Rules[],
   scenario: Scenario,
   regime: SearchConfig,
@@ -191,7 +196,10 @@ export function isReductionApplicable(
 }
 
 /** The first rule whose value the argument of this reduction does not cover, or null. */
-export function findUnsupportedRule(reduction: ReductionName, rules: VersionRules): string | null {
+export function findUnsupportedRule(
+  reduction: ReductionArgument,
+  rules: VersionRules,
+): string | null {
   // Only the assumptions of term normalization are checked on the transitions of a module.
   if (rules.module !== undefined && reduction !== "numbers") return "module";
   const known: Readonly<Record<string, readonly unknown[]>> = rulesKnown[reduction];

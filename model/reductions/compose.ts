@@ -3,13 +3,13 @@
 import { overrideConfig } from "../cluster/config.ts";
 import { createUnreducedCluster } from "../cluster/cluster.ts";
 import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
-import type { RetainedResponses } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
 import type { SearchConfig } from "../cluster/config.ts";
-import { planMembershipChanges, resolveMemberRules } from "../cluster/scenarios.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Cluster } from "../cluster/system.ts";
+import { memoizeByObject } from "../memoize.ts";
 import type { Rules } from "../raft/rules.ts";
+import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
 import {
   prioritizeFirstDelivery,
@@ -20,9 +20,8 @@ import {
   clearIrrelevantTimer,
 } from "./idle-members.ts";
 import { createCanonicalizer } from "./canonical.ts";
-import { isReductionApplicable } from "./applicability.ts";
-import type { ReductionName } from "./applicability.ts";
 import { specializeByRemainingLosses } from "./losses.ts";
+import { mayTermsDiverge, selectReductions } from "./registry.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
@@ -57,76 +56,56 @@ function clusterIn(
   regime: SearchConfig,
   lossMax: number,
 ): Cluster {
-  const bySlot = resolveMemberRules(rules, scenario);
-  const isCovered = (reduction: ReductionName): boolean =>
-    isReductionApplicable(reduction, bySlot, scenario, regime);
-  const mayDeliverFirst = regime.reductions.por && isCovered("ample");
+  const selected = selectReductions(rules, scenario, regime);
   const plain = createUnreducedCluster(
     name,
     rules,
     scenario,
     regime,
-    mayDeliverFirst ? findAmpleTransition : undefined,
+    selected.includes("partial order") ? findAmpleTransition : undefined,
   );
   const hasClients = plain.initial[0].shared.clients !== undefined;
-  const hasChanges = planMembershipChanges(scenario, rules).length > 0;
   const { abstraction = "none" } = regime.reductions;
-  const areTermsFar = hasBreakages(scenario) || hasChanges || mayFallBehind(rules, scenario);
-  const mayForget =
-    (abstraction === "progress" || abstraction === "safety") && !areTermsFar && isCovered("timers");
-  const settling = mayForget
+  const areTermsFar = mayTermsDiverge(rules, scenario);
+  const settling = selected.includes("stable leader")
     ? createStableLeaderReduction(rules, regime, scenario.budgets, lossMax)
     : null;
   const whole: Cluster = {
     ...plain,
     canonical: createCanonicalizer(rules.members.length, {
-      numbers: regime.reductions.termNormalization && isCovered("numbers"),
-      classes:
-        regime.reductions.symmetry === true && isCovered("names")
-          ? computeSymmetryClasses(rules.members.length, scenario)
-          : [],
+      numbers: selected.includes("term normalization"),
+      classes: selected.includes("symmetry")
+        ? computeSymmetryClasses(rules.members.length, scenario)
+        : [],
       regime,
       settling,
       areTermsFar,
       rules,
-      isDownForGood: !hasChanges && staysDown(scenario),
+      isDownForGood: selected.includes("down members"),
       hasClients,
     }),
     abstraction: settling === null ? "none" : abstraction,
   };
   if (regime.network.timers === "free")
-    return withTimersFree(whole, lastingAnswers(rules, scenario, regime));
+    return withTimersFree(whole, scenario, regime, selected.includes("dead messages"));
   if (settling === null) return whole;
   return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
 }
 
-const hasBreakages = ({ broken, flappingLinks, pauseTicks, memberOverrides }: Scenario): boolean =>
-  [broken, flappingLinks, pauseTicks, memberOverrides].some((given) => given !== undefined);
-
-/** Can a member fall behind the others' terms without end, because it is down or nobody tells it? */
-const mayFallBehind = (
-  { answersOldLeader }: Rules,
-  { cluster: members = [], budgets }: Scenario,
-): boolean =>
-  answersOldLeader === "never" ||
-  budgets.crashes > budgets.restarts ||
-  members.some(({ condition }) => condition === "down" || condition === "isolated");
-
-const staysDown = ({ budgets }: Scenario): boolean =>
-  budgets.crashes === 0 && budgets.restarts === 0;
-
-/** Which answers to a leader may still count later, though they change nothing now (free-timers.ts)? */
-function lastingAnswers(
-  rules: Rules,
-  { budgets, steps }: Scenario,
-  { network: { dup } }: SearchConfig,
-): RetainedResponses {
-  if (budgets.proposals > 0 || dup > 0 || steps !== undefined) return "all";
-  return rules.repeatedRead === "sameId" ? "ofReads" : "none";
-}
-
-function withTimersFree(whole: Cluster, lasting: RetainedResponses): Cluster {
-  const rested = createFreeTimerNormalizer(whole.rules, whole.steps, lasting);
+function withTimersFree(
+  whole: Cluster,
+  scenario: Scenario,
+  regime: SearchConfig,
+  dropsMessages: boolean,
+): Cluster {
+  const normalizeTimers = createFreeTimerNormalizer(whole.bySlot);
+  const dropDeadMessages = createDeadMessageFilter(whole, scenario, regime, normalizeTimers);
+  const rested = memoizeByObject((member: Member): Member => {
+    if (!member.up) return member;
+    const node = normalizeTimers(member.node);
+    const normalized = node === member.node ? member : { ...member, node };
+    return dropsMessages ? dropDeadMessages(normalized) : normalized;
+  });
   const atRest = (_slot: number, member: Member): Member => rested(member);
   const [{ parts, shared }] = whole.initial;
   const initial = [{ parts: parts.map((part) => rested(part)), shared }] as const;

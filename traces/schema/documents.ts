@@ -168,6 +168,8 @@ const exploration = strictObject({
   states: countSchema,
   transitions: countSchema,
   depth: countSchema,
+  /** The reductions that were applied (`quorate list reductions`). */
+  reductions: optional(Type.Array(nameSchema)),
   /** How often each bound refused a step. */
   boundHits: countsByNameSchema,
   /** How often each kind of action was taken. */

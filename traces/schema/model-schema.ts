@@ -113,6 +113,7 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
 
 export const budgetFieldSchemas: Fields<Budgets> = {
   ...mapKeysToConstant(faultBudgetDescriptions, countSchema),
+  soloCampaigns: optional(countSchema),
   ...mapKeysToConstant(readBudgetDescriptions, optional(countSchema)),
 };
 
@@ -177,7 +178,8 @@ export const replacementStepSchema = oneOf<ReplacementStep>({
 });
 
 export const scenarioSchema = whole<Scenario>({
-  name: oneOf<Scenario["name"]>({
+  name: nameSchema,
+  start: oneOf<Scenario["start"]>({
     rejoin: true,
     partition: true,
     "leader-crash": true,
@@ -202,10 +204,9 @@ export const scenarioSchema = whole<Scenario>({
   pauseTicks: optional(pauseTicksSchema),
   unlimitedFaults: optional(Type.Literal(true)),
   memberOverrides: optional(
-    Type.Record(Type.String({ pattern: "^[1-5]$" }), memberOverridesSchema),
+    Type.Record(Type.String({ pattern: "^[1-7]$" }), memberOverridesSchema),
   ),
   steps: optional(Type.Array(replacementStepSchema)),
-  own: optional(nameSchema),
   cluster: optional(Type.Array(startingMember, { minItems: 3, maxItems: maxMembers })),
   voters: optional(ids),
 });

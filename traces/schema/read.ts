@@ -154,7 +154,9 @@ export function findInitialClusterError(
   return null;
 }
 
-function invalidLog({ log, term, commit }: InitialMemberSpec): string | null {
+function invalidLog({ log, term, commit, compacted = 0 }: InitialMemberSpec): string | null {
+  if (compacted > commit)
+    return `.compacted: is ${compacted}, expected at most the commit index, ${commit}.`;
   for (const [at, run] of log.entries()) {
     const before = log[at - 1] ?? { term: 0, last: 0 };
     if (run.last <= before.last || run.term <= before.term) {

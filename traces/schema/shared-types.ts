@@ -87,7 +87,7 @@ export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 export const stringEnum = <const Words extends readonly string[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
-export const verdictSchema = stringEnum("holds", "violated", "unknown");
+export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
 /** Two values that belong together, such as a change's before and after. */
 export const pairSchema = <One extends TSchema, Other extends TSchema = One>(

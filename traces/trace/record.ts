@@ -75,7 +75,7 @@ export function recordTrace(
     kind,
     variant: variant.name,
     rules: variant.rules,
-    scenario: scenario.own ?? scenario.name,
+    scenario: scenario.name,
     scenarioSettings: scenario,
     ...overrideConfig(regime),
     property,
@@ -271,11 +271,11 @@ function findHistoryError({ history, steps, members, scenarioSettings }: Trace):
 }
 
 function invalidStart(
-  { scenario, scenarioSettings: { name, own }, members, initial }: Trace,
+  { scenario, scenarioSettings: { name }, members, initial }: Trace,
   machine: StateMachine,
 ): string | null {
   const computed = {
-    scenario: own ?? name,
+    scenario: name,
     members: machine.members,
     initial: recordInitialState(machine),
   };

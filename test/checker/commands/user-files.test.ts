@@ -81,7 +81,7 @@ test("a reduction that is asked for together with a property of one's own is ref
     const asking = { ...prompt, delay: "sync", ...reduction } as const;
     await assert.rejects(
       check(asking, { properties: [oneAnswer] }),
-      /could hide what OneAnswerAtATime asks/,
+      /not known to be sound for OneAnswerAtATime/,
     );
   }
 });
@@ -312,7 +312,7 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
     await assert.rejects(check({ ...prompt, scenario }), expected, JSON.stringify(change));
   }
   await assert.rejects(
-    check({ ...prompt, scenario: asRejoin, members: 3 }),
+    check({ ...prompt, scenario: asRejoin, members: 5 }),
     /gives every member itself/,
   );
 });
@@ -334,7 +334,7 @@ test("a variant of one's own has a name of its own and extends a known one", asy
   assert.equal(replay(trace).ok, true);
   const refused: readonly (readonly [object, RegExp])[] = [
     [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant of quorate's own/],
-    [{ extends: "etcd-3.3" }, /no variant "etcd-3\.3"\. Did you mean etcd-3\.4/],
+    [{ extends: "etcd-3.9" }, /no variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
     [{ extends: undefined }, /lacks "extends"/],
     [{ rules: { prevote: true } }, /no field "prevote" is known; did you mean "preVote"/],
   ];

@@ -309,7 +309,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     const given = { symmetry: true } as const;
     assert.throws(
       () => rejectUnsoundReductions(asked, bootstrap("etcd-3.4"), given),
-      /--symmetry: .* could hide what/,
+      /--symmetry: .* not known to be sound/,
     );
     assert.ok(
       planSearches(asked, defaultSearchConfig).every(

@@ -1,0 +1,87 @@
+/** Recognizes searches that found no violation only because the model could not have shown one. */
+
+import type {
+  ClusterSearchResult,
+  ProgressFindings,
+  WithheldVerdict,
+} from "../analysis/progress.ts";
+import type { ClusterProperty } from "../properties/invariants.ts";
+import type { ProgressProperty } from "../properties/properties.ts";
+import type { ModelSetup } from "./setup.ts";
+
+interface Search {
+  readonly setup: ModelSetup;
+  readonly explored: ClusterSearchResult;
+}
+
+const noSteps = "no member ever takes a step";
+
+/**
+ * Returns why an invariant that a complete search did not violate is vacuous, or null if it was exercised.
+ *
+ * @param relevantStates - The number of states that satisfied the property's `relevant` predicate.
+ */
+export function findInvariantVacuity(
+  { kind }: ClusterProperty,
+  explored: ClusterSearchResult,
+  relevantStates: number,
+): string | null {
+  if (explored.transitions === 0) return noSteps;
+  if (relevantStates > 0) return null;
+  return kind === "reads"
+    ? "no read can coincide with a change of term"
+    : "no reachable state exercises it";
+}
+
+/** Withdraws the bounds and "holds" verdicts that the graph does not support. Violations stand. */
+export function withholdVacuousProgress(
+  progress: ProgressFindings,
+  search: Search,
+): ProgressFindings {
+  const worst = progress.worst.map((finding) => {
+    const withheld = typeof finding.worst === "number" ? findObstacle(finding.name, search) : null;
+    if (withheld === null) return finding;
+    if (withheld.verdict === "vacuous") return { ...finding, worst: null, shown: null, withheld };
+    return { ...finding, worst: null, atLeast: Number(finding.worst), withheld };
+  });
+  const liveness = progress.liveness.map((finding) =>
+    finding.verdict === "holds" ? { ...finding, ...findObstacle(finding.name, search) } : finding,
+  );
+  return { ...progress, worst, liveness };
+}
+
+function findObstacle(
+  name: ProgressProperty["finding"],
+  { setup, explored }: Search,
+): WithheldVerdict | null {
+  if (explored.transitions === 0) return { verdict: "vacuous", reason: noSteps };
+  if (name === "StepDowns" || name === "Disruptions") {
+    const hasLeader = explored.flagStates((_slot, { up, node }) => up && node.role === "leader");
+    if (!hasLeader.includes(1)) return { verdict: "vacuous", reason: "no member is ever leader" };
+  }
+  if (name === "TimeToStableLeader" && explored.flagStates((_slot, { up }) => up).includes(0)) {
+    return { verdict: "unknown", reason: "all members can be down, and time is not counted then" };
+  }
+  // A partitioned member that may not campaign cannot tick, and bounded skew then stops every clock.
+  const { budgets, targets, unlimitedFaults, cluster = [] } = setup.scenario;
+  const isolated = cluster.flatMap(({ condition }, i) => (condition === "isolated" ? [i + 1] : []));
+  const hasEnoughHeals =
+    unlimitedFaults === true || budgets.heals >= budgets.partitions + isolated.length;
+  const alwaysHeals = hasEnoughHeals && isolated.every((id) => targets.includes(id));
+  if (!alwaysHeals && (explored.boundHits["soloCampaigns"] ?? 0) > 0) {
+    return {
+      verdict: "unknown",
+      reason:
+        "time stops when --solo-campaigns is spent and the partition cannot heal; raise --heals",
+    };
+  }
+  return null;
+}
+
+/** Returns the notes that qualify "holds" where timeouts are budgeted instead of timed. */
+export function describeTimerBounds({ scenario: { budgets }, regime }: ModelSetup): string[] {
+  if (regime.network.timers !== "free") return [];
+  return [
+    `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}`,
+  ];
+}

@@ -1,0 +1,141 @@
+/**
+ * The reductions of the exact search, and the option that disables each. A reduction is used only if
+ * `selectReductions` returns it, so reports name exactly the reductions that were applied.
+ */
+
+import type { Reductions, SearchConfig } from "../cluster/config.ts";
+import { resolveMemberRules } from "../cluster/scenarios.ts";
+import type { Scenario } from "../cluster/scenarios.ts";
+import type { Rules } from "../raft/rules.ts";
+import { isReductionApplicable } from "./applicability.ts";
+import type { ReductionArgument } from "./applicability.ts";
+import { createStableLeaderReduction } from "./stable-leader.ts";
+import { computeSymmetryClasses } from "./symmetry.ts";
+
+interface Model extends SearchConfig {
+  readonly rules: Rules;
+  readonly scenario: Scenario;
+}
+
+interface ReductionDefinition {
+  readonly description: string;
+  /** The option that disables it. */
+  readonly option: keyof Reductions;
+  /** The soundness argument that must cover every member's rules. Absent: it assumes nothing about them. */
+  readonly argument?: ReductionArgument;
+  /** Tests whether it is requested, and whether its other preconditions hold. */
+  readonly isEnabled: (model: Model) => boolean;
+}
+
+const definitions = {
+  "lazy timeouts": {
+    description: "Draws a random timeout only when its value matters.",
+    option: "timeouts",
+    isEnabled: ({ reductions, network }) =>
+      reductions.timeouts === "lazy" && network.timers !== "free",
+  },
+  "term normalization": {
+    description: "Merges states that differ only in the numbering of terms and log indexes.",
+    option: "termNormalization",
+    argument: "numbers",
+    isEnabled: ({ reductions }) => reductions.termNormalization,
+  },
+  symmetry: {
+    description: "Merges states that differ only by a permutation of members.",
+    option: "symmetry",
+    argument: "names",
+    isEnabled: ({ reductions, rules, scenario }) =>
+      reductions.symmetry === true &&
+      computeSymmetryClasses(rules.members.length, scenario).length > 0,
+  },
+  "partial order": {
+    description: "Explores independent deliveries in one order only.",
+    option: "por",
+    argument: "ample",
+    isEnabled: ({ reductions }) => reductions.por,
+  },
+  "stable leader": {
+    description:
+      "Merges clusters whose leader can no longer change, and forgets timers that cannot matter.",
+    option: "abstraction",
+    argument: "timers",
+    isEnabled: (model) => {
+      const {
+        reductions: { abstraction },
+        rules,
+        scenario,
+        network,
+      } = model;
+      if (
+        (abstraction !== "progress" && abstraction !== "safety") ||
+        mayTermsDiverge(rules, scenario)
+      )
+        return false;
+      const afterAllLosses = { ...model, network: { ...network, loss: 0 } };
+      return (
+        createStableLeaderReduction(rules, afterAllLosses, scenario.budgets, network.loss) !== null
+      );
+    },
+  },
+  "down members": {
+    description: "Ignores the state of members that stay down.",
+    option: "abstraction",
+    argument: "numbers",
+    isEnabled: ({ reductions, scenario: { budgets, steps = [], cluster = [] } }) =>
+      reductions.abstraction === "progress" &&
+      reductions.termNormalization &&
+      budgets.crashes + budgets.restarts + steps.length === 0 &&
+      cluster.some(({ condition }) => condition === "down"),
+  },
+  "finished reads": {
+    description: "Ends an execution once all of its reads are over.",
+    option: "abstraction",
+    isEnabled: ({ reductions }) => reductions.abstraction === "reads",
+  },
+  "dead messages": {
+    description: "Drops messages that can no longer have an effect, when timers are not counted.",
+    option: "abstraction",
+    argument: "messages",
+    isEnabled: ({ reductions, network }) =>
+      network.timers === "free" && reductions.abstraction !== "none",
+  },
+} satisfies Record<string, ReductionDefinition>;
+
+export type ReductionName = keyof typeof definitions;
+
+export const reductionRegistry: Readonly<Record<ReductionName, ReductionDefinition>> = definitions;
+
+/** Returns the reductions that the configuration requests and that are sound for this model. */
+export function selectReductions(
+  rules: Rules,
+  scenario: Scenario,
+  config: SearchConfig,
+): ReductionName[] {
+  const memberRules = resolveMemberRules(rules, scenario);
+  return (Object.keys(reductionRegistry) as ReductionName[]).filter((name) => {
+    const { argument, isEnabled } = reductionRegistry[name];
+    if (argument !== undefined && !isReductionApplicable(argument, memberRules, scenario, config))
+      return false;
+    return isEnabled({ ...config, rules, scenario });
+  });
+}
+
+/** Tests whether a member can fall arbitrarily many terms behind, because it is down or never hears of them. */
+export function mayTermsDiverge(rules: Rules, scenario: Scenario): boolean {
+  const {
+    broken,
+    flappingLinks,
+    pauseTicks,
+    memberOverrides,
+    budgets,
+    steps = [],
+    cluster = [],
+  } = scenario;
+  return (
+    [broken, flappingLinks, pauseTicks, memberOverrides].some((fault) => fault !== undefined) ||
+    steps.length > 0 ||
+    rules.answersOldLeader === "never" ||
+    budgets.crashes > budgets.restarts ||
+    cluster.some(({ condition }) => condition === "down" || condition === "isolated")
+  );
+}

@@ -1,0 +1,230 @@
+/** Regression tests for configurations that once produced a verdict about a different question. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { UsageError, check, odds } from "../../../checker/api.ts";
+import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../checker/api.ts";
+import { listAppliedReductions, planSearches } from "../../../checker/check/plan.ts";
+import { resolveCheck, resolveModel } from "../../../checker/check/resolve.ts";
+import { resolveVariant } from "../../../checker/check/setup.ts";
+import { resolveProperties } from "../../../checker/check/user-files.ts";
+import { exitCodeOf } from "../../../checker/report/expectations.ts";
+import { reductionRegistry } from "../../../model/reductions/registry.ts";
+import { slowTest } from "../../support/suite.ts";
+import { quorate } from "../commands/in-process.ts";
+
+const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  name: "mine",
+  extends: "rejoin",
+  ...fields,
+});
+
+const downMembers = ["mn-0", "mn-1", "sn-2"].map(
+  (name) =>
+    ({ name, term: 7, log: [{ term: 7, last: 20 }], commit: 20, condition: "down" }) as const,
+);
+
+async function verdicts(
+  config: Partial<ModelConfig>,
+  ...properties: NonNullable<CheckOptions["properties"]>
+): Promise<string> {
+  const { results } = await check(
+    { variant: "etcd-3.5", electionTick: 3, ...config },
+    { properties, maxStates: 600_000 },
+  );
+  return results.map(({ verdict }) => verdict).join();
+}
+
+const isUsageError = (pattern: RegExp) => (error: unknown) =>
+  error instanceof UsageError && pattern.test(error.message);
+
+test("the library rejects unknown keys and invalid values", async () => {
+  const variant = "etcd-3.5";
+  const cases: [config: unknown, options: unknown, expected: RegExp][] = [
+    [variant, {}, /^config: .*an object/],
+    [{}, {}, /"variant"/],
+    [{ variant: { rules: {} } }, {}, /format/],
+    [{ variant, prevote: false }, {}, /"preVote"/],
+    [{ variant, regime: { delay: 0 } }, {}, /"regime"/],
+    [{ variant, loss: -1 }, {}, /^loss/],
+    [{ variant, delay: "prompt" }, {}, /^delay: .*"sync"/],
+    [{ variant }, { property: ["StepDowns"] }, /"properties"/],
+    [{ variant }, { properties: [] }, /^properties/],
+    [{ variant }, { maxStates: NaN }, /^maxStates/],
+  ];
+  for (const [config, options, expected] of cases) {
+    await assert.rejects(
+      check(config as ModelConfig, options as CheckOptions),
+      isUsageError(expected),
+    );
+  }
+  assert.throws(() => odds({ variant, loss: 1 } as ModelConfig), isUsageError(/"loss"/));
+});
+
+test("an option that contradicts another, or cannot take effect, exits with code 2", async () => {
+  const cases = {
+    "--restarts 1": /--restarts has no effect/,
+    "--heals 1": /--heals has no effect/,
+    "--solo-campaigns 1": /--solo-campaigns has no effect/,
+    "--pause-ticks 2": /--pause-ticks has no effect/,
+    "--targets mn-0": /--targets has no effect/,
+    "--read-retries 1": /--read-retries has no effect/,
+    "--expiries 0": /--expiries has no effect/,
+    "--heartbeats 1": /--heartbeats has no effect/,
+    "--flapping 1--2 --partitions 1": /--partitions has no effect/,
+    "--scenario partition --flapping 1--2": /cannot be combined/,
+    "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
+    "--scenario bootstrap --term 5": /is fixed/,
+    "--election-tick 4 --election-timeout 9s": /conflicts/,
+    "--network sync --delay 1": /conflicts/,
+    "--skew async --property TimeToStableLeader:0": /time is not counted/,
+    "--scenario rejoin --property LinearizableReads": /no client reads/,
+  };
+  for (const [flags, expected] of Object.entries(cases)) {
+    const { code, err } = await quorate(
+      "check",
+      "etcd-3.5",
+      "--max-states",
+      "1",
+      ...flags.split(" "),
+    );
+    assert.equal(code, 2, flags);
+    assert.match(err, expected);
+  }
+});
+
+test("inconsistent scenario files are rejected", () => {
+  const cases: [Partial<ScenarioFile>, RegExp][] = [
+    [{ cluster: downMembers, voters: ["mn-0", "mn-0"] }, /listed twice/],
+    [{ cluster: downMembers.map((member) => ({ ...member, compacted: 21 })) }, /compacted/],
+    [{ voters: ["mn-0", "sn-2"] }, /together with "cluster"/],
+    [{ targets: [], budgets: { crashes: 1 } }, /scenario mine: crashes has no effect/],
+    [{ flappingLinks: ["1--2"] }, /flappingLinks has no effect/],
+  ];
+  for (const [fields, expected] of cases) {
+    assert.throws(
+      () => resolveModel("etcd-3.5", { scenario: scenarioFile(fields) }),
+      isUsageError(expected),
+    );
+  }
+});
+
+test("releases can be extended, but not invented or impersonated", () => {
+  const file = {
+    format: "quorate-variant",
+    version: 2,
+    name: "mine",
+    extends: "etcd-3.4.41",
+    rules: {},
+  } as const;
+  assert.equal(resolveModel(file, {}).variant.rules.repeatedRead, "sameId");
+  assert.throws(() => resolveModel({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
+  assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
+  assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
+  assert.equal(
+    resolveVariant("etcd-3.3.3").rules.restartTicks,
+    "electionTickLess2OncePeersConnect",
+  );
+});
+
+test("fault budgets apply to every member unless targets are given", async () => {
+  const faults = { scenario: "rejoin", crashes: 1, restarts: 1 };
+  assert.deepEqual(resolveModel("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
+  assert.deepEqual(
+    resolveModel("etcd-3.5", { ...faults, targets: ["1", "sn-2"] }).scenario.targets,
+    [1, 3],
+  );
+  assert.equal(
+    await verdicts({ ...faults, variant: "mutant:vote-not-kept-over-restart" }, "VoteOncePerTerm"),
+    "violated",
+  );
+});
+
+test("client reads add no hidden bound on timeouts", async () => {
+  const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
+  const { scenario, regime } = resolveModel(config.variant, { reads: 1, network: "async" });
+  assert.deepEqual([scenario.budgets.expiries, regime.network.timers], [undefined, undefined]);
+  const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
+  assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
+  const { checks } = await check({ ...budgeted, expiries: 1 }, { properties: ["ElectionSafety"] });
+  assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
+});
+
+test("each property gets the model that it gets alone, also when its scenario is spelled out", () => {
+  const setups = (options: object, ...names: string[]) =>
+    resolveCheck("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+  const reads = setups({ scenario: "reads" }, "LinearizableReads");
+  assert.deepEqual(setups({}, "LinearizableReads", "StepDowns"), [
+    ...setups({}, "StepDowns"),
+    ...reads,
+  ]);
+});
+
+test("a property that nothing exercises is vacuous, has no bound, and exits with code 3", async () => {
+  const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
+  for (const property of ["safety", "TimeToStableLeader", "ElectionRounds:1"]) {
+    const { results } = await check(config, { properties: [property] });
+    for (const { verdict, worst } of results)
+      assert.deepEqual([verdict, worst], ["vacuous", undefined]);
+    assert.equal(exitCodeOf(results), 3);
+  }
+  assert.equal(
+    await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
+    "vacuous",
+  );
+  const leaderless = {
+    scenario: "bootstrap",
+    electionTick: 2,
+    crashes: 0,
+    broken: ["1--2", "1--3", "2--3"],
+  };
+  assert.equal(await verdicts(leaderless, "StepDowns", "StepDowns:0"), "vacuous,vacuous");
+});
+
+test("a limit of 0 solo campaigns is enforced, and time that it stops yields no bound", async () => {
+  const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
+  assert.equal(await verdicts({ ...config, soloCampaigns: 0 }, "ElectionRounds:0"), "holds");
+  assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
+});
+
+test("a campaign bound that is hit gives unknown, whatever the property is called", async () => {
+  const mine = { name: "ElectionRounds:mine", description: "Always true.", checkState: () => null };
+  assert.equal(
+    await verdicts({ variant: "etcd-3.1.4", maxCampaigns: 0 }, "ElectionRounds:3", mine),
+    "unknown,unknown",
+  );
+});
+
+test("every registered reduction is used by some search, and its option disables it", () => {
+  const applied = (options: object) =>
+    [
+      ...resolveCheck("etcd-3.5", options, resolveProperties(["safety", "LinearizableReads"])),
+      ...resolveCheck(
+        "etcd-3.5",
+        { ...options, scenario: scenarioFile({ cluster: downMembers }) },
+        null,
+      ),
+    ].flatMap(({ setup, asked }) =>
+      planSearches(asked, setup.regime).flatMap(({ regime }): string[] =>
+        listAppliedReductions({ ...setup, regime }),
+      ),
+    );
+  for (const [name, { option }] of Object.entries(reductionRegistry)) {
+    assert.ok(applied({}).includes(name), name);
+    assert.ok(!applied({ [option]: option === "timeouts" ? "eager" : false }).includes(name), name);
+  }
+});
+
+slowTest("one member that is not yet upgraded can cause a stale read (etcd#20418)", async () => {
+  const scenario = scenarioFile({
+    extends: "reads",
+    memberOverrides: { "mn-0": { repeatedRead: "sameId" } },
+  });
+  assert.equal(
+    await verdicts({ variant: "etcd-3.4.42", scenario }, "LinearizableReads"),
+    "violated",
+  );
+});
