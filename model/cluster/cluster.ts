@@ -24,7 +24,6 @@ import {
 import type { Member } from "./member.ts";
 import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import { memoizeByObject } from "../memoize.ts";
 import { listMemberTransitions, createStepCache } from "./transitions.ts";
 import type { AmpleSelector, TransitionContext, MemberTransitions } from "./transitions.ts";
 import { withReadEffects } from "./reads.ts";
@@ -110,10 +109,10 @@ function movesIn(
   hasClients: boolean,
 ): (member: Member) => MemberTransitions {
   const isAlwaysTold = context.regime.reductions.abstraction === "reads";
-  return memoizeByObject((member) => {
+  return (member) => {
     const found = listMemberTransitions(member.node.id - 1, member, context);
     return hasClients ? withReadEffects(found, member, isAlwaysTold) : found;
-  });
+  };
 }
 
 /** Kinds of action that exist only where members stall or are replaced are left out elsewhere. */

@@ -186,6 +186,9 @@ export interface ServerReadState {
   readonly waiting: readonly string[];
 }
 
+const readStateKey = ({ count, waiting }: ServerReadState): string =>
+  `reading ${count} ${waiting.join()}`;
+
 /** Texts that are equal exactly where two members are, from such texts of nodes and messages. */
 const memberTextOf = (
   nodeText: (node: NodeState) => string,
@@ -203,20 +206,42 @@ const memberTextOf = (
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${messageText(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
     stalled: (ticks) => (ticks === undefined ? undefined : `stalled ${ticks}`),
-    reading: (reading) => reading && `reading ${reading.count} ${reading.waiting.join()}`,
+    reading: (reading) => reading && readStateKey(reading),
   });
 
 export const memberKey: (member: Member) => string = memberTextOf(nodeKey, messageKey);
 
-/** A short text, for users of the same `StateInterners`. */
-export const createCompactMemberKey = ({
+/** Returns a faster equivalent of `memberKey`. Its keys are comparable only among users of the same interners. */
+export function createCompactMemberKey({
   node,
   message,
-}: StateInterners): ((member: Member) => string) =>
-  memberTextOf(
+}: StateInterners): (member: Member) => string {
+  const generalKey = memberTextOf(
     (of) => String(node(of)),
     (of) => String(message(of)),
   );
+  return (member) => {
+    const { up, cut, advancing, owedTicks, waitedTicks, panic, broken, stalled, inbox, reading } =
+      member;
+    if (
+      panic !== null ||
+      broken !== undefined ||
+      stalled !== undefined ||
+      owedTicks + waitedTicks > 0
+    )
+      return generalKey(member);
+    // One UTF-16 code unit per 16 bits. The first is not a digit, unlike the start of a general key.
+    const flags = Number(up) + 2 * Number(cut) + 4 * Number(advancing);
+    const nodeId = node(member.node);
+    const codes = [flags, nodeId >>> 16, nodeId, inbox.length];
+    for (const envelope of inbox) {
+      const messageId = message(envelope.message);
+      codes.push(envelope.age >>> 16, envelope.age, messageId >>> 16, messageId);
+    }
+    const key = String.fromCharCode(...codes);
+    return reading === undefined ? key : key + readStateKey(reading);
+  };
+}
 
 export const createMember = (node: NodeState): Member => ({
   node,

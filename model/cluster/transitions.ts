@@ -25,6 +25,7 @@ import type { Member, StateInterners } from "./member.ts";
 import type { TimeoutDraws, Input, InputWithoutDraws, Step, Undrawn } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 import { nextReadRequest } from "./reads.ts";
+import { createSharedValues } from "./sharing.ts";
 import type { SearchConfig } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
 import type { FaultConfig } from "./scenarios.ts";
@@ -452,6 +453,7 @@ export function createStepCache(
 ): StepCache {
   /** By the node's number, then by its input. */
   const known: Map<number | string, readonly StepOutcome[]>[] = [];
+  const shared = createSharedValues();
   let runs = 0;
   const rulesOf = ({ id }: NodeState): Rules => rulesForMember(bySlot, id - 1);
   const run: RunStep = (node, input, draws) => {
@@ -486,10 +488,14 @@ export function createStepCache(
       const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
       const found = ofNode.get(name);
       if (found !== undefined) return found;
-      const computed = branchesOf(node, input).map((branch) => ({
-        ...branch,
-        result: summarizeStep(node, branch.step, module !== null),
-      }));
+      const computed = branchesOf(node, input).map((branch) => {
+        const step = {
+          ...branch.step,
+          node: shared.node(branch.step.node),
+          sent: branch.step.sent.map(shared.message),
+        };
+        return { ...branch, step, result: summarizeStep(node, step, module !== null) };
+      });
       ofNode.set(name, computed);
       return computed;
     },

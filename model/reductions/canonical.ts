@@ -47,6 +47,7 @@ import {
 import type { TermIndexRenumbering } from "./numbering.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { ClusterCanonicalizer, MemberRelabelling } from "../cluster/system.ts";
+import { sharedValuesFor } from "../cluster/sharing.ts";
 import { memoizeByObject, memoizeByString } from "../memoize.ts";
 import {
   computeMemberSortKey,
@@ -331,8 +332,11 @@ function renumbering(
   numbering: TermIndexRenumbering,
   regime: SearchConfig,
 ): (member: Member) => Member {
-  const nodeOf = memoizeByObject((node: NodeState) => renumberedNode(node, numbering));
-  const messageOf = memoizeByObject((message: Message) => renumberedMessage(message, numbering));
+  const shared = sharedValuesFor(regime);
+  const nodeOf = memoizeByObject((node: NodeState) => shared.node(renumberedNode(node, numbering)));
+  const messageOf = memoizeByObject((message: Message) =>
+    shared.message(renumberedMessage(message, numbering)),
+  );
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
     return {

@@ -265,7 +265,9 @@ export function createSignatureFunction(
     );
   });
   return ({ node, inbox }) =>
-    textOf([ofNode(node), ...inbox.map(({ message }) => ofMessage(message))].join());
+    textOf(
+      sortedDistinct([ofNode(node), ...inbox.map(({ message }) => ofMessage(message))]).join(),
+    );
 }
 
 function signatureOfNode(

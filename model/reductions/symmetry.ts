@@ -29,6 +29,7 @@ import type { SearchConfig } from "../cluster/config.ts";
 import { sortInbox } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Message } from "../raft/message.ts";
+import { sharedValuesFor } from "../cluster/sharing.ts";
 import { memoizeByObject } from "../memoize.ts";
 
 /** Slots that may be exchanged, a list for each class of two or more. */
@@ -149,8 +150,11 @@ export function createMemberPermuter(
   permutation: Permutation,
   regime: SearchConfig,
 ): (member: Member) => Member {
-  const nodeOf = memoizeByObject((node: NodeState) => renamedNode(node, permutation));
-  const messageOf = memoizeByObject((message: Message) => renamedMessage(message, permutation));
+  const shared = sharedValuesFor(regime);
+  const nodeOf = memoizeByObject((node: NodeState) => shared.node(renamedNode(node, permutation)));
+  const messageOf = memoizeByObject((message: Message) =>
+    shared.message(renamedMessage(message, permutation)),
+  );
   return (member) => {
     const inbox = member.inbox.map(({ message, age }) => ({ message: messageOf(message), age }));
     const renamed: Written<Member> = {
