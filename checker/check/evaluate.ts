@@ -27,6 +27,7 @@ import {
   checkStepViolation,
   concretizePath,
 } from "./concretize.ts";
+import { omitsRealExecutions, omittedExecutionsNote } from "./fidelity.ts";
 import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
@@ -249,7 +250,10 @@ function resultOf(
   furtherNotes: readonly string[],
 ): PropertyResult {
   const limitingBounds = trace === null ? hidingBounds(explored) : [];
-  const isComplete = explored.stopReason === null && limitingBounds.length === 0;
+  const isBoundWithheld =
+    trace === null && property.kind === "counter" && omitsRealExecutions(setup);
+  const isComplete =
+    explored.stopReason === null && limitingBounds.length === 0 && !isBoundWithheld;
   const { variant, scenario, regime } = setup;
   const vacuity =
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
@@ -258,6 +262,7 @@ function resultOf(
   if (trace !== null) verdict = "violated";
   const notes = [
     ...furtherNotes,
+    ...(isBoundWithheld ? [omittedExecutionsNote] : []),
     ...(verdict === "holds" ? describeTimerBounds(setup) : []),
     ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];

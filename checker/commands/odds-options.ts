@@ -33,6 +33,13 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     );
   addInitialStateOptions(odds)
     .option("--election-tick <ticks>", "election timeout in ticks", integerParser(0))
+    .option(
+      "--crashes <n>",
+      "0 removes the scenario's crashes, which have no probability",
+      integerParser(0),
+    )
+    .option("--restarts <n>", "0 removes its restarts", integerParser(0))
+    .option("--proposals <n>", "0 removes its client writes", integerParser(0))
     .optionsGroup("Output:")
     .addOption(createFormatOption("answer", "text", "json"))
     .action(async (name: string, options: OddsCommandOptions) => {

@@ -5,19 +5,35 @@ import { fileURLToPath } from "node:url";
 import { check, odds } from "../../checker/api.ts";
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { returning } from "../integration/hashicorp-raft/scenario.ts";
+import { slowTest } from "../support/suite.ts";
 
-const worst = async (property: string, termsAhead: number): Promise<unknown> => {
-  const start = { variant: "hashicorp-raft-1.3", scenario: returning(termsAhead), electionTick: 3 };
-  const asked = { ...start, delay: "sync" as const };
-  const {
-    results: [result],
-  } = await check(asked, { properties: [property] });
-  return result?.worst;
-};
+async function checkReturn(variant: string, termsAhead: number, property: string) {
+  const config = { variant, scenario: returning(termsAhead), electionTick: 3 };
+  return (await check(config, { properties: [property] })).results[0]!;
+}
 
-test("a member that returns to hashicorp/raft deposes two leaders at most, however far ahead it is", async () => {
-  assert.deepEqual([await worst("StepDowns", 2), await worst("StepDowns", 12)], [2, 2]);
+test("a late refusal does not reveal its term, so a third leader can be deposed", async () => {
+  const { verdict, worst, reason } = await checkReturn("hashicorp-raft-1.3", 12, "StepDowns");
+  assert.deepEqual([verdict, worst, reason], ["unknown", undefined, "at least 3 step-downs"]);
 });
+
+slowTest("no upper bound is claimed for hashicorp/raft", async () => {
+  for (const property of ["StepDowns:9", "TimeToStableLeader:99"]) {
+    const { verdict, notes } = await checkReturn("hashicorp-raft-1.3", 1, property);
+    assert.equal(verdict, "unknown");
+    assert.match(notes?.join() ?? "", /no upper bound/);
+  }
+});
+
+slowTest(
+  "with PreVote, a returning member deposes one leader for each term that it is ahead",
+  async () => {
+    for (const termsAhead of [2, 4]) {
+      const { reason } = await checkReturn("hashicorp-raft-1.7", termsAhead, "StepDowns");
+      assert.equal(reason, `at least ${termsAhead} step-downs`);
+    }
+  },
+);
 
 test("with hashicorp/raft such a return takes two election timeouts on average", () => {
   const electionTick = 5;

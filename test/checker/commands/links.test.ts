@@ -5,7 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
+import { setImmediate } from "node:timers/promises";
 
+import { runLinksCommand } from "../../../checker/commands/links.ts";
 import { check, replay } from "../../../checker/api.ts";
 import type { ModelConfig, ScenarioFile } from "../../../checker/api.ts";
 import type { LinksRow } from "../../../traces/schema/documents.ts";
@@ -223,4 +225,22 @@ test("variants without check-quorum are refused", async () => {
   const { code, err } = await quorate("links", "raft-basic");
   assert.equal(code, 2);
   assert.match(err, /raft-basic has no check-quorum/);
+});
+
+test("Ctrl-C prints the finished patterns and exits 3", async () => {
+  const output: string[] = [];
+  const options = {
+    members: 3,
+    electionTick: 3,
+    oneWay: false,
+    maxStates: 10_000,
+    quiet: true,
+    format: "text",
+  } as const;
+  const running = runLinksCommand(["etcd-3.5"], options, (line) => output.push(line));
+  // The command searches one pattern per turn of the event loop. The test runner listens for signals too.
+  await setImmediate();
+  process.listeners("SIGINT").at(-1)?.("SIGINT");
+  assert.equal(await running, 3);
+  assert.match(output.join("\n"), /^none +undis[^]*interrupted after 1 of 6 searches/m);
 });

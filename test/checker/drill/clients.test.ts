@@ -3,7 +3,12 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { countStaleReads } from "../../../checker/drill/clients.ts";
+import { summarizeStaleReadDrill } from "../../../checker/commands/drill-reads.ts";
+import {
+  countOperations,
+  countStaleReads,
+  hasInconclusiveClients,
+} from "../../../checker/drill/clients.ts";
 import type { ClientOperation } from "../../../checker/drill/clients.ts";
 import { createMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
 import type { DrillMemberName } from "../../../checker/drill/network.ts";
@@ -54,4 +59,30 @@ test("what followers send is late from the first request to read on, and goes on
   assert.deepEqual(arrived.splice(0), ["first", "second"]);
   end();
   assert.deepEqual(arrived, ["late too"]);
+});
+
+test("reads prove nothing unless a write succeeded, also on a version without a model", () => {
+  const common = {
+    process: 0,
+    value: null,
+    time: 0,
+    member: "mn-0",
+    isSerializable: false,
+    revision: 0,
+  } as const;
+  for (const [type, isInconclusive] of [
+    ["info", true],
+    ["ok", false],
+  ] as const) {
+    const history = [
+      { ...common, f: "write", type },
+      { ...common, f: "read", type: "ok" },
+    ] as const;
+    const reads = countStaleReads([history], false);
+    const clients = { linearizable: reads, serializable: reads, ...countOperations(history) };
+    assert.equal(hasInconclusiveClients({ clients }), isInconclusive);
+    const { exitCode, text } = summarizeStaleReadDrill("3.7.1", true, [history]);
+    assert.equal(exitCode, isInconclusive ? 3 : 0);
+    assert.match(text, /In 0 of 1 runs.*PreVote on.*\nThere is no model of etcd 3\.7\.1/);
+  }
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import type { TestContext } from "node:test";
 import { createServer, request } from "node:http";
 import type { Server } from "node:http";
@@ -360,7 +360,8 @@ test("a program that is missing, no etcd, or too old is one clear error", (conte
   refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
   refused(program(context, "hello"), /does not say that it is an etcd/);
   refused(program(context, "etcd Version: 2.3.8"), /version 2\.3\.8; .* 3\.1 or newer/);
-  assert.equal(inspectEtcdBinary(program(context, "etcd Version: 3.5.16")).version, "3.5.16");
+  const path = program(context, "etcd Version: 3.5.16");
+  assert.deepEqual(inspectEtcdBinary(relative(".", path)), { path, version: "3.5.16" });
 });
 
 test("each version is asked only for what it can do, and has its own rules in the model", () => {

@@ -22,6 +22,7 @@ import type {
 } from "../../../checker/analysis/markov/distribution.ts";
 import { createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { noFaults } from "../../../model/cluster/config.ts";
 import { crashMember } from "../../../model/cluster/effect.ts";
 import { variants } from "../../../model/cluster/variants.ts";
 import type { Odds } from "../../../traces/schema/documents.ts";
@@ -34,7 +35,7 @@ function asked(
   electionTick: number,
   more: OddsOptions = {},
 ): Odds {
-  const question = resolveSetup(variant, { scenario, electionTick, budgets: {}, regime: {} });
+  const question = resolveSetup(variant, { scenario, electionTick, budgets: noFaults });
   return computeOdds(question, more);
 }
 
@@ -185,10 +186,10 @@ slowTest(
     const told = asked("etcd-3.4+prevote", "rejoin", 30);
     const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
     assert.match(
-      told.assumptions?.[0] ?? "",
+      told.approximations?.[0] ?? "",
       /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
     );
-    assert.doesNotMatch(exact.assumptions?.join(" ") ?? "", /Scaled/);
+    assert.deepEqual(exact.approximations, []);
     for (const name of ["meanTicks", "p99Ticks"] as const) {
       const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
       assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
@@ -305,8 +306,8 @@ test("a start from which nothing is left to happen takes no round", () => {
   const chain: MarkovChain = { initial: 0, transitions: [[to(0, 1, false)]], isGoal: [true] };
   const expected = {
     distribution: [1],
-    maxCampaigns: 0,
-    depositions: 0,
+    campaigns: 0,
+    stepDowns: 0,
     neverStableProbability: 0,
     truncatedProbability: 0,
   };

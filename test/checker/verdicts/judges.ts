@@ -5,10 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { probabilityTolerance } from "../../../checker/analysis/markov/distribution.ts";
 import { analyzeProgress } from "../../../checker/analysis/progress.ts";
 import { evaluateProperties } from "../../../checker/check/evaluate.ts";
-import { computeOdds } from "../../../checker/check/odds.ts";
+import { areOddsExact, computeOdds, listUnscheduledFaults } from "../../../checker/check/odds.ts";
 import { verifyTrace } from "../../../checker/check/replay.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { withProgressReductions } from "../../../checker/check/plan.ts";
@@ -122,10 +121,12 @@ export const oddsJudge =
   async (question) => {
     const asked = setupIn(question);
     if (asked === null) return 0;
-    // The odds say that they assume this.
-    const setup = { ...asked, scenario: { ...asked.scenario, oneEntryPerAppend: false } };
-    const { distribution, truncatedProbability } = computeOdds(setup, { maxStates: 2000 });
-    if (truncatedProbability > probabilityTolerance) return 0;
+    // Odds refuse faults, so both sides start from the scenario's initial state without them.
+    const setup = { ...asked, scenario: { ...asked.scenario, budgets: noFaults } };
+    if (listUnscheduledFaults(setup.scenario).length > 0) return 0;
+    const odds = computeOdds(setup, { maxStates: 2000 });
+    if (!areOddsExact(odds)) return 0;
+    const { distribution } = odds;
     for (let [sample, size] = [1, runs]; size <= 6400; [sample, size] = [sample + 1, 4 * size]) {
       // A run that ends too early may make a first sample differ, but no later one.
       const patience = sample === 1 ? 1 : 5;

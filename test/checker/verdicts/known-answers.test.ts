@@ -165,16 +165,18 @@ test("odds draw each member's timeout from its own range", () => {
 
 test("a member that cannot reach the leader may campaign in vain for ever: the leader is stable", () => {
   const own = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
-  assert.deepEqual(odds({ variant: "etcd-3.4", scenario: own }).distribution, [[0, 1]]);
+  assert.deepEqual(
+    odds({ variant: "etcd-3.4", scenario: own, crashes: 0, restarts: 0 }).distribution,
+    [[0, 1]],
+  );
 });
 
-test("odds say that they are not exact where an append holds one entry", () => {
+test("odds say that they are not exact where many entries would be sent one by one", () => {
   const [one, many] = [true, false].map((oneEntryPerAppend) =>
     odds({ variant: "etcd-3.4", scenario: scenario({ electionTick: 2, oneEntryPerAppend }) }),
   );
-  assert.deepEqual({ ...one, assumptions: [] }, { ...many, assumptions: [] });
-  assert.match(one?.assumptions?.join() ?? "", /Not exact: here an append holds all/);
-  assert.doesNotMatch(many?.assumptions?.join() ?? "", /Not exact/);
+  assert.match(one?.approximations?.join() ?? "", /an append carries all missing entries/);
+  assert.deepEqual({ ...one, approximations: [] }, many);
 });
 
 test("a timeout of thousands of ticks is searched as any other", async () => {

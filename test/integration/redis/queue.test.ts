@@ -52,3 +52,36 @@ test("where no Redis answers is one error that does not show a password", async 
     /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: no Redis answers \(.*ECONNREFUSED.*\n$/;
   assert.match(err, expected);
 });
+
+test("an answer that a time limit cut short is not reused by the next sweep", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const redis = await redisServer(folder, []);
+  context.after(redis.kill);
+  const plan = join(folder, "plan.json");
+  const matrix = { variant: ["etcd-3.4"], members: [5], delay: [1], ask: ["ElectionRounds:50"] };
+  writeFileSync(
+    plan,
+    JSON.stringify({
+      format: "quorate-sweep-plan",
+      version: 2,
+      name: "large",
+      matrix,
+      limits: { maxSeconds: 1 },
+    }),
+  );
+  const env = { QUORATE_QUEUE: redis.url };
+  const startSweep = () => quorate(["sweep", plan, "--store", join(folder, "store")], env);
+
+  const worker = quorate(["worker", "--jobs", "1"], env);
+  context.after(() => worker.child.kill("SIGKILL"));
+  assert.equal(await startSweep().ended, 3);
+  worker.child.kill("SIGTERM");
+  await worker.ended;
+
+  const second = startSweep();
+  context.after(() => second.child.kill("SIGKILL"));
+  await until("the second sweep waits for a worker", 120, () =>
+    second.err().includes("waits for a worker"),
+  );
+});

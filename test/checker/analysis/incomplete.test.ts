@@ -1,0 +1,23 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { check } from "../../../checker/api.ts";
+
+test("no progress property is decided by an incomplete search that found no violation", async () => {
+  const properties = [
+    "EventuallyStableLeader",
+    "StableLeaderReachable",
+    "EventuallyFollowed",
+    "EventuallyCaughtUp",
+    "ElectionRounds",
+    "Elections",
+    "StepDowns",
+    "Disruptions",
+    "TimeToStableLeader",
+    "TimeToStableLeader:99",
+  ];
+  const { results } = await check({ variant: "etcd-3.5" }, { properties, maxStates: 100 });
+  assert.equal(results.length, properties.length);
+  for (const { property, verdict, worst } of results)
+    assert.deepEqual([verdict, worst], ["unknown", undefined], property);
+});

@@ -1,0 +1,99 @@
+/** Odds are exact, or say that they are not. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+import { fileURLToPath } from "node:url";
+
+import { freeRunningExpiryProbability } from "../../../checker/analysis/markov/schedule.ts";
+import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
+import { resolveSetup } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { returning } from "../../integration/hashicorp-raft/scenario.ts";
+import { quorate } from "../commands/in-process.ts";
+import { chanceError, differenceOf, simulated } from "../verdicts/simulation.ts";
+
+test("a scenario's fault is never dropped", async () => {
+  for (const [scenario, fault] of [
+    ["leader-crash", /crashes/],
+    ["partition", /partitions/],
+    ["replace-dead-member", /membership changes/],
+  ] as const) {
+    const { code, err } = await quorate("odds", "etcd-3.5", "--scenario", scenario);
+    assert.equal(code, 2);
+    assert.match(err, fault);
+  }
+  assert.equal(
+    (
+      await quorate(
+        "odds",
+        "etcd-3.5",
+        "--scenario",
+        "bootstrap",
+        "--crashes",
+        "0",
+        "--restarts",
+        "0",
+      )
+    ).code,
+    0,
+  );
+});
+
+test("after the leader's crash, the next election takes at least one timeout", () => {
+  const scenario = fileURLToPath(
+    new URL("../../../checker/examples/leader-down.json", import.meta.url),
+  );
+  const odds = computeOdds(resolveSetup("etcd-3.5", { scenario, electionTick: 3 }));
+  assert.ok(areOddsExact(odds));
+  assert.equal(odds.distribution[0]?.[0], 3);
+});
+
+test("an approximation is marked on the figures, and exits 3", async () => {
+  const { code, out } = await quorate("odds", "etcd-3.5", "--scenario", "figure-8");
+  assert.equal(code, 3);
+  assert.match(out, /approximate probability ~0 %\.\n {2}Not exact: /);
+  assert.match(out, /^seconds +~0\.00/m);
+});
+
+test("appends of single entries are solved exactly where they change the result", () => {
+  // The leader is deposed while mn-0 catches up, so mn-0 votes for mn-1 unless one append was enough.
+  const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
+    const base = returning(1);
+    const cluster = base.cluster!.map((member, i) => ({
+      ...member,
+      log: [{ term: 7, last: [15, 20, 18][i]! }],
+      commit: 15,
+    }));
+    return resolveSetup("etcd-3.5", {
+      scenario: { ...base, cluster, oneEntryPerAppend },
+      electionTick: 3,
+    });
+  };
+  const [single, batched] = [computeOdds(setupWith(true)), computeOdds(setupWith(false))];
+  assert.ok(areOddsExact(single));
+  const runs = 300;
+  const sample = simulated(setupWith(true), { runs, seed: 1, patience: 1 });
+  assert.ok(differenceOf(sample, single.distribution) < chanceError(runs, 200));
+  assert.ok(differenceOf(sample, batched.distribution) > chanceError(runs, 200));
+});
+
+test("a timer that heartbeats do not restart has the distribution found by enumeration", () => {
+  for (const electionTick of [2, 3, 5]) {
+    // The last heartbeat falls on any tick of any run. If too little of that run is left, another follows.
+    const runs = Array.from({ length: electionTick }, (_, i) => electionTick + i);
+    const expiries: number[] = [];
+    for (const run of runs) {
+      for (let left = 1; left <= run; left += 1) {
+        for (const next of runs) expiries.push(left >= electionTick ? left : left + next);
+      }
+    }
+    for (const ticks of new Set(expiries)) {
+      const remaining = expiries.filter((expiry) => expiry >= ticks);
+      const expected = remaining.filter((expiry) => expiry === ticks).length / remaining.length;
+      assert.ok(
+        Math.abs(freeRunningExpiryProbability(ticks, electionTick) - expected) < 1e-12,
+        `${ticks} ticks`,
+      );
+    }
+  }
+});

@@ -1,0 +1,94 @@
+/** Which heartbeat responses confirm a read, and that no reduction discards one that does. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { checkStepViolation, listEnabledSteps } from "../../checker/check/concretize.ts";
+import { planSearches } from "../../checker/check/plan.ts";
+import { resolveCheck } from "../../checker/check/resolve.ts";
+import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
+import { resolveProperties } from "../../checker/check/user-files.ts";
+import type { Action } from "../../model/cluster/environment.ts";
+import type { NodeId } from "../../model/raft/node.ts";
+import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
+import type { Rules } from "../../model/raft/rules.ts";
+
+const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];
+
+/** Creates a leader with one other voter and one learner. */
+function createLeader(overrides: Partial<Rules> = {}) {
+  const setup = resolveSetup("etcd-3.6", { scenario: "reads" });
+  const cluster = createCluster(setup);
+  const rules = { ...cluster.rules, ...overrides };
+  const initial = cluster.initial[0].parts[leader - 1]!.node;
+  const base = {
+    ...initial.log.base,
+    membership: { voters: [voter, leader], learners: [learner] },
+  };
+  const node = { ...initial, applied: initial.commit, log: { ...initial.log, base } };
+  return {
+    read: (context: string) => addReadRequest(node, { context, from: voter }, rules),
+    acknowledge: (from: NodeId, heartbeat: string) =>
+      receiveReadAck(node, from, heartbeat, rules).map(({ context }) => context),
+  };
+}
+
+test("a learner's response does not confirm a read", () => {
+  const { read, acknowledge } = createLeader();
+  const heartbeat = read("a");
+  assert.deepEqual(acknowledge(learner, heartbeat), []);
+  assert.deepEqual(acknowledge(voter, heartbeat), ["a"]);
+});
+
+test("a numbered heartbeat confirms its own read and earlier ones, but no later one", () => {
+  const { read, acknowledge } = createLeader({ heartbeatContext: "number" });
+  const [first, second, third] = [read("a"), read("b"), read("c")];
+  assert.deepEqual(acknowledge(voter, second), ["a", "b"]);
+  assert.deepEqual(acknowledge(voter, first), []);
+  assert.deepEqual(acknowledge(voter, third), ["c"]);
+});
+
+/** The shortest execution that shows etcd#20418. Following it is much faster than finding it. */
+const staleReadSteps = [
+  "1 read",
+  "1 readAgain",
+  "1->3 MsgReadIndex",
+  "3->1 MsgHeartbeat",
+  "1 tick",
+  "3->2 MsgHeartbeat",
+  "1->2 MsgVote",
+  "2->1 MsgVoteResp",
+  "1->2 MsgApp",
+  "2->3 MsgHeartbeatResp",
+  "2->1 MsgAppResp",
+  "3 read",
+  "1->3 MsgReadIndex",
+  "1->3 MsgHeartbeatResp",
+];
+
+const describeAction = (action: Action): string =>
+  action.kind === "deliver"
+    ? `${action.message.from}->${action.member} ${action.message.type}`
+    : `${action.member} ${action.kind}`;
+
+/** Follows the steps in the reduced model that `check` would search. */
+function reachesStaleRead(variant: string): boolean {
+  const { setup, asked } = resolveCheck(variant, {}, resolveProperties(["LinearizableReads"]))[0]!;
+  const { regime } = planSearches(asked, setup.regime)[0]!;
+  const cluster = createCluster({ ...setup, regime });
+  let states = [...cluster.initial];
+  for (const expected of staleReadSteps) {
+    states = states
+      .flatMap((state) => listEnabledSteps(cluster, state))
+      .filter(({ step }) => describeAction(step.action) === expected)
+      .map(({ step }) => step.after);
+  }
+  return states.some(
+    (state) => checkStepViolation(cluster, asked.properties[0]!, state, state) !== null,
+  );
+}
+
+test("the reduced model keeps the late response that causes etcd#20418", () => {
+  assert.equal(reachesStaleRead("etcd-3.4.41"), true);
+  assert.equal(reachesStaleRead("etcd-3.4.42"), false);
+});
