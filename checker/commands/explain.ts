@@ -4,7 +4,7 @@ import { fstatSync } from "node:fs";
 
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { Explanation, ModelOdds } from "../../traces/schema/explanation.ts";
-import type { AskModel, ModelQuestion } from "../../traces/logs/diagnosis/what-if.ts";
+import type { RejoinModel, RejoinQuery } from "../../traces/logs/diagnosis/what-if.ts";
 import { answerLines, explanationLines, markdownOf } from "../../traces/logs/diagnosis/render.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
@@ -98,9 +98,9 @@ async function historyFrom(
   if (paths.length === 0) return await ownHistory(reading, progress);
   if (!paths.includes("-")) return unwrap(await readHistory(paths, reading));
   return await runWithProgress(options, async (run, signal) => {
-    const { source, onLine } = followStdin(members, run, signal);
+    const { source, onStart } = followStdin(run.progress.say, signal);
     const sources = paths.map((path) => (path === "-" ? source : path));
-    return unwrap(await readHistory(sources, { ...reading, onLine }));
+    return unwrap(await readHistory(sources, { ...reading, onStart }));
   });
 }
 
@@ -176,7 +176,7 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 }
 
 /** Memoized, as episodes ask the same questions. */
-function modelAsked(progress: ProgressReporter): AskModel {
+function modelAsked(progress: ProgressReporter): RejoinModel {
   const known = new Map<string, ModelOdds | null>();
   return (asked) => {
     const key = JSON.stringify(asked);
@@ -196,7 +196,7 @@ const statesOfFive = 2_000;
 const gainStatesMax = 900;
 
 function oddsFor(
-  asked: ModelQuestion,
+  asked: RejoinQuery,
   maxStates = asked.members === 5 ? statesOfFive : undefined,
 ): ModelOdds | null {
   const { variant, scenario, members, electionTick, tickMs, tookMs } = asked;

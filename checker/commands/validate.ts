@@ -56,7 +56,7 @@ export async function runValidateCommand(
   const history = unwrap(await readHistory(paths, { members }));
   const beganMs = Date.now();
   const isTimeUp = (): boolean => Date.now() - beganMs > options.maxSeconds * 1000;
-  if (history.product !== undefined)
+  if (history.product !== "etcd")
     throw new UsageError(
       `these are logs of ${history.product}: validate knows only etcd's lines. Use quorate explain.`,
     );

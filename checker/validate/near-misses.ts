@@ -15,7 +15,7 @@ import {
 import type { RejectedStep, MatchContext } from "./match-member.ts";
 import type { ExpectedLine, ObservedMember } from "./lines.ts";
 import type { StepInput } from "./candidate-steps.ts";
-import { isLeaderMessageType } from "../../traces/logs/history/causal-order.ts";
+import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts";
 import { getNumberField, getStringField } from "./lines.ts";
 
 export interface NearMiss {

@@ -5,8 +5,8 @@
 
 import type { Rules, VersionRules } from "../../model/raft/rules.ts";
 import type { Validation } from "../../traces/schema/documents.ts";
-import { estimateClockSkew } from "../../traces/logs/history/causal-order.ts";
-import type { ClockSkewEstimate } from "../../traces/logs/history/causal-order.ts";
+import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
+import type { ClockSkewEstimate } from "../../traces/logs/history/clock-skew.ts";
 import type { History, MemberHistory } from "../../traces/logs/history/history.ts";
 import { findCrossLogContradictions, findNearMisses } from "./near-misses.ts";
 import { listObservedMembers } from "./lines.ts";

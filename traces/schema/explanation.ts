@@ -6,8 +6,6 @@ import type { Static } from "typebox";
 import { documentSchema, strictObject } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
 import type { HistoryInvariantName } from "../logs/history/invariants.ts";
-import { kinds } from "../logs/diagnosis/cause.ts";
-import type { Reason } from "../logs/diagnosis/outages.ts";
 
 // Text from logs is data here, whatever it holds; who prints it makes it harmless.
 const text = Type.String();
@@ -24,7 +22,60 @@ const list = Type.Array;
 const oneOf = <const Words extends readonly (string | null)[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
-const kind = oneOf(...kinds);
+const place = { file: text, line: number };
+
+/** A line, and what it shows. */
+const evidence = strictObject({ message: text, member: text, ...place });
+export type Evidence = InferReadonly<typeof evidence>;
+
+/** Each kind is defined in `traces/logs/diagnosis/causes/`. */
+const kind = oneOf(
+  "memberDown",
+  "processPaused",
+  "slowLeader",
+  "slowFollower",
+  "peersUnreachable",
+  "linkLost",
+  "lostQuorum",
+  "splitVote",
+  "rejoinerWithHigherTerm",
+  "staleCandidate",
+  "falseLeadLivelock",
+  "plannedTransfer",
+  "bootstrap",
+  "clusterIdMismatch",
+  "wrongInitialCluster",
+  "memberRemoved",
+  "logLost",
+  "dataCorrupt",
+  "outOfSpace",
+  "crashLoop",
+  "addressesChanged",
+  "neverBootstrapped",
+  "sealed",
+  "unknown",
+  "none",
+);
+export type CauseKind = Static<typeof kind>;
+
+/** `members` are the names of those at fault. `reason` refines the kind, as in "refused" or "disk". */
+const causeFields = {
+  kind,
+  members: list(text),
+  reason: textOrNull,
+  certainty: oneOf("confirmed", "likely", "unknown"),
+};
+
+/**
+ * The cluster's time without a stable leader, or null if the logs show none. It lasted from `minMs` to
+ * `maxMs` (null: no upper bound), to within two election timeouts. `durationMs` is null if no log shows
+ * when it began. An ongoing outage is measured up to the last line.
+ */
+const outage = Type.Union([
+  strictObject({ durationMs: amountOrNull, minMs: amount, maxMs: amountOrNull, ongoing: flag }),
+  Type.Null(),
+]);
+
 const action = oneOf(
   ...(["fasterDisk", "lessLoad", "longerElectionTimeout", "shorterElectionTimeout"] as const),
   ...(["upgrade", "enablePreVote", "disableTickAdvance", "moveLeaderBeforeStop"] as const),
@@ -41,12 +92,14 @@ const answer = strictObject({
     member: textOrNull,
     term: numberOrNull,
   }),
-  /** `members`: the culprits, by name. */
-  cause: strictObject({
-    kind,
-    members: list(text),
-    reason: orNull<Reason | "disk" | "load">("string"),
-  }),
+  cause: strictObject(causeFields),
+  outage,
+  /** The members whose logs would confirm or refute the cause. */
+  settledBy: list(text),
+  /** All findings in ranking order. The first is the cause. */
+  findings: list(strictObject({ ...causeFields, outage, message: text, evidence: list(evidence) })),
+  /** True if the diagnosis of this product has not met the accuracy bar on real servers. */
+  experimental: flag,
   otherCauses: list(kind),
   /** Most useful first. */
   actions: list(strictObject({ kind: action, message: text })),
@@ -55,6 +108,7 @@ const answer = strictObject({
     status: text,
     cause: text,
     action: text,
+    otherFindings: textOrNull,
     dataSafety: textOrNull,
     scope: textOrNull,
   }),
@@ -84,8 +138,6 @@ const clusterSettings = strictObject({
 });
 export type ExplainedSettings = InferReadonly<typeof clusterSettings>;
 
-const place = { file: text, line: number };
-
 const member = strictObject({
   name: text,
   id: text,
@@ -103,10 +155,6 @@ const member = strictObject({
 });
 export type ExplainedMember = InferReadonly<typeof member>;
 
-/** A line, and what it shows. */
-const evidence = strictObject({ message: text, member: text, ...place });
-export type Evidence = InferReadonly<typeof evidence>;
-
 /** `atMs`: since the episode began, on one clock for all; null: no timestamp tells. */
 const at = { member: text, term: number, ...place, atMs: amountOrNull };
 const campaign = strictObject({ ...at, why: oneOf("timeout", "transfer") });
@@ -121,7 +169,7 @@ const timelineEntry = strictObject({
 export type TimelineEntry = InferReadonly<typeof timelineEntry>;
 
 const cause = strictObject({ kind, message: text, evidence: list(evidence) });
-export type Cause = InferReadonly<typeof cause>;
+export type ExplainedCause = InferReadonly<typeof cause>;
 
 /** Of the exact distribution of the time to a stable leader, messages prompt (quorate odds). */
 const odds = strictObject({
@@ -141,19 +189,19 @@ const odds = strictObject({
 export type ModelOdds = InferReadonly<typeof odds>;
 
 /** From this line on; the next one ends it. `leader`: null: nobody led, for `lastedMs`. */
-const reign = strictObject({
+const leadershipPeriod = strictObject({
   leader: textOrNull,
   term: numberOrNull,
   durationMs: amountOrNull,
   ...place,
 });
-export type Reign = InferReadonly<typeof reign>;
+export type LeadershipPeriod = InferReadonly<typeof leadershipPeriod>;
 
 const expectedEffect = strictObject({ message: text, model: odds });
-export type Gain = InferReadonly<typeof expectedEffect>;
+export type ExpectedEffect = InferReadonly<typeof expectedEffect>;
 
 const staleReads = strictObject({ message: text, evidence: list(evidence) });
-export type OldReads = InferReadonly<typeof staleReads>;
+export type StaleReadRisk = InferReadonly<typeof staleReads>;
 
 const remedy = strictObject({
   action,
@@ -173,7 +221,7 @@ const episode = strictObject({
   message: text,
   /** `timestamp`: as the line has it. */
   began: strictObject({
-    what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "election", "unknown"),
+    what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "unknown"),
     member: text,
     message: text,
     ...place,
@@ -238,7 +286,20 @@ export const explanationSchema = documentSchema(
     /** Where the trouble that the answer names begins; null: there is none. */
     finding: Type.Union([strictObject({ ...place, episode: numberOrNull }), Type.Null()]),
     /** Who led, in order. */
-    leadershipPeriods: list(reign),
+    leadershipPeriods: list(leadershipPeriod),
+    /** Each member's consecutive states. `timestamp` is a time of day; the last state has no duration. */
+    timelines: list(
+      strictObject({
+        member: text,
+        periods: list(
+          strictObject({
+            state: oneOf("running", "stopping", "down", "paused", "partitioned", "unknown"),
+            timestamp: textOrNull,
+            durationMs: amountOrNull,
+          }),
+        ),
+      }),
+    ),
     members: list(member),
     /** Named in lines, without a log. */
     absent: list(strictObject({ name: text, id: text })),

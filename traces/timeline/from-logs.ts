@@ -5,7 +5,7 @@ import type { ServerEvent } from "../logs/history/history.ts";
 import { isRaftEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
-import type { LogAnalysis } from "../logs/history/member-summary.ts";
+import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { named } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderSteps } from "./logged-messages.ts";
@@ -44,7 +44,7 @@ export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryE
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.moments.sentBy);
+  const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.order.sentBy);
   const ends = findProcessEnds(moments);
   const known = inferInitialStates(moments, analysis);
   const initial = Object.fromEntries(
@@ -61,7 +61,7 @@ export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryE
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
     const ownDelta = fieldsAfter(group, analysis, ends);
-    const raftEvents = group.flatMap(({ line }) => analysis.readings.get(line)?.fact ?? []);
+    const raftEvents = group.flatMap(({ line }) => analysis.interpretations.get(line)?.fact ?? []);
     const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
     for (const [memberId, fields] of stateDeltas)
       known.set(memberId, { ...known.get(memberId), ...fields });
@@ -209,13 +209,13 @@ function isStart([{ member, line }]: LineGroup): boolean {
 /** Returns the fields of the member's state that these lines set. */
 function fieldsAfter(
   group: LineGroup,
-  { readings }: LogAnalysis,
+  { interpretations }: LogAnalysis,
   ends: ReadonlySet<Line>,
 ): PartialMemberState {
   const start: PartialMemberState = isStart(group)
     ? { up: true, role: "follower", lead: null }
     : {};
-  const stateDeltas = group.map(({ line }) => readings.get(line)?.stateDelta);
+  const stateDeltas = group.map(({ line }) => interpretations.get(line)?.stateDelta);
   const end: PartialMemberState = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
   return Object.assign({}, start, ...stateDeltas, end) as PartialMemberState;
 }
@@ -240,7 +240,7 @@ const inferLeaders = (
 /** Infers each member's state before its first line, keyed by member ID. */
 function inferInitialStates(
   moments: readonly HistoryEvent[],
-  { readings }: LogAnalysis,
+  { interpretations }: LogAnalysis,
 ): Map<string, PartialMemberState> {
   const initial = new Map<string, PartialMemberState>();
   for (const moment of moments) {
@@ -248,7 +248,7 @@ function inferInitialStates(
       member: { id },
       line,
     } = moment;
-    const stateBefore = isStart([moment]) ? {} : readings.get(line)?.was;
+    const stateBefore = isStart([moment]) ? {} : interpretations.get(line)?.was;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
   for (const { lead, term } of [...initial.values()])
@@ -264,6 +264,7 @@ const hasNote = (line: Line): boolean =>
 function describeServerEvent(event: ServerEvent, name: NameOf): string | null {
   switch (event.kind) {
     case "peerInactive":
+    case "heartbeatUnanswered":
       return `loses its connection to ${name(event.peer)}`;
     case "clusterIdMismatch":
       return "reports a cluster ID mismatch";

@@ -2,7 +2,7 @@
 
 import { useMemo } from "preact/hooks";
 
-import type { Reign } from "../schema/explanation.ts";
+import type { LeadershipPeriod } from "../schema/explanation.ts";
 import { formatDuration } from "../timeline/narrate.ts";
 import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
 import { groupIntoSpans } from "./sequence-diagram.tsx";
@@ -16,7 +16,7 @@ interface ChartProps {
   readonly isNarrow: boolean;
   readonly selected: number;
   /** If empty, the chart has no "leader" row. */
-  readonly leadershipPeriods: readonly Reign[];
+  readonly leadershipPeriods: readonly LeadershipPeriod[];
   readonly onSelect: (step: number) => void;
 }
 

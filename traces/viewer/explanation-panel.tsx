@@ -1,6 +1,11 @@
 /** The summary tab for logs: episodes, their causes with evidence, and recommended actions. */
 
-import type { Cause, ExplainedEpisode, Explanation, ModelOdds } from "../schema/explanation.ts";
+import type {
+  ExplainedCause,
+  ExplainedEpisode,
+  Explanation,
+  ModelOdds,
+} from "../schema/explanation.ts";
 import { worstFirst } from "../logs/diagnosis/render.ts";
 import { pluralize } from "../timeline/narrate.ts";
 import type { Timeline } from "../timeline/timeline.ts";
@@ -122,7 +127,7 @@ function CauseText({
   cause: { message, evidence },
   steps,
 }: {
-  readonly cause: Cause;
+  readonly cause: ExplainedCause;
   readonly steps: StepsByLocation;
 }) {
   return (

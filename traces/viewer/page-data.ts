@@ -5,8 +5,8 @@ import { sentencesOf } from "../logs/diagnosis/render.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
-import { analyzeHistory } from "../logs/history/member-summary.ts";
-import type { LogAnalysis } from "../logs/history/member-summary.ts";
+import { analyzeHistory } from "../logs/history/analysis.ts";
+import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { buildLoggedRun } from "../timeline/from-logs.ts";
 import type { LoggedRun } from "../timeline/from-logs.ts";
 import { pluralize } from "../timeline/narrate.ts";
@@ -50,12 +50,12 @@ const maxLines = 10_000;
 const contextLines = 20;
 
 /** Selects all lines or, if there are too many, those around the earliest election events. */
-function selectLines({ moments: { all }, facts }: LogAnalysis): readonly HistoryEvent[] {
+function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly HistoryEvent[] {
   if (all.length <= maxLines) return all;
   const shown = new Set<HistoryEvent>();
   for (const {
-    moment: { position },
-  } of facts) {
+    event: { position },
+  } of electionEvents) {
     const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
     for (const moment of context.slice(0, maxLines - shown.size)) shown.add(moment);
   }

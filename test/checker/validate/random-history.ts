@@ -75,7 +75,7 @@ function historyOf(cluster: Cluster, steps: number, next: () => void): History {
     next();
   }
   const members = cluster.lines.map((lines, slot) => memberOf(ids[slot] ?? "", lines));
-  return { members, absent: [], clusterSize: members.length, sources: [] };
+  return { product: "etcd", members, absent: [], clusterSize: members.length, sources: [] };
 }
 
 const memberOf = (id: string, raft: readonly RaftLine[]): History["members"][number] => ({

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { answerOf } from "../../../traces/logs/diagnosis/summary.ts";
+import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { Answer } from "../../../traces/schema/explanation.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 
@@ -191,7 +191,7 @@ const cases: readonly Case[] = [
       "b.log": zap(follows(0, b, a, 4), loses(6, b, a, 4), ...campaign(6, b, 5, [a, c], [c])),
     },
     leader: `leads ${b} 5`,
-    cause: `slowLeader ${a} load`,
+    cause: `processPaused ${a} -`,
     advises: "lessLoad",
   },
   {
@@ -299,7 +299,8 @@ const cases: readonly Case[] = [
       ),
     },
     leader: "none",
-    cause: `peersUnreachable ${b} timeout`,
+    // Either member may be the one that is cut off.
+    cause: "peersUnreachable  timeout",
     advises: "fixNetwork",
   },
   {
@@ -387,7 +388,7 @@ const cases: readonly Case[] = [
       ),
     },
     leader: "unknown",
-    cause: `peersUnreachable ${b},${c} refused`,
+    cause: `memberDown ${b},${c} refused`,
     advises: "startPeers",
   },
   {
@@ -499,7 +500,7 @@ for (const { title, logs, leader, cause, advises } of cases) {
   test(title, async () => {
     const read = await readHistory(Object.entries(logs).map(([name, text]) => ({ name, text })));
     assert.ok(read.ok, read.ok ? "" : read.error);
-    const answer = answerOf(read.value);
+    const answer = explain(read.value, { ask: null }).answer;
     const { state, member, term } = answer.leader;
     assert.equal(state === "leads" ? `${state} ${member} ${term}` : state, leader);
     const { kind, members, reason } = answer.cause;
@@ -529,15 +530,15 @@ test("a single server that adds a member which never comes up has no quorum", as
       loses(9, a, a, 5),
     ),
   });
-  assert.deepEqual([cause.kind, cause.members], ["peersUnreachable", [b]]);
-  assert.match(summary.cause, new RegExp(`${b} was added as a member and has not come up`));
+  assert.deepEqual([cause.kind, cause.members], ["memberDown", [b]]);
+  assert.match(summary.cause, new RegExp(`${b} was down`));
   assert.match(actions[0]?.message ?? "", /--initial-cluster that etcdctl member add/);
 });
 
 const answered = async (logs: Readonly<Record<string, string>>): Promise<Answer> => {
   const read = await readHistory(Object.entries(logs).map(([name, text]) => ({ name, text })));
   assert.ok(read.ok, read.ok ? "" : read.error);
-  return answerOf(read.value);
+  return explain(read.value, { ask: null }).answer;
 };
 
 test("logs of two clusters in one folder are told apart", async () => {
@@ -556,5 +557,5 @@ test("a member that reaches none of its peers may itself be the one that is cut 
   const { summary } = await answered({
     "a.log": zap(follows(0, a, b, 4), ...lost, ...campaign(2, a, 5, [b, c])),
   });
-  assert.match(summary.cause, new RegExp(`${a} reaches none of its peers`));
+  assert.match(summary.cause, new RegExp(`${a} could not reach .* may be cut off itself`));
 });

@@ -134,14 +134,13 @@ test("an explanation fits its schema, and an edited one is refused with the plac
   assert.equal(parseDocument("quorate-explanation", text).ok, true);
   const edited = text.replace('"kind": "staleCandidate"', '"kind": "bad luck"');
   const read = parseDocument("quorate-explanation", edited);
-  assert.match(read.ok ? "" : read.error, /causes/);
+  assert.match(read.ok ? "" : read.error, /findings/);
 });
 
-test("text tells the timeline before the argument, and cites lines", async () => {
+test("the full report lists findings before episodes, and cites lines", async () => {
   const { text } = await asked([incident], { format: "text", full: true });
-  assert.ok(text.indexOf("mn-1 campaigns: term 153") < text.lastIndexOf("Why:"));
-  assert.match(text, /because sn-2 follows mn-1 at term 152, though nobody elected it/);
-  assert.match(text, /though nobody elected it \(sn-2:59\)/);
+  assert.ok(text.indexOf("Findings:") < text.indexOf("Causes:"));
+  assert.match(text, /> raft.node: sn-2 changed leader from sn-2 to mn-1 at term 152 \(sn-2:59\)/);
   assert.equal(text.split("samples/incident.txt").length, 2, "a file is named once");
   assert.ok(
     text.split("\n").every((line) => line.length <= 80 || line.includes("samples/incident.txt")),
@@ -279,7 +278,7 @@ test("the short answer says that it leaves out the lines of another program", as
     '2021-03-04T10:00:03.000Z [ERROR] agent.server: failed to sync: error="No cluster leader"',
   ];
   writeFileSync(join(folder, "journal.log"), lines.join("\n"));
-  assert.match((await quorate("explain", folder, "--quiet")).out, /^Scope: .* the logs of Consul/m);
+  assert.match((await quorate("explain", folder, "--quiet")).out, /^Scope: The logs of Consul/m);
 });
 
 test("logs of Nomad get no odds, as those are etcd's, and validate refuses them", async () => {

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import test from "node:test";
 
-import { answerOf } from "../../../traces/logs/diagnosis/summary.ts";
+import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
 
 const files = ["field.txt", "forum.txt", "hashicorp.txt"].map(
@@ -31,10 +31,10 @@ async function answerTo(logs: readonly string[]): Promise<string> {
   );
   const read = await readLogs(given);
   if (!read.ok) return read.error;
-  const { leader, cause, actions, summary } = answerOf(read.value);
+  const { leader, cause, actions, summary } = explain(read.value, { ask: null }).answer;
   return [
     ["leader:", leader.state, leader.member, leader.term],
-    ["cause:", cause.kind, cause.members.join(), cause.reason],
+    ["cause:", cause.kind, cause.members.join(), cause.reason, `(${cause.certainty})`],
     ["actions:", ...actions.map(({ kind }) => kind)],
     ...Object.values(summary).flatMap((sentence) => (sentence === null ? [] : [[sentence]])),
   ]

@@ -16,9 +16,9 @@ import { dirname, join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { createArrivalTracker } from "../../../checker/commands/follow.ts";
-import { leaderNews } from "../../../traces/logs/diagnosis/follow.ts";
-import type { Timestamp } from "../../../traces/logs/history/history.ts";
+import { createStatusTracker } from "../../../traces/logs/diagnosis/follow.ts";
+import type { History } from "../../../traces/logs/history/history.ts";
+import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
 import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
 import { root } from "../../support/figures.ts";
 import { cli, until } from "../../checker/sweep/processes.ts";
@@ -40,114 +40,72 @@ function explaining(...args: readonly string[]) {
   return { child, said, ended };
 }
 
-test("a pipe that ends is explained, and nothing else is said", async () => {
+test("a pipe that ends is explained", async () => {
   const { child, said, ended } = explaining();
   child.stdin.end(readFileSync(join(root, "test/traces/logs/samples/incident.txt")));
   assert.equal(await ended, 0);
   assert.match(said.out, /^No stable leader for 13\.0 s/);
-  assert.equal(said.err, "");
 });
 
-test("a log that grows is told as it happens, torn lines too, and Ctrl-C gives one whole document", async () => {
+test("reports changes in a busy log as they happen, and prints one document on Ctrl-C", async (context) => {
   const { child, said, ended } = explaining("--format", "json");
-  const says = (what: RegExp): Promise<void> => until(String(what), 60, () => what.test(said.err));
-  child.stdin.write(line(`raft.node: ${id} elected leader ${other} at term 3`, 900_000));
-  child.stdin.write(line(`raft.node: ${id} lost leader ${other} at term 3`, 800_000));
-  child.stdin.write(line(`raft.node: ${id} elected leader ${other} at term 4`, 799_000));
-  await says(/^So far: 9c64fba479c5e94 leads \(term 4\)\. [^\n]+\n$/);
+  const waitFor = (status: RegExp): Promise<void> =>
+    until(String(status), 60, () => status.test(said.err));
+  const noise = setInterval(() => child.stdin.write(line("apply request took too long")), 100);
+  context.after(() => {
+    clearInterval(noise);
+    child.kill();
+  });
+  child.stdin.write(line(`raft.node: ${id} elected leader ${other} at term 4`, 900_000));
+  await waitFor(/9c64fba479c5e94 leads \(term 4\)/);
   child.stdin.write(line(`raft.node: ${id} lost leader ${other} at term 4`));
-  await says(/ {2}a1b2c3d4e5f60718 has lost its leader, 9c64fba479c5e94\.\n$/);
-  const gain = line(`raft.node: ${id} elected leader ${id} at term 5`);
-  child.stdin.write(gain.slice(0, 50));
-  child.stdin.write(gain.slice(50));
-  await says(/ {2}a1b2c3d4e5f60718 leads \(term 5\), .+ later\.\n$/);
+  await waitFor(/a1b2c3d4e5f60718 has no leader/);
+  clearInterval(noise);
+  const election = line(`raft.node: ${id} elected leader ${id} at term 5`);
+  child.stdin.write(election.slice(0, 50));
+  child.stdin.write(election.slice(50));
+  await waitFor(/a1b2c3d4e5f60718 leads \(term 5\)/);
   assert.equal(said.out, "");
   child.kill("SIGINT");
   await ended;
-  assert.equal(said.err.split("\n").length, 4);
-  assert.equal((JSON.parse(said.out) as { readonly format: string }).format, "quorate-explanation");
+  assert.equal((JSON.parse(said.out) as { format: string }).format, "quorate-explanation");
 });
 
-/** When a line arrives, after which wait, and how old it is then, in seconds. */
-type Arrival = readonly [at: number, waited: number, age: number | null];
-
-function newOnes(lines: readonly Arrival[]): readonly boolean[] {
-  const { arrive, isNew } = createArrivalTracker();
-  return lines.map(([at, waited, age]) => {
-    arrive(at * 1000, waited * 1000);
-    // The writer's clock is five hours ahead.
-    const ms = (at - (age ?? 0) + 18_000) * 1000;
-    const timestamp: Timestamp = { ms, resolutionMs: 1, aheadMs: 0, basis: "local" };
-    return isNew(age === null ? null : timestamp);
+/** Feeds lines one at a time, and checks the status after each. */
+async function assertLiveStatuses(
+  steps: readonly (readonly [line: string, status: RegExp])[],
+): Promise<void> {
+  const trackStatus = createStatusTracker();
+  const statuses: string[] = [];
+  let getHistory: () => History;
+  function* feed(): Generator<string> {
+    for (const [text] of steps) {
+      yield text;
+      statuses.push(trackStatus(getHistory()) ?? "unchanged");
+    }
+  }
+  await readLogs([{ name: "-", pieces: feed() }], {
+    onStart: (snapshot) => (getHistory = snapshot),
   });
+  for (const [i, [, status]] of steps.entries()) assert.match(statuses[i]!, status);
 }
 
-test("only lines that have just been written count as news", () => {
-  const cases: Readonly<Record<string, readonly (readonly [...Arrival, isNew: boolean])[]>> = {
-    "a pause, then changes": [
-      [1, 0, 900, false],
-      [1, 0, 300, false],
-      [9, 8, 0, true],
-      [9.1, 0.1, 0, true],
-    ],
-    "no stamps": [
-      [1, 0, null, false],
-      [9, 8, null, true],
-    ],
-    "a slow copy": [
-      [1, 0, 900, false],
-      [5, 4, 904, false],
-      [5, 0, 700, false],
-      [5, 0, 2, false],
-    ],
-    "read again": [
-      [9, 8, 0, true],
-      [20, 11, 500, false],
-      [20, 0, 9, false],
-      [20.5, 0.5, 0, true],
-    ],
-    "without a pause": [
-      [1, 0, 900, false],
-      [2, 0, 0, false],
-      [4, 0.5, 0, false],
-      [5.5, 0.5, 0, true],
-    ],
-  };
-  for (const [name, lines] of Object.entries(cases)) {
-    const found = newOnes(lines.map(([at, waited, age]) => [at, waited, age]));
-    assert.deepEqual(
-      found,
-      lines.map(([, , , isNew]) => isNew),
-      name,
-    );
-  }
-});
+test("live mode reports an election although one clock is ahead", () =>
+  assertLiveStatuses([
+    [line(`raft.node: ${id} elected leader ${other} at term 2`, 900_000), /leads \(term 2\)/],
+    [line(`raft.node: c3 elected leader ${other} at term 2`, -5000), /unchanged/],
+    [line(`raft.node: ${id} lost leader ${other} at term 3`), /has no leader/],
+    [line(`raft.node: ${id} elected leader c3 at term 3`), /c3 leads \(term 3\)/],
+  ]));
 
-test("each loss and gain of a leader is a sentence, with names as soon as the log has them", async () => {
-  const news = leaderNews([{ id: other, name: "mn-1" }]);
-  const said: string[] = [];
-  const lines = [
-    `raft.node: ${id} elected leader ${other} at term 3`,
-    `${id} is starting a new election at term 3`,
-    `raft.node: ${id} lost leader ${other} at term 4`,
-    `raft.node: ${id} changed leader from ${other} to ${id} at term 5`,
-    `raft.node: ${id} lost leader ${id} at term 5`,
-  ];
-  const text = lines
-    .map((says, at) => `2031-03-04 05:06:0${at}.000000 I | raft: ${says}`)
-    .join("\n");
-  await historyOf(
-    { "x.log": text },
-    { onLine: (next, before) => said.push(news.take(next, before) ?? "") },
-  );
-  assert.deepEqual(said, [
-    `05:06:00  ${id} follows mn-1 (term 3).`,
-    "",
-    `05:06:02  ${id} has lost its leader, mn-1.`,
-    `05:06:03  ${id} leads (term 5), 1.0 s later.`,
-    `05:06:04  ${id} no longer leads.`,
+test("live mode reports an election in Nomad", () => {
+  const nomad = (second: number, role: string, fields: string): string =>
+    `2031-03-04T05:06:0${second}.000Z [INFO]  nomad.raft: entering ${role} state: node="Node at 192.0.2.1:4647 [${role}]" ${fields}\n`;
+  return assertLiveStatuses([
+    [nomad(0, "follower", "leader-address=192.0.2.2:4647 leader-id=b"), /b leads/],
+    [nomad(7, "candidate", "term=3"), /has no leader/],
+    [nomad(9, "leader", ""), /192.0.2.1:4647 leads \(term 3\)/],
   ]);
-  assert.equal(news.now(), `${id} has no leader.`);
 });
 
 test("of a log without end the latest lines are kept, and what a member said once", async () => {

@@ -26,7 +26,7 @@ test("peers.json lists all five servers of a grown cluster, or is withheld, for 
     const json = /\[.*\]/.exec(
       actions.find(({ kind }) => kind === "recoverPeers")?.message ?? "",
     )?.[0];
-    if (json === undefined && subset.length < 5) continue;
+
     const peers = JSON.parse(json ?? "[]") as { id: string }[];
     assert.deepEqual(
       peers.map(({ id }) => id),

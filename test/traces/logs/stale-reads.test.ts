@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { oldReadsOf } from "../../../traces/logs/diagnosis/stale-reads.ts";
+import { findStaleReadRisk } from "../../../traces/logs/diagnosis/stale-reads.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 
 const [own, old, next] = ["a71f09d3c5b7e246", "b87c41e8d05f9a13", "c9945be17a6d08f2"];
@@ -43,7 +43,7 @@ async function saidOf({
   });
   const read = await readHistory([{ name: "mn-0.log", text: text.join("\n") }]);
   assert.ok(read.ok);
-  return oldReadsOf(read.value);
+  return findStaleReadRisk(read.value);
 }
 
 test("a read that was asked for again before another member led may have returned old data", async () => {

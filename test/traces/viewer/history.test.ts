@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import { analyzeHistory } from "../../../traces/logs/history/member-summary.ts";
+import { analyzeHistory } from "../../../traces/logs/history/analysis.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 import { buildLoggedRun } from "../../../traces/timeline/from-logs.ts";
@@ -15,7 +15,7 @@ import { incident } from "./incident.ts";
 
 function told(history: History): Timeline {
   const story = analyzeHistory(history);
-  return buildLogTimeline(buildLoggedRun(story, story.moments.all));
+  return buildLogTimeline(buildLoggedRun(story, story.order.all));
 }
 
 /** The first moment that says so. */

@@ -1,170 +1,184 @@
-/** A cause that lines support, and what is needed to find one. */
+/** The interface between the cause definitions in `causes/` and the ranking. */
 
-import type { History, ServerEvent } from "../history/history.ts";
+import type { CauseKind } from "../../schema/explanation.ts";
+import type { LogAnalysis } from "../history/analysis.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
-import type { SlowOperation, LogAnalysis, MemberSummary } from "../history/member-summary.ts";
-import { groupToMap } from "../ingest/members.ts";
-import { reasonAmong, reasonOf } from "./outages.ts";
-import type { Reason, Unreached } from "./outages.ts";
+import type { Certainty, FaultPeriod } from "../history/fault-period.ts";
+import { isOngoing, overlaps } from "../history/intervals.ts";
+import type { Interval } from "../history/intervals.ts";
+import type { Outage } from "../history/leadership.ts";
+import type { Advice } from "./advice.ts";
 
-export const kinds = [
-  "slowLeader",
-  "slowFollower",
-  "peersUnreachable",
-  "linkLost",
-  "lostQuorum",
-  "splitVote",
-  "rejoinerWithHigherTerm",
-  "staleCandidate",
-  "falseLeadLivelock",
-  "plannedTransfer",
-  "restart",
-  "bootstrap",
-  "clusterIdMismatch",
-  "wrongInitialCluster",
-  "memberRemoved",
-  "logLost",
-  "dataCorrupt",
-  "outOfSpace",
-  "crashLoop",
-  "unknown",
-  "addressesChanged",
-  "neverBootstrapped",
-  "sealed",
-  "none",
-] as const;
-export type Kind = (typeof kinds)[number];
-
-export interface FoundCause {
-  readonly kind: Kind;
-  /** The culprits, by id. */
+/** One occurrence of a cause. Definitions extend it with typed details. */
+export interface Detection extends Interval {
+  /** The IDs of the members at fault, not of those affected. */
   readonly members: readonly string[];
-  readonly reason: Reason | "disk" | "load" | null;
-  /**
-   * What a line says about it: an error, a panic. Of a restart: how the process before it ended. Of a first
-   * start: "waiting" for a leader when the log ends, or "joined" a cluster that has one.
-   */
-  readonly error: string | null;
-  /** How long the slowest sync or heartbeat took. */
-  readonly tookMs: number | null;
-  readonly lines: readonly HistoryEvent[];
+  readonly certainty: Certainty;
+  readonly evidence: readonly HistoryEvent[];
+  readonly reason?: string | null;
+  /** The outages that it caused or prolonged. */
+  readonly outages?: readonly Outage[];
+  /** The default is `fault`. A `warning` has not affected the cluster; `routine` is normal operation. */
+  readonly severity?: "fault" | "planned" | "warning" | "routine";
 }
 
-/** The logs, and what each member's lines show. */
-export interface Scene {
-  readonly history: History;
-  readonly story: LogAnalysis;
-  readonly views: readonly MemberSummary[];
-  readonly unreached: readonly Unreached[];
+/** The analysis, with the names of a detection's members. */
+export type CauseContext = LogAnalysis & { readonly who: string };
+
+/** Of two findings with the same impact, the one with the earlier priority explains the other. */
+export const causePriorities = [
+  "configuration",
+  "data",
+  "error",
+  "trigger",
+  "process",
+  "network",
+  "election",
+  "symptom",
+  "unexplained",
+] as const;
+
+interface CauseDefinition<Found extends Detection> {
+  readonly kind: CauseKind | ((found: Found) => CauseKind);
+  readonly priority: (typeof causePriorities)[number];
+  readonly detect: (analysis: LogAnalysis) => readonly Found[];
+  readonly describe: (found: Found, context: CauseContext) => string;
+  /** Returns the most useful action first. Entries that are `false` do not apply. */
+  readonly advise: (found: Found, context: CauseContext) => readonly (Advice | false)[];
 }
 
-export const found = (
-  kind: Kind,
-  members: readonly string[],
-  lines: readonly HistoryEvent[],
-  more: Partial<Pick<FoundCause, "reason" | "error" | "tookMs">> = {},
-): FoundCause => ({
+/** A detection with its kind. Texts are produced on demand, as a long log has many findings. */
+export interface CauseFinding extends Required<Detection> {
+  readonly kind: CauseKind;
+  readonly priority: number;
+  readonly describe: () => string;
+  readonly advise: () => Advice[];
+}
+
+export type CauseDetector = (analysis: LogAnalysis) => CauseFinding[];
+
+/** Binds a cause's detector to its texts, which receive the detector's own result type. */
+export function defineCause<Found extends Detection>({
   kind,
-  members: [...new Set(members)],
-  lines,
-  reason: null,
-  error: null,
-  tookMs: null,
-  ...more,
-});
-
-export const unreachedFound = ({ members, reason, error, lines }: Unreached): FoundCause =>
-  found(reason === null ? "linkLost" : "peersUnreachable", members, lines, { reason, error });
-
-/** A cause for each reason, if one peer was missed for another reason than the next. */
-export function byReason(cause: FoundCause): readonly FoundCause[] {
-  const errorsOf = (id: string): readonly string[] =>
-    cause.lines.flatMap(({ line }) => {
-      if (!(line.source === "server") || !("peer" in line.event) || !("error" in line.event))
-        return [];
-      return line.event.peer === id && line.event.error !== null ? [line.event.error] : [];
+  priority,
+  detect,
+  describe,
+  advise,
+}: CauseDefinition<Found>): CauseDetector {
+  return (analysis) =>
+    detect(analysis).map((found) => {
+      const members = sortByName(found.members, analysis);
+      const getContext = (): CauseContext => ({ ...analysis, who: analysis.formatNames(members) });
+      return {
+        reason: null,
+        outages: [],
+        severity: "fault",
+        ...found,
+        members,
+        kind: typeof kind === "string" ? kind : kind(found),
+        priority: causePriorities.indexOf(priority),
+        describe: () => describe(found, getContext()),
+        advise: () => advise(found, getContext()).filter((entry) => entry !== false),
+      };
     });
-  const parts = groupToMap(cause.members, (id) => reasonAmong(errorsOf(id)));
-  if (cause.kind !== "peersUnreachable" || parts.size < 2 || parts.has(null)) return [cause];
-  return [...parts].map(([reason, members]) => {
-    const error = errorsOf(members[0] ?? "").findLast((one) => reasonOf(one) === reason) ?? null;
-    return { ...cause, members, reason, error };
-  });
 }
 
-/** Who stands for election, as a line shows it; null: it does not. */
-export function candidateIn({ member, line }: HistoryEvent): string | null {
-  if (!(line.source === "raft")) return null;
-  const { kind, fields } = line.parsed;
-  if (kind === "leaseNotExpired") return fields.from;
-  if (kind === "higherTerm") return /Vote$/.test(fields.type) ? fields.from : null;
-  return kind === "startingElection" || kind === "becamePreCandidate" ? member.id : null;
+const sortByName = (ids: readonly string[], { formatNames }: LogAnalysis): string[] =>
+  [...new Set(ids)].sort((a, b) => (formatNames([a]) < formatNames([b]) ? -1 : 1));
+
+/** Returns a detection that spans the given lines, or none if there are no lines. */
+export function detectFromLines(
+  members: readonly string[],
+  evidence: readonly HistoryEvent[],
+  certainty: Certainty = "confirmed",
+): Detection[] {
+  if (evidence[0] === undefined) return [];
+  return [
+    {
+      members: [...new Set(members)],
+      evidence,
+      certainty,
+      startMs: evidence[0].timeMs,
+      endMs: evidence.at(-1)!.timeMs,
+    },
+  ];
 }
 
-/** Connections that are refused for a certificate; null: there are none. */
-export function refusedIn(moments: readonly HistoryEvent[]): FoundCause | null {
-  const lines = moments.filter(
-    (moment) => reasonOf(refusalIn(moment)?.error ?? "") === "certificate",
+/** Like `detectFromLines`, for a cause that lasts as long as an outage. */
+export const detectInOutage = (
+  outage: Outage,
+  ...lines: Parameters<typeof detectFromLines>
+): Detection[] =>
+  detectFromLines(...lines).map((found) => ({ ...found, endMs: outage.endMs, outages: [outage] }));
+
+/** Extends a detection until each of its members has a leader again, and adds the outages of that time. */
+export function extendUntilRecovery<Found extends Detection>(
+  found: Found,
+  analysis: LogAnalysis,
+): Found {
+  const recoveries = found.members.map(
+    (id) =>
+      analysis.summaries
+        .get(id)
+        ?.leaderless.find(({ next, endMs }) => next !== null && endMs > found.endMs)?.endMs ??
+      Infinity,
   );
-  const errors = lines.map((moment) => refusalIn(moment)?.error ?? "");
-  // The other side only says "bad certificate"; this one knows why.
-  const error = errors.findLast((one) => one.includes("x509")) ?? errors.at(-1) ?? null;
-  return error === null
-    ? null
-    : found("peersUnreachable", [], lines, { reason: "certificate", error });
-}
-
-type Refusal = Extract<ServerEvent, { readonly kind: "connectionRejected" }>;
-
-const refusalIn = ({ line }: HistoryEvent): Refusal | null =>
-  line.source === "server" && line.event.kind === "connectionRejected" ? line.event : null;
-
-/** Whose connections are refused, by address. */
-export const callersIn = ({ lines }: FoundCause): readonly string[] =>
-  [...new Set(lines.flatMap((moment) => refusalIn(moment)?.from ?? []))].toSorted();
-
-/** The one that the cause's error is about. */
-export const refusedFrom = (cause: FoundCause): string | null =>
-  cause.lines.map(refusalIn).findLast((one) => one?.error === cause.error)?.from ??
-  callersIn(cause).at(-1) ??
-  null;
-
-/** The leader does not reach it, though it reaches the voters that ignore it. */
-export const isUnheard = ({ lines }: FoundCause): boolean =>
-  lines.length > 0 &&
-  lines.every(({ line }) => line.source === "raft" && line.parsed.kind === "leaseNotExpired");
-
-export const isOfConnections = ({ kind }: FoundCause): boolean =>
-  kind === "peersUnreachable" || kind === "linkLost";
-
-/** Followers notice late that their leader has gone; broken connections show it sooner. */
-export function beganWith(
-  cause: FoundCause,
-  noticed: HistoryEvent,
-  electionMs: number,
-): HistoryEvent {
-  const { ms: noticedMs } = noticed;
-  if (noticedMs === null || (!isOfConnections(cause) && cause.kind !== "memberRemoved"))
-    return noticed;
-  const earliest = noticedMs - 3 * electionMs;
-  return cause.lines.find(({ ms }) => ms !== null && ms >= earliest && ms <= noticedMs) ?? noticed;
-}
-
-export function slowFound(
-  id: string,
-  delays: readonly SlowOperation[],
-  isLeader: boolean,
-): FoundCause | null {
-  if (delays.length === 0) return null;
-  const worst = (["disk", "heartbeat", "apply"] as const).find((what) =>
-    delays.some(({ of }) => of === what),
+  const extended = { ...found, endMs: Math.max(...recoveries) };
+  const outages = analysis.outages.filter(
+    (outage) =>
+      overlaps(outage, extended) &&
+      (isOngoing(outage) || outage.faults.some(({ member }) => found.members.includes(member))),
   );
-  const counted = delays.filter(({ of }) => of === worst);
-  const tookMs = counted.reduce<number | null>(
-    (most, { tookMs: ms }) => (ms === null ? most : Math.max(most ?? 0, ms)),
-    null,
-  );
-  const lines = delays.map(({ moment }) => moment);
-  const reason = worst === "disk" ? "disk" : "load";
-  return found(isLeader ? "slowLeader" : "slowFollower", [id], lines, { reason, tookMs });
+  return { ...extended, outages };
 }
+
+export interface FaultDetection<Period> extends Detection {
+  readonly periods: readonly Period[];
+}
+
+/** Groups faults that began together, or that all last to the end of the logs, into detections. */
+export function detectFromFaults<Period extends FaultPeriod>(
+  periods: readonly Period[],
+  analysis: LogAnalysis,
+): FaultDetection<Period>[] {
+  const slackMs = 3 * analysis.electionMs;
+  const groups: Period[][] = [];
+  for (const period of periods) {
+    const isRelated = (other: Period): boolean =>
+      (other.certainty === "unknown") === (period.certainty === "unknown") &&
+      ((isOngoing(other) && isOngoing(period)) ||
+        (overlaps(other, period, analysis.electionMs) &&
+          (period.startMs - other.startMs < slackMs ||
+            Math.abs(period.endMs - other.endMs) < slackMs)));
+    const group = groups.findLast((candidate) => candidate.some(isRelated));
+    if (group === undefined) groups.push([period]);
+    else group.push(period);
+  }
+  return groups.map((group) => combineFaults(group, analysis));
+}
+
+export function combineFaults<Period extends FaultPeriod>(
+  periods: readonly Period[],
+  { outages }: LogAnalysis,
+): FaultDetection<Period> {
+  return {
+    periods,
+    members: [...new Set(periods.map(({ member }) => member))],
+    certainty: periods.find(({ certainty }) => certainty !== "confirmed")?.certainty ?? "confirmed",
+    evidence: periods.flatMap(({ evidence }) => evidence.slice(0, 4)),
+    startMs: periods[0]!.startMs,
+    endMs: Math.max(...periods.map(({ endMs }) => endMs)),
+    outages: outages.filter(({ faults }) => periods.some((period) => faults.includes(period))),
+  };
+}
+
+/** Chooses the verb form that agrees with a list of members. */
+export const conjugate = (members: readonly unknown[], singular: string, plural: string): string =>
+  members.length > 1 ? plural : singular;
+
+/** Shortens an error message for use inside a sentence. */
+export const quoteError = (text: string): string =>
+  text
+    .replace(/ \{ID:.*/s, "")
+    .slice(0, 200)
+    .replace(/[.\s]+$/, "");

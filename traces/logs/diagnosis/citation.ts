@@ -21,7 +21,7 @@ export function citationFor(explanation: Explanation): Citation {
   const { members, absent, episodes, checks } = explanation;
   const evidence = [
     ...checks.flatMap(({ violations }) => violations),
-    ...episodes.flatMap(({ causes }) => causes),
+    ...explanation.answer.findings,
   ];
   const cited: readonly Cited[] = [
     ...members.flatMap(({ name, processes }) =>

@@ -1,214 +1,238 @@
-/** From a history to its explanation. Pure, except for the model, which is asked only if it is passed in. */
+/** Assembles the explanation document for a history. */
 
-import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
-import type { HistoryInvariantName } from "../history/invariants.ts";
-import type { ClockOffset } from "../history/causal-order.ts";
-import type { LogAnalysis } from "../history/member-summary.ts";
-import type { History, MemberHistory, LoggedSettings } from "../history/history.ts";
-import type { Situation } from "./advice.ts";
-import { answerFor, leaderlessIn, situationOf } from "./summary.ts";
-import { diagnose } from "./diagnosis.ts";
-import { episodesOf } from "./episode.ts";
 import type {
-  Answer,
-  ExplainedCheck,
   ExplainedClock,
-  ExplainedEpisode,
-  ExplainedMember,
   ExplainedSettings,
   Explanation,
+  LeadershipPeriod,
 } from "../../schema/explanation.ts";
-import { oldReadsOf } from "./stale-reads.ts";
-import { estimateOf, gainOf } from "./what-if.ts";
-import type { AskModel } from "./what-if.ts";
-import { reignsOf } from "./leadership.ts";
+import { pluralize } from "../../timeline/narrate.ts";
+import { analyzeHistory, findEventAt, formatClock } from "../history/analysis.ts";
+import type { LogAnalysis } from "../history/analysis.ts";
+import type { ClockOffset } from "../history/clock-skew.ts";
+import type { History, LoggedSettings } from "../history/history.ts";
+import type { Interval } from "../history/intervals.ts";
+import { findHistoryViolations, historyInvariantDescriptions } from "../history/invariants.ts";
+import type { HistoryInvariantName } from "../history/invariants.ts";
+import type { Tenure } from "../history/leadership.ts";
+import { buildMemberTimeline } from "../history/member-timelines.ts";
+import type { CauseFinding } from "./cause.ts";
+import { explainEpisode, findEpisodes } from "./episode.ts";
+import type { Episode } from "./episode.ts";
+import { findWorstOutage, rankFindings } from "./ranking.ts";
+import { findStaleReadRisk } from "./stale-reads.ts";
+import { buildAnswer, measureOutage } from "./summary.ts";
+import { estimateTiming, listRemedies, predictEffect } from "./what-if.ts";
+import type { RejoinModel } from "./what-if.ts";
 
 export interface ExplainOptions {
-  /** For the short answer: what the advice would gain. */
-  readonly askGain?: AskModel | null;
-  /** For each episode: its odds, before and after each remedy. */
-  readonly ask: AskModel | null;
+  /** Computes the expected effect of the advice in the short answer. */
+  readonly askGain?: RejoinModel | null;
+  /** Computes each episode's odds before and after its remedies, which takes longer. */
+  readonly ask: RejoinModel | null;
 }
 
-export function explain(history: History, options: ExplainOptions): Explanation {
-  // The odds are those of etcd's versions.
-  const { ask, askGain = null } = history.product === undefined ? options : { ask: null };
-  const diagnosis = diagnose(history);
-  const { story } = diagnosis;
-  const situation = situationOf(diagnosis);
-  const settings = settingsOf(history, story);
-  const episodes = episodesOf(situation, settings, ask);
-  const answer = answerFor(diagnosis);
-  const missing = missingOf(history, episodes, answer);
+export function explain(history: History, { ask, askGain = null }: ExplainOptions): Explanation {
+  const analysis = analyzeHistory(history);
+  const findings = rankFindings(analysis);
+  const answer = buildAnswer(analysis, findings);
+  const settings = collectSettings(analysis);
+  const episodes = findEpisodes(analysis, findings);
+  const missing = listMissing(analysis, findings);
+  const violations = findHistoryViolations(history);
   return {
     format: "quorate-explanation",
     version: 2,
     answer,
-    expectedEffect: gainOf(answer, { situation, settings, tookMs: null, ask: askGain }),
-    staleReads: oldReadsOf(history),
-    finding: troubleOf(situation),
-    leadershipPeriods: reignsOf(situation),
-    members: history.members.map(memberOf),
+    expectedEffect: predictEffect(answer, history, settings, askGain),
+    staleReads: findStaleReadRisk(history),
+    finding: locateFinding(findings[0]!, episodes, analysis),
+    leadershipPeriods: listLeadershipPeriods(analysis),
+    timelines: listTimelines(analysis),
+    members: history.members.map((member) => ({
+      name: member.name,
+      id: member.id,
+      version: member.version,
+      versionFrom: member.versionFrom,
+      settings: member.settings,
+      processes: member.processes.map(({ pid, begins, end, first }) => ({
+        pid,
+        begins,
+        end,
+        ...first,
+      })),
+    })),
     absent: history.absent.map(({ id, name }) => ({ id, name: name ?? id })),
     clusterSize: history.clusterSize,
     settings,
-    episodes,
-    clockDifferences: clockDifferences(situation),
-    checks: checksOf(history),
-    sources: history.sources.map((source) => ({
-      file: source.file,
-      lines: source.lines,
-      raft: source.raft,
-      server: source.server,
-      noise: source.noise,
-      unknown: source.unknownCount,
-      formats: source.formats,
-      warnings: source.warnings,
-    })),
-    unparsed: history.sources.flatMap(({ unknown }) => unknown.map((line) => ({ ...line }))),
+    episodes: episodes.map((episode, i) => {
+      const details = explainEpisode(episode, analysis);
+      const [cause] = episode.outage === null ? [] : episode.findings;
+      return {
+        number: i + 1,
+        ...details,
+        remedies:
+          cause === undefined ? [] : listRemedies(cause, details.outageMs, history, settings, ask),
+      };
+    }),
+    clockDifferences: analysis.order.clocks.differences.map((offset) =>
+      explainClockOffset(offset, analysis),
+    ),
+    checks: Object.entries(historyInvariantDescriptions)
+      .filter(([name]) => history.product === "etcd" || name === "ElectionSafety")
+      .map(([name, description]) => {
+        const own = violations
+          .filter(({ check }) => check === name)
+          .map(({ message, evidence }) => ({ message, evidence }));
+        return {
+          name: name as HistoryInvariantName,
+          description,
+          holds: own.length === 0,
+          violations: own,
+        };
+      }),
+    sources: history.sources.map(
+      ({ file, lines, raft, server, noise, unknownCount, formats, warnings }) => ({
+        file,
+        lines,
+        raft,
+        server,
+        noise,
+        unknown: unknownCount,
+        formats,
+        warnings,
+      }),
+    ),
+    unparsed: history.sources.flatMap(({ unknown }) => unknown),
     complete: missing.length === 0,
     missing,
   };
 }
 
-/** Where the reader should look first. */
-function troubleOf(situation: Situation): Explanation["finding"] {
-  const [worst] = situation.troubles;
-  if (worst === undefined) return null;
-  const { file, line } = (leaderlessIn(worst, situation)?.from ?? worst.from).line.place;
-  const episode = situation.outages.findIndex(({ outage }) => outage === worst.outage) + 1;
-  return { file, line, episode: episode === 0 ? null : episode };
-}
-
-const memberOf = ({
-  name,
-  id,
-  version,
-  versionFrom,
-  settings,
-  processes,
-}: MemberHistory): ExplainedMember => ({
-  name,
-  id,
-  version,
-  versionFrom,
-  settings,
-  processes: processes.map(({ pid, begins, end, first }) => ({ pid, begins, end, ...first })),
-});
-
-/** The cluster's settings: those that any member logs. Members should not differ in them. */
-function settingsOf({ members }: History, story: LogAnalysis): ExplainedSettings {
-  const any = <Value>(pick: (settings: LoggedSettings) => Value | null): Value | null =>
-    members.map(({ settings }) => pick(settings)).find((value) => value !== null) ?? null;
-  const heartbeatMs = any((settings) => settings.heartbeatMs);
-  const electionMs = any((settings) => settings.electionMs);
-  const isSaid = heartbeatMs !== null && electionMs !== null;
+/** Returns the line at which a reader should start. */
+function locateFinding(
+  finding: CauseFinding,
+  episodes: readonly Episode[],
+  analysis: LogAnalysis,
+): Explanation["finding"] {
+  if (finding.evidence.length === 0) return null;
+  const outage = findWorstOutage(finding, analysis);
+  const index = episodes.findIndex(
+    (episode) => episode.outage === outage && episode.findings.includes(finding),
+  );
   return {
-    heartbeatMs,
-    electionMs,
-    electionTick: isSaid ? Math.floor(electionMs / heartbeatMs) : null,
-    preVote: any((settings) => settings.preVote),
-    tickAdvance: any((settings) => settings.tickAdvance),
-    estimated: isSaid ? null : estimateOf(story),
+    ...findEventAt(analysis, (outage ?? finding).startMs).line.place,
+    episode: index === -1 ? null : index + 1,
   };
 }
 
-function checksOf(history: History): readonly ExplainedCheck[] {
-  const violations = findHistoryViolations(history);
-  return (Object.entries(historyInvariantDescriptions) as [HistoryInvariantName, string][]).map(
-    ([name, message]) => {
-      const own = violations.filter(({ check }) => check === name);
-      return {
-        name,
-        description: message,
-        holds: own.length === 0,
-        violations: own.map(({ message: why, evidence }) => ({ message: why, evidence })),
-      };
-    },
-  );
+/** Lists stable leaders and the outages between them. */
+function listLeadershipPeriods(analysis: LogAnalysis): LeadershipPeriod[] {
+  const locate = ({ startMs }: Interval) => findEventAt(analysis, startMs).line.place;
+  const toPeriods = (tenure: Tenure | null | undefined): LeadershipPeriod[] =>
+    tenure == null
+      ? []
+      : [
+          {
+            leader: analysis.formatNames([tenure.leader]),
+            term: tenure.term,
+            durationMs: null,
+            ...locate(tenure),
+          },
+        ];
+  const { outages, tenures } = analysis;
+  return [
+    ...toPeriods(outages[0] === undefined ? tenures[0] : outages[0].previous),
+    ...outages.flatMap((outage) => [
+      {
+        leader: null,
+        term: null,
+        durationMs: measureOutage(outage, analysis)?.durationMs ?? null,
+        ...locate(outage),
+      },
+      ...toPeriods(outage.next),
+    ]),
+  ];
 }
 
-const clockDifferences = ({ story, namesOf }: Situation): readonly ExplainedClock[] =>
-  story.moments.clocks.differences.map((difference) => {
-    const [member, reference] = [namesOf([difference.member]), namesOf([difference.reference])];
-    const { aheadMs, uncertaintyMs, shown } = difference;
-    const message = clockSays(difference, member, reference);
-    return { member, reference, aheadMs, uncertaintyMs, shown, message };
-  });
-
-function clockSays(
-  { aheadMs, uncertaintyMs, shown, isContradictory }: ClockOffset,
-  own: string,
-  other: string,
-): string {
-  if (shown === "none shown")
-    return `No message shows the clocks of ${own} and ${other} to be apart.`;
-  if (shown === "unknown")
-    return `No message between ${own} and ${other} is in these logs: their clocks are taken to agree.`;
-  const ms = Math.round(aheadMs ?? 0);
-  const apart = `${Math.abs(ms)} ms ${ms > 0 ? "behind" : "ahead of"} ${other}'s`;
-  const contradiction = " No single difference fits all messages: a clock was set in between.";
-  return (
-    (uncertaintyMs === null
-      ? `${own}'s stamps are at least ${apart}.`
-      : `${own}'s stamps are about ${apart} (give or take ${Math.round(uncertaintyMs)} ms).`) +
-    (isContradictory ? contradiction : "")
-  );
+function listTimelines(analysis: LogAnalysis): Explanation["timelines"] {
+  const ids = new Set([
+    ...analysis.summaries.keys(),
+    ...analysis.faults.map(({ member }) => member),
+  ]);
+  return [...ids].map((id) => ({
+    member: analysis.formatNames([id]),
+    periods: buildMemberTimeline(id, analysis.faults, analysis).map(
+      ({ state, startMs }, i, all) => {
+        const timestamp = formatClock(analysis, startMs);
+        const next = all[i + 1];
+        return {
+          state,
+          timestamp,
+          durationMs:
+            next === undefined || timestamp === null ? null : Math.round(next.startMs - startMs),
+        };
+      },
+    ),
+  }));
 }
 
-/** What is not explained, and why. */
-function missingOf(
-  history: History,
-  episodes: readonly ExplainedEpisode[],
-  { leader }: Answer,
-): readonly string[] {
-  const unknown = episodes.flatMap(({ number, causes }) =>
-    causes
-      .filter(({ kind }) => kind === "unknown")
-      .map(({ message }) => `episode ${number}: ${message}`),
-  );
-  const nothing = episodes.length === 0 && leader.state === "unknown" ? [nothingIn(history)] : [];
-  const lost = history.sources.flatMap(({ file, warnings }) =>
-    warnings
-      .filter((warning) => /stopped before the end|beyond the most/.test(warning))
-      .map((warning) => `${file}: ${warning}`),
-  );
-  const unparsed = history.sources.flatMap(({ file, unknownCount }) =>
-    unknownCount > 0 ? [`${file}: ${unknownCount} lines of raft that no template knows`] : [],
-  );
-  return [...unknown, ...gapsOf(episodes), ...lost, ...unparsed, ...nothing];
+/** Takes each setting from the first member that logs it. */
+function collectSettings(analysis: LogAnalysis): ExplainedSettings {
+  const find = <Key extends keyof LoggedSettings>(key: Key) =>
+    analysis.history.members.find(({ settings }) => settings[key] !== null)?.settings[key] ?? null;
+  const [heartbeatMs, electionMs] = [find("heartbeatMs"), find("electionMs")];
+  const isLogged = heartbeatMs !== null && electionMs !== null;
+  return {
+    heartbeatMs,
+    electionMs,
+    electionTick: isLogged ? Math.floor(electionMs / heartbeatMs) : null,
+    preVote: find("preVote"),
+    tickAdvance: find("tickAdvance"),
+    estimated: isLogged ? null : estimateTiming(analysis),
+  };
 }
 
-/** Terms that passed in an episode without a campaign in these logs. */
-function gapsOf(episodes: readonly ExplainedEpisode[]): readonly string[] {
-  const known = new Set(
-    episodes.flatMap((one) => [...one.campaigns, ...one.elections].map(({ term }) => term)),
-  );
-  return episodes.flatMap(({ number, elections, quorumLosses, stepDowns, campaigns }) => {
-    const terms = [...elections, ...quorumLosses, ...stepDowns, ...campaigns].map(
-      ({ term }) => term,
-    );
-    const [first, last] = [Math.min(...terms), Math.max(...terms)];
-    if (terms.length === 0 || last - first > termsMax) return [];
-    const all = Array.from({ length: last - first }, (_, at) => first + at);
-    const gaps = all.filter((term) => term > first && !known.has(term));
-    if (gaps.length === 0) return [];
-    const many = `${gaps.length} terms from ${gaps[0]} to ${gaps.at(-1)}`;
-    const which = gaps.length === 1 ? `term ${gaps[0]}` : many;
-    return [`episode ${number}: no campaign of ${which} is in these logs.`];
-  });
+function explainClockOffset(
+  { isContradictory, ...offset }: ClockOffset,
+  { formatNames }: LogAnalysis,
+): ExplainedClock {
+  const [member, reference] = [formatNames([offset.member]), formatNames([offset.reference])];
+  const ms = Math.round(offset.aheadMs ?? 0);
+  const amount =
+    offset.uncertaintyMs === null
+      ? `at least ${Math.abs(ms)} ms`
+      : `${Math.abs(ms)} ± ${Math.round(offset.uncertaintyMs)} ms`;
+  const caveat = isContradictory
+    ? " No single offset fits all messages, so a clock may have been adjusted."
+    : "";
+  const messages = {
+    "none shown": `No message shows an offset between the clocks of ${member} and ${reference}.`,
+    unknown: `These logs contain no message between ${member} and ${reference}, so their clocks are assumed to agree.`,
+    apart: `The clock of ${member} is ${amount} ${ms > 0 ? "behind" : "ahead of"} that of ${reference}.${caveat}`,
+  };
+  return { ...offset, member, reference, message: messages[offset.shown] };
 }
 
-/** So many terms in between belong to another time; nothing is missing. */
-const termsMax = 100_000;
-
-function nothingIn({ absent, members }: History): string {
-  const others = absent.map(({ id, name }) => name ?? id).join(", ");
-  const lines = members.flatMap(({ name, raft }) =>
-    raft.slice(0, 2).map(({ text }) => `${name}: "${text.slice(0, 160)}"`),
+/** Lists why the explanation is incomplete. */
+function listMissing(
+  { history, outages, leader, formatNames }: LogAnalysis,
+  findings: readonly CauseFinding[],
+): string[] {
+  const unexplained = findings.filter(
+    (finding, i) =>
+      finding.certainty === "unknown" &&
+      (i === 0 || (finding.kind === "unknown" && finding.outages.length > 0)),
   );
-  return (
-    `no start, campaign or election is in these logs, which hold ${lines.join("; ")}. ` +
-    `Give more of them${others === "" ? "" : `, and the logs of ${others}`}.`
-  );
+  const missing = [...new Set(unexplained.map(({ describe }) => describe()))];
+  if (outages.length === 0 && leader.state === "unknown")
+    missing.push("These logs contain no start, campaign or election.");
+  if (missing.length > 0 && history.absent.length > 0)
+    missing.push(`There is no log of ${formatNames(history.absent.map(({ id }) => id))}.`);
+  for (const { file, isPartial, unknownCount } of history.sources) {
+    if (isPartial) missing.push(`${file}: only a part of the file was analyzed.`);
+    if (unknownCount > 0)
+      missing.push(`${file}: ${pluralize(unknownCount, "Raft line")} in an unknown format.`);
+  }
+  return missing;
 }

@@ -1,15 +1,25 @@
 /** Errors of Consul, Nomad and Vault outside of elections: what each means, and what helps. */
 
-import type { Meaning, Meanings } from "./data-safety.ts";
+import type { ErrorCatalog, ErrorMeaning } from "./advice.ts";
 
 /** The most telling one first. */
-export const hashicorpMeanings: Meanings = [
+export const hashicorpErrorCatalog: ErrorCatalog = [
+  [
+    /failed to parse peers\.json/,
+    (who) => ({
+      message: `${who} cannot start because it cannot parse raft/peers.json.`,
+      advice: [
+        "fixInitialCluster",
+        "Correct the format and keep the same servers: Raft protocol 3 needs objects with id and address.",
+      ],
+    }),
+  ],
   [
     /both in bootstrap mode/,
     () => ({
       message:
         "Several servers were started with bootstrap, so each leads a cluster of its own, with its own data.",
-      helps: [
+      advice: [
         "fixInitialCluster",
         "Copy each data directory, and see which server has your data. Use bootstrap_expect instead of bootstrap.",
       ],
@@ -19,21 +29,27 @@ export const hashicorpMeanings: Meanings = [
     /conflicting expect value|same number of servers/i,
     () => ({
       message: "The servers differ in bootstrap_expect, so they do not form a cluster.",
-      helps: ["fixInitialCluster", "Give all servers the same bootstrap_expect, and restart them."],
+      advice: [
+        "fixInitialCluster",
+        "Give all servers the same bootstrap_expect, and restart them.",
+      ],
     }),
   ],
   [
     /duplicate ID.*at least one voter/i,
     (who) => ({
       message: `${who} is the only voter, and has another address than the one in its list of servers.`,
-      helps: ["fixNames", "Give it the old address again, and advertise one that does not change."],
+      advice: [
+        "fixNames",
+        "Give it the old address again, and advertise one that does not change.",
+      ],
     }),
   ],
   [
     /conflicting node ID|Node name \S+ is reserved/i,
     () => ({
       message: "Two nodes have the same id or the same name, so one of them cannot join.",
-      helps: [
+      advice: [
         "fixInitialCluster",
         "See whether a host or a data directory was cloned: each node needs an id and a name of its own.",
       ],
@@ -43,14 +59,14 @@ export const hashicorpMeanings: Meanings = [
     /exceeding maximum RPC connections/,
     (who) => ({
       message: `${who} refuses connections, as one address has too many.`,
-      helps: ["lessLoad", "See who keeps so many, or raise limits.rpc_max_conns_per_client."],
+      advice: ["lessLoad", "See who keeps so many, or raise limits.rpc_max_conns_per_client."],
     }),
   ],
   [
     /too many open files/,
     (who) => ({
       message: `${who} has no file descriptors left.`,
-      helps: [
+      advice: [
         "lessLoad",
         "Raise its limit (LimitNOFILE in the unit), and see which clients keep so many connections.",
       ],
@@ -60,14 +76,14 @@ export const hashicorpMeanings: Meanings = [
     /(?:open|mkdir) (\S+): permission denied/,
     (who, [, file = ""]) => ({
       message: `${who} may not open ${file}.`,
-      helps: ["startPeers", "Give its user the right to (chown, chmod), then start it again."],
+      advice: ["startPeers", "Give its user the right to (chown, chmod), then start it again."],
     }),
   ],
   [
     /open (\S+\/raft\/\S+): no such file/,
     (who, [, file = ""]) => ({
       message: `A part of the data directory of ${who} is gone: ${file}.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "Save a snapshot before you restart any server. Then see what took the files away.",
       ],
@@ -77,7 +93,7 @@ export const hashicorpMeanings: Meanings = [
     /No installed keys could decrypt|Remote state is (?:not )?encrypted/i,
     () => ({
       message: "The agents have different gossip keys, and cannot read each other.",
-      helps: [
+      advice: [
         "fixInitialCluster",
         "Give all the same key. A keyring in the data directory counts before the option encrypt.",
       ],
@@ -87,7 +103,7 @@ export const hashicorpMeanings: Meanings = [
     /(?:x509|tls): (?!.*x509)([^"]*?)(?: from=.*|\\?".*)?$/,
     (_, [, error = ""]) => ({
       message: `TLS fails: ${error}.`,
-      helps: [
+      advice: [
         "renewCertificates",
         "Check that both sides use TLS, and their certificates: authority, names and dates.",
       ],
@@ -97,14 +113,14 @@ export const hashicorpMeanings: Meanings = [
     /CommonName of (\S+) is required/,
     (_, [, name = ""]) => ({
       message: `A server calls with a certificate that does not name ${name}, and is refused.`,
-      helps: ["renewCertificates", `Issue certificates for all servers that name ${name}.`],
+      advice: ["renewCertificates", `Issue certificates for all servers that name ${name}.`],
     }),
   ],
   [
     /^failed to (?:restore|load any existing) snapshot/i,
     (who, { input }) => ({
       message: `${who} cannot restore a snapshot${lastOf(input)}.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "Copy its data directory. Then check that it runs the same version as the others, and its disk.",
       ],
@@ -114,7 +130,7 @@ export const hashicorpMeanings: Meanings = [
     /^failed to establish leadership/,
     (who, { input }) => ({
       message: `${who} was elected, but cannot take up its work: ${input.replace(/^.*?: (?:error="?)?|"$/g, "").slice(0, 200)}.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "Elections work, so leave the list of servers alone. Look for what that error names in the configuration.",
       ],
@@ -124,14 +140,14 @@ export const hashicorpMeanings: Meanings = [
     /^(?:InstallSnapshot to .* rejected|installSnapshot rejected)/,
     (who) => ({
       message: `A follower is too far behind for entries, and rejects the snapshot of ${who}.`,
-      helps: ["seeOtherLogs", "Its log says why. Stop no other server until it has caught up."],
+      advice: ["seeOtherLogs", "Its log says why. Stop no other server until it has caught up."],
     }),
   ],
   [
     /^failed to (?:install|send) snapshot/i,
     (who, { input }) => ({
       message: `A follower is too far behind for entries, and the snapshot of ${who} does not reach it${lastOf(input)}.`,
-      helps: [
+      advice: [
         "fixNetwork",
         "Check that follower's log, disk and network. Stop no other server until it has caught up.",
       ],
@@ -146,14 +162,14 @@ export const hashicorpMeanings: Meanings = [
     /failed to get conn: dial tcp (?:\S+->)?(\S+): /,
     (who, { 1: address = "", input }) => ({
       message: `${who} does not reach the server at ${address}${lastOf(input)}.`,
-      helps: ["startPeers", "Start it, if it is down; otherwise check the network, and its log."],
+      advice: ["startPeers", "Start it, if it is down; otherwise check the network, and its log."],
     }),
   ],
   [
     /not part of (?:a )?stable configuration/,
     (who) => ({
       message: `${who} is no voter in its own list of servers: it was removed, is new, or has another address.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "If the others have a leader, let it join them (retry_join). If not, explain the logs of all servers together.",
       ],
@@ -163,14 +179,14 @@ export const hashicorpMeanings: Meanings = [
     /^unable to get address for se.*?(?:fallback=|fallback address )(\S+?):? /i,
     (_, [, address = ""]) => ({
       message: `The server at ${address} is still on the list, but no agent knows it any more.`,
-      helps: ["startPeers", "Start it again, or check the network to it."],
+      advice: ["startPeers", "Start it again, or check the network to it."],
     }),
   ],
   [
     /^security barrier not initialized/,
     (who) => ({
       message: `${who} has no data: it was neither initialized, nor has it joined a cluster.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "If it had data, check its volume. If another server has them (vault status), join that one: never initialize a second cluster.",
       ],
@@ -178,12 +194,12 @@ export const hashicorpMeanings: Meanings = [
   ],
 ];
 
-function notJoined(who: string, { input }: RegExpExecArray): Meaning {
+function notJoined(who: string, { input }: RegExpExecArray): ErrorMeaning {
   const check =
     "Check that it reaches the address to join, and that a server runs there (Vault: unsealed).";
   return {
     message: `${who} cannot join the cluster${lastOf(input)}.`,
-    helps: ["fixNetwork", `${check} Never initialize a second cluster.`],
+    advice: ["fixNetwork", `${check} Never initialize a second cluster.`],
   };
 }
 

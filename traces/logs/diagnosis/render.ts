@@ -26,12 +26,13 @@ export function sentencesOf({
   expectedEffect,
   staleReads,
 }: Explanation): readonly Sentence[] {
-  const { status, cause, action, dataSafety, scope } = answer.summary;
+  const { status, cause, action, otherFindings, dataSafety, scope } = answer.summary;
   const texts = {
     "": status,
-    Cause: cause,
+    [`Cause (${answer.cause.certainty})`]: cause,
     Action: action,
     "Expected effect": expectedEffect?.message ?? null,
+    "Other findings": otherFindings,
     "Data safety": dataSafety,
     "Stale reads": staleReads?.message ?? null,
     Scope: scope,
@@ -119,6 +120,20 @@ function reportOf(explanation: Explanation): readonly Part[] {
       ],
     },
     { message: settingsText(settings) },
+    ...list(
+      "Member states",
+      explanation.timelines.map(
+        ({ member, periods }) =>
+          `${member}: ${periods.map(({ state, timestamp }) => (timestamp === null ? state : `${timestamp} ${state}`)).join(", ")}`,
+      ),
+    ),
+    {
+      title: "Findings",
+      items: explanation.answer.findings.map(
+        ({ message, certainty, evidence }) =>
+          [`(${certainty}) ${message}`, ...evidence.map(cited(citation))] as const,
+      ),
+    },
     ...episodes.flatMap((episode) => episodeParts(episode, citation)),
     ...(staleReads === null
       ? []
@@ -184,15 +199,14 @@ function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly P
   );
   return [
     { heading: `${number}. ${message}` },
-    { message: `Began${at}: ${cited(citation)(began)}.` },
-    { head: ["time", "line", "event"], rows: timelineRows(episode.timeline, citation) },
     {
-      title: "Why",
-      items: causes.map(
-        (cause) => [cause.message, ...cause.evidence.map(cited(citation))] as const,
-      ),
+      message: `Began${at}: ${cited(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
     },
-    ...(helps.length === 0 ? [] : [{ title: "What helps", items: helps }]),
+    { head: ["time", "line", "event"], rows: timelineRows(episode.timeline, citation) },
+    ...(causes.length === 0
+      ? []
+      : [{ title: "Causes", items: causes.map((cause) => [cause.message] as const) }]),
+    ...(helps.length === 0 ? [] : [{ title: "Actions", items: helps }]),
     ...(now === undefined
       ? []
       : [{ message: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
@@ -248,7 +262,7 @@ function inText(part: Part): readonly string[] {
   if ("items" in part) {
     const items = part.items.flatMap(([item, ...evidence]) => [
       ...wrapped(item, "  - ", "    "),
-      ...evidence.flatMap((why) => wrapped(why, "    because ", "      ")),
+      ...evidence.flatMap((why) => wrapped(why, "    > ", "      ")),
     ]);
     return [`${part.title}:`, ...items];
   }

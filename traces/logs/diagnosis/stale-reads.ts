@@ -1,8 +1,8 @@
 /** Reads that may have returned old data, by what they leave in logs. */
 
+import type { Evidence, StaleReadRisk } from "../../schema/explanation.ts";
 import type { History, HistoryLine, MemberHistory, RaftLine } from "../history/history.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
-import type { Evidence, OldReads } from "../../schema/explanation.ts";
 
 /**
  * The first and the first mended patch of each version in which a server asks its leader again for a read
@@ -29,7 +29,7 @@ const patienceMs = 7000;
  * The fingerprint: a follower asks its leader again for a read, and soon another member leads. It proves
  * nothing: most such reads are answered well, or fail. null: no log has it.
  */
-export function oldReadsOf({ members }: History): OldReads | null {
+export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
   const found = members.flatMap((member) => {
     const mended = mendedIn(member);
     const lines = mended === null ? null : repeatedBeforeChange(member);

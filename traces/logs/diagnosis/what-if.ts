@@ -1,130 +1,119 @@
-/** What an episode's actions would change: the model's odds of the same start before and after them. */
+/** Asks the model how a rejoin would go before and after the recommended actions. */
 
-import { listRemainingLeaseTicks, variantNameForVersion } from "../ingest/versions.ts";
-import { filterByKind } from "../history/member-summary.ts";
-import type { LogAnalysis } from "../history/member-summary.ts";
-import { formatDuration } from "../../timeline/narrate.ts";
-import { actionsFor, versionOf } from "./advice.ts";
-import type { Situation } from "./advice.ts";
-import type { FoundCause, Kind } from "./cause.ts";
 import type {
   ActionKind,
   Answer,
+  CauseKind,
+  ExpectedEffect,
   ExplainedSettings,
-  Gain,
   ModelOdds,
   Remedy,
 } from "../../schema/explanation.ts";
+import { formatDuration } from "../../timeline/narrate.ts";
+import type { LogAnalysis } from "../history/analysis.ts";
+import type { History } from "../history/history.ts";
+import { filterByKind } from "../history/observations.ts";
+import {
+  listRemainingLeaseTicks,
+  toComparableVersion,
+  variantNameForVersion,
+} from "../ingest/versions.ts";
+import type { CauseFinding } from "./cause.ts";
 
-/** A member's return under some variant and settings. */
-export interface ModelQuestion {
+export interface RejoinQuery {
   readonly variant: string;
   readonly scenario: "rejoin";
   readonly members: 3 | 5;
   readonly electionTick: number;
   readonly tickMs: number;
-  /** How long the episode took. */
+  /** The observed outage, whose probability is computed too. */
   readonly tookMs: number | null;
 }
 
-/** Passed in, because `traces/` does not run the model. null: the model cannot answer. */
-export type AskModel = (question: ModelQuestion) => ModelOdds | null;
+/** The caller supplies this, because `traces/` does not run searches. It returns null if the model has no answer. */
+export type RejoinModel = (query: RejoinQuery) => ModelOdds | null;
 
-export interface EpisodeFacts {
-  readonly situation: Situation;
-  readonly settings: ExplainedSettings;
-  /** How long the episode took. */
-  readonly tookMs: number | null;
-  readonly ask: AskModel | null;
-}
-
-/** Causes that the model covers: a member returns with a higher term and a log that is behind. */
-const ofReturns: readonly Kind[] = [
+/** The causes that the `rejoin` scenario covers. */
+const rejoinCauses: readonly CauseKind[] = [
   "rejoinerWithHigherTerm",
   "staleCandidate",
   "falseLeadLivelock",
 ];
 
-/** Why an action helps against them. */
-const whyItHelps: Partial<Readonly<Record<ActionKind, string>>> = {
-  upgrade:
-    "From 3.3 on nobody follows a member that was not elected, and from 3.4 on there is --pre-vote.",
-  enablePreVote:
-    "A member that is cut off then asks before it raises its term, and deposes nobody on its return.",
-};
-
-/** The answer's actions against the first cause; against a member's return also with the model's odds. */
-export function remediesOf(causes: readonly FoundCause[], asked: EpisodeFacts): readonly Remedy[] {
-  const [first] = causes;
-  if (first === undefined) return [];
-  const known = causes.find(({ kind }) => ofReturns.includes(kind));
-  return actionsFor(known ?? first, asked.situation)
-    .filter(({ kind }) => kind !== "none")
-    .map(({ kind: action, message }) => {
-      if (known === undefined) return { action, message, against: [first.kind], model: null };
-      const why = asked.situation.history.product === undefined ? whyItHelps[action] : undefined;
-      const whole = why === undefined ? message : `${message} ${why}`;
-      return { action, message: whole, against: ofReturns, model: modelOf(action, asked) };
-    });
+/** Returns the queries for the cluster as it was and after an action, or null if the model lacks the action. */
+function buildQueries(
+  action: ActionKind,
+  history: History,
+  settings: ExplainedSettings,
+  tookMs: number | null,
+): Record<"now" | "then", RejoinQuery> | null {
+  const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
+  const version = history.members.find((member) => member.version !== null)?.version ?? null;
+  const hasPreVoteOption = (toComparableVersion(version) ?? 0) >= 304;
+  const variant = variantNameForVersion(hasPreVoteOption ? version : "3.4", {
+    preVote: action === "enablePreVote",
+    tickAdvance,
+  });
+  if (
+    history.product !== "etcd" ||
+    variant === null ||
+    (action !== "upgrade" && action !== "enablePreVote")
+  )
+    return null;
+  const then: RejoinQuery = {
+    variant,
+    scenario: "rejoin",
+    members: history.clusterSize === 5 ? 5 : 3,
+    tookMs,
+    electionTick: electionTick ?? estimated?.electionTick ?? etcdDefaults.electionTick,
+    tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
+  };
+  return {
+    now: { ...then, variant: variantNameForVersion(version, settings) ?? "etcd-3.1.4" },
+    then,
+  };
 }
 
 const etcdDefaults = { electionTick: 10, heartbeatMs: 100 };
 
-/** The odds of the same return before and after an action; null: the model has no such action. */
-function modelOf(action: ActionKind, asked: EpisodeFacts): Remedy["model"] {
-  const { ask, settings, situation } = asked;
-  const question = questionOf(action, asked);
-  if (question === null || ask === null) return null;
-  const now = ask({
-    ...question,
-    variant: variantNameForVersion(versionIn(situation), settings) ?? "etcd-3.1.4",
+/** Returns the actions against a finding. For a rejoin, each comes with the model's odds. */
+export function listRemedies(
+  finding: CauseFinding,
+  outageMs: number | null,
+  history: History,
+  settings: ExplainedSettings,
+  model: RejoinModel | null,
+): Remedy[] {
+  return finding.advise().map(({ kind: action, message }) => {
+    const queries = rejoinCauses.includes(finding.kind)
+      ? buildQueries(action, history, settings, outageMs)
+      : null;
+    const [now, then] =
+      queries === null || model === null ? [] : [model(queries.now), model(queries.then)];
+    return { action, message, against: [finding.kind], model: now && then ? { now, then } : null };
   });
-  const then = ask(question);
-  return now === null || then === null ? null : { now, then };
 }
 
-const versionIn = ({ history }: Situation): string | null =>
-  history.members.find((member) => member.version !== null)?.version ?? null;
-
-/** How would the same return go after the action? null: the model has no such action. */
-function questionOf(
-  action: ActionKind,
-  { situation, settings, tookMs }: EpisodeFacts,
-): ModelQuestion | null {
-  const { estimated, electionTick, heartbeatMs, tickAdvance } = settings;
-  const isOld = (versionOf(situation) ?? 0) < 304;
-  const variants: Partial<Record<ActionKind, string | null>> = {
-    upgrade: isOld ? "etcd-3.4" : null,
-    enablePreVote: isOld
-      ? "etcd-3.4+prevote"
-      : variantNameForVersion(versionIn(situation), { preVote: true, tickAdvance }),
-  };
-  const variant = variants[action] ?? null;
-  return variant === null
-    ? null
-    : {
-        variant,
-        scenario: "rejoin",
-        members: situation.history.clusterSize === 5 ? 5 : 3,
-        electionTick: electionTick ?? estimated?.electionTick ?? etcdDefaults.electionTick,
-        tickMs: heartbeatMs ?? estimated?.heartbeatMs ?? etcdDefaults.heartbeatMs,
-        tookMs,
-      };
-}
-
-/** How long such a return takes once the advice is followed; null: the model does not answer that. */
-export function gainOf({ cause, actions }: Answer, asked: EpisodeFacts): Gain | null {
-  const {
-    settings: { electionMs, estimated },
-    situation,
-  } = asked;
-  const isAdvised = actions.some(({ kind }) => kind === "enablePreVote");
-  const isOfModel = returnsOnce.includes(cause.kind) && situation.history.clusterSize !== null;
-  const question = isAdvised && isOfModel ? questionOf("enablePreVote", asked) : null;
-  const model = question === null ? null : (asked.ask?.(question) ?? null);
+/** Returns what PreVote would change, or null if it is not recommended or the model has no answer. */
+export function predictEffect(
+  { cause, actions }: Answer,
+  history: History,
+  settings: ExplainedSettings,
+  askModel: RejoinModel | null,
+): ExpectedEffect | null {
+  if (
+    cause.kind !== "rejoinerWithHigherTerm" ||
+    history.clusterSize === null ||
+    !actions.some(({ kind }) => kind === "enablePreVote")
+  )
+    return null;
+  const queries = buildQueries("enablePreVote", history, settings, null);
+  const model = queries && askModel?.(queries.then);
   if (model?.meanMs == null || model.maxMs === null) return null;
-  const isTimed = electionMs !== null || estimated?.electionMs != null;
-  const timing = isTimed ? "" : " and etcd's default timeouts";
+  const timing =
+    (settings.electionMs ?? settings.estimated?.electionMs) == null
+      ? " and etcd's default timeouts"
+      : "";
   const message =
     "With PreVote, a partitioned member does not raise its term, so this rejoin causes no election. " +
     `If its term was raised before PreVote was enabled, recovery takes ${formatDuration(model.meanMs)} (mean), ` +
@@ -132,42 +121,34 @@ export function gainOf({ cause, actions }: Answer, asked: EpisodeFacts): Gain | 
   return { message, model };
 }
 
-/** A member that is behind for good does not return. */
-const returnsOnce: readonly Kind[] = ["rejoinerWithHigherTerm", "falseLeadLivelock"];
-
-/** Fewer intervals say little about their mean. */
-const intervalsMin = 3;
-/** People set round values. */
-const roundMs = 50;
+const minSamples = 3;
+/** Operators configure round values. */
+const heartbeatStepMs = 50;
 
 /**
- * A voter that has just heard from its leader has its whole lease left. So the most ticks left in any line
- * are electionTick, if leases are often renewed. A candidate that nobody elects draws from electionTick to
- * 2 x electionTick - 1 ticks each time: on average 1.5 x electionTick - 0.5.
+ * Estimates the timing settings from behaviour, for logs that lack the startup lines.
+ *
+ * The longest remaining lease in any line is the election tick. A candidate that is not elected waits
+ * from electionTick to 2 * electionTick - 1 ticks, so its mean interval gives the length of a tick.
  */
-export function estimateOf(story: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
-  const remaining = listRemainingLeaseTicks(story.history.members);
-  const most = remaining.reduce((sofar, ticks) => Math.max(sofar, ticks), 0);
-  const electionTick = remaining.length >= intervalsMin ? most : null;
-  const intervals = intervalsOf(story);
-  if (electionTick === null || electionTick < 2 || intervals.length < intervalsMin) {
-    return { electionTick: null, heartbeatMs: null, electionMs: null };
-  }
-  const mean = intervals.reduce((sum, ms) => sum + ms, 0) / intervals.length;
-  const tickMs = mean / ((3 * electionTick - 1) / 2);
-  const heartbeatMs = Math.max(roundMs, Math.round(tickMs / roundMs) * roundMs);
-  return { electionTick, heartbeatMs, electionMs: heartbeatMs * electionTick };
-}
-
-/** The times from one campaign of a member to its next, by timeouts alone, in one process. */
-function intervalsOf({ facts }: LogAnalysis): readonly number[] {
-  const campaigns = filterByKind("campaign", facts).filter(({ by }) => by === "timeout");
-  const byTerm = new Map(campaigns.map((fact) => [`${fact.member} ${fact.term}`, fact]));
-  return campaigns.flatMap((fact) => {
-    const next = byTerm.get(`${fact.member} ${fact.term + 1}`);
-    const isSame = next?.moment.line.process === fact.moment.line.process;
-    return !isSame || next?.moment.ms == null || fact.moment.ms === null
+export function estimateTiming({
+  history,
+  electionEvents,
+}: LogAnalysis): NonNullable<ExplainedSettings["estimated"]> {
+  const leases = listRemainingLeaseTicks(history.members);
+  const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);
+  const campaigns = filterByKind("campaign", electionEvents).filter(({ by }) => by === "timeout");
+  const byTerm = new Map(campaigns.map(({ member, term, event }) => [`${member} ${term}`, event]));
+  const intervals = campaigns.flatMap(({ member, term, event }) => {
+    const next = byTerm.get(`${member} ${term + 1}`);
+    return next?.ms == null || event.ms === null || next.line.process !== event.line.process
       ? []
-      : [next.moment.ms - fact.moment.ms];
+      : [next.ms - event.ms];
   });
+  if (electionTick < 2 || Math.min(leases.length, intervals.length) < minSamples)
+    return { electionTick: null, heartbeatMs: null, electionMs: null };
+  const tickMs =
+    intervals.reduce((sum, ms) => sum + ms, 0) / intervals.length / ((3 * electionTick - 1) / 2);
+  const heartbeatMs = Math.max(1, Math.round(tickMs / heartbeatStepMs)) * heartbeatStepMs;
+  return { electionTick, heartbeatMs, electionMs: heartbeatMs * electionTick };
 }

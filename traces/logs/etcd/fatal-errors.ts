@@ -50,11 +50,10 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
       "exceeded backend quota",
       "etcdserver: no space",
       'alarm"?:? ?"?NOSPACE',
-      "no space left on device",
     ],
   ],
   [
-    "corrupt",
+    "hashMismatch",
     [
       "found data inconsistency",
       "data corruption detected",
@@ -64,6 +63,13 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
       "hashes must match",
       String.raw`hash \d+ != \w+'s hash`,
       "expected hash ",
+    ],
+  ],
+  ["diskFull", ["no space left on device"]],
+  ["peersUnavailable", ["could not retrieve cluster information", "failed to resolve .* to match"]],
+  [
+    "corrupt",
+    [
       "alarm:? ?CORRUPT",
       "corrupt cluster",
       "crc mismatch",
@@ -107,7 +113,6 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
     [
       "bind: (?:address already in use|cannot assign requested address)",
       "address family not supported",
-      "could not retrieve cluster information",
       "cluster cannot be downgraded",
       "invalid downgrade",
       "cannot access data directory",

@@ -191,7 +191,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^failed to direct request to (?<host>\S+): (?<error>.*)/,
     /^failed resolving host (?<host>\S+) \((?<error>.*)\)/,
     // Of kube-apiserver.
-    /grpc: addrConn\.\w+ failed [^{]*\{(?:Addr: ")?(?<host>[^\s",]+).*Err ?: ?(?<error>.*)(?<!canceled")$/,
+    /grpc: addrConn\.\w+ failed [^{]*\{(?:Addr: ")?(?!0\.0\.0\.0)(?<host>[^\s",]+).*Err ?: ?(?<error>.*)(?<!canceled")$/,
   ],
   [
     ({ host }) => ({
@@ -210,10 +210,9 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     ofPeer("peerRemoved"),
     "removed remote peer",
     "stopped remote peer",
-    "removed member",
     pattern`^(?:removed|stopped) peer ${id}`,
-    pattern`^removed member ${id} from cluster`,
   ],
+  [failure("removed"), "removed member", pattern`^removed member ${id} from cluster`],
   [
     ofPeer("messageDropped"),
     "dropped internal Raft message since sending buffer is full (overloaded network)",
@@ -277,7 +276,10 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
   // Nobody knows which of the two is right.
-  [({ why = "" }) => failure("corrupt")({ why }), "found different hash values from remote peer"],
+  [
+    ({ why = "" }) => failure("hashMismatch")({ why }),
+    "found different hash values from remote peer",
+  ],
   [failure("noSpace"), /result "error:(?<why>[^"]*database space exceeded)/],
   [
     () => ({ kind: "requestFailed" }),
@@ -391,6 +393,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
   [
     () => ({ kind: "stopping" }),
     "received signal; shutting down",
+    "Got signal to exit",
     /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
   ],
   [

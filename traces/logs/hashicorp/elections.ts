@@ -1,9 +1,9 @@
 /** What the logs of all servers together tell: terms, elections, and when a leader missed whom. */
 
-import type { LogRecord } from "../ingest/log-file.ts";
-import { groupToMap } from "../ingest/members.ts";
 import { parseGoDurationMs } from "../history/timestamps.ts";
-import type { HashicorpLineKind, HashicorpLine } from "./lines.ts";
+import { groupToMap } from "../ingest/members.ts";
+import type { LogRecord } from "../record.ts";
+import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 
 /** A draft of a line of hashicorp/raft. */
 export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
@@ -91,8 +91,8 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
 export interface ContactFailures {
   /** 0: no line shows it. */
   readonly leaseMs: number;
-  /** The heartbeat timeout, if a line has it. */
-  readonly timeoutMs: number | null;
+  /** The election timeout, if the lease or the pace of campaigns shows it. */
+  readonly electionMs: number | null;
   /** By the peer, as the lines name it; in order. */
   readonly of: ReadonlyMap<string, readonly ContactFailure[]>;
   /** Of each line, in its peer's list. */
@@ -116,16 +116,48 @@ export function findContactFailures(records: readonly HashicorpRecord[]): Contac
       record.timestamp === null ? [] : [{ record, ms: record.timestamp.ms }],
     )
     .toSorted((one, other) => one.ms - other.ms);
-  const timeout = records.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
-    .values.timeout;
-  const timeoutMs = timeout === undefined ? null : Number(timeout) / 1e6;
-  const steps = Math.max(1, Math.floor(least / leaseStepMs));
+  // Vault logs its timeouts too, but triples them while it starts.
+  const leaseNs = records.findLast(({ hashicorp }) => hashicorp.kind === "timeouts")?.hashicorp
+    .values.lease;
+  const steps = Math.max(
+    1,
+    Math.floor((leaseNs === undefined ? least : Number(leaseNs) / 1e6) / leaseStepMs),
+  );
+  const leaseMs = steps <= multiplierMax ? steps * leaseStepMs : 0;
   const of = groupToMap(missed, ({ record }) => record.hashicorp.values.peer ?? "");
   const places = new Map(
     [...of.values()].flatMap((own) => own.map(({ record }, at) => [record, at] as const)),
   );
-  return { of, places, timeoutMs, leaseMs: steps <= multiplierMax ? steps * leaseStepMs : 0 };
+  return {
+    of,
+    places,
+    leaseMs,
+    electionMs: leaseMs > 0 ? 2 * leaseMs : estimateElectionMs(records),
+  };
 }
 
+/** A candidate retries after one to two election timeouts, and the products configure whole seconds. */
+function estimateElectionMs(records: readonly HashicorpRecord[]): number | null {
+  const timerLines = records.filter(({ hashicorp }) =>
+    ["configuration", "candidate", "retried", "timedOut"].includes(hashicorp.kind),
+  );
+  let shortestMs = Infinity;
+  for (const [i, { hashicorp, timestamp, place }] of timerLines.entries()) {
+    const previous = timerLines[i - 1];
+    if (previous?.timestamp == null || timestamp === null || previous.place.file !== place.file)
+      continue;
+    const isFirstTimeout =
+      hashicorp.kind === "timedOut" &&
+      previous.hashicorp.kind === "configuration" &&
+      hashicorp.values.leader === undefined;
+    const isRetry = hashicorp.kind === "retried" && previous.hashicorp.kind === "candidate";
+    if (isFirstTimeout || isRetry)
+      shortestMs = Math.min(shortestMs, timestamp.ms - previous.timestamp.ms);
+  }
+  const multiplier = Math.floor(shortestMs / 1000);
+  return multiplier >= 1 && multiplier <= multiplierMax ? multiplier * 1000 : null;
+}
+
+/** JSON logs give durations in nanoseconds. */
 export const loggedDurationMs = ({ hashicorp: { values } }: HashicorpRecord): number =>
-  parseGoDurationMs(values.took ?? "") ?? 0;
+  Number(values.took) / 1e6 || (parseGoDurationMs(values.took ?? "") ?? 0);

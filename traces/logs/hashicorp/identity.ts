@@ -4,7 +4,7 @@
  */
 
 import { parseServerList } from "./lines.ts";
-import type { HashicorpLine, ConfiguredServer } from "./lines.ts";
+import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
 
 /** The lines of one server in one file, in order. */
 export type ServerLogLines = readonly HashicorpLine[];
@@ -12,6 +12,8 @@ export type ServerLogLines = readonly HashicorpLine[];
 export interface ServerIdentities {
   /** The id of the server that writes a stream; null: no line shows it. */
   readonly writerOf: (stream: ServerLogLines) => string | null;
+  /** Returns the server that has a host name or file name as its ID or gossip name, or null. */
+  readonly findByName: (name: string | null) => string | null;
   /** The id for an id, address or name in the line `at` of a stream. */
   readonly idOf: (stream: ServerLogLines, at: number, text: string) => string;
   /** By id: the name in serf, or for a peer with a long id only its address. */
@@ -37,6 +39,25 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       if (name !== undefined) groups.join([id, name]);
     }
   }
+  // Without the lines that list the servers, a gossip name is matched to a Raft address by its host.
+  for (const stream of streams) {
+    if (stream.some(({ kind }) => kind === "server")) continue;
+    for (const {
+      kind,
+      values: { name, ip },
+    } of stream) {
+      if (kind !== "failed" || name === undefined) continue;
+      const ids = new Set(
+        [...bindings.values()]
+          .flat()
+          .filter(({ address }) => address.startsWith(`${ip}:`) && !isLoopback(address))
+          .map(({ who }) => who),
+      );
+      if (ids.size !== 1 || groups.of([...ids][0]!).some((alias) => names.has(alias))) continue;
+      names.add(name);
+      groups.join([...ids, name]);
+    }
+  }
   /** Its latest id, then its name, then its address. */
   const idFor = (who: string): string => {
     const all = groups.of(who);
@@ -59,6 +80,12 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     .filter(([id]) => isLongId(id) && !written.has(id));
   return {
     writerOf,
+    findByName: (name) => {
+      const known = [...names, ...everywhere.map(({ who }) => who)].find(
+        (alias) => alias === name || alias.split(".")[0] === name,
+      );
+      return known === undefined || isAddress(known) ? null : idFor(known);
+    },
     idOf: (stream, at, text) => {
       if (!isAddress(text)) return idFor(text);
       const isSame = ({ address }: Binding): boolean => address === text;
@@ -172,7 +199,9 @@ function writerIn(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = peersIn(stream);
   const ids = stream.flatMap(({ kind, values: { id, servers = "" } }) => [
-    ...((kind === "ownId" || kind === "votedForItself") && id !== undefined ? [id] : []),
+    ...((kind === "ownId" || kind === "timeouts" || kind === "votedForItself") && id !== undefined
+      ? [id]
+      : []),
     // Its address may have been another's before.
     ...parseServerList(servers).flatMap((one) =>
       (own.has(one.address) || own.has(one.id)) && !peers.has(one.id) ? [one.id] : [],
@@ -210,6 +239,14 @@ function firstJoined(stream: ServerLogLines, own: ReadonlySet<string>): string |
     line.kind === "server" ? (parseServerNameAndAddress(line) ?? []) : [],
   );
   const byAddress = named.findLast(({ address }) => own.has(address))?.id;
-  const first = stream.find(({ kind }) => kind === "joined")?.values.name;
+  const start = stream.findIndex(({ kind }) => kind === "configuration");
+  // Consul joins its WAN pool first, under a name with the datacenter appended.
+  const first = stream.find(
+    ({ kind, values }, i) =>
+      start !== -1 && i > start && kind === "joined" && named.some(({ id }) => id === values.name),
+  )?.values.name;
   return own.size > 0 ? (byAddress ?? null) : (named.find(({ id }) => id === first)?.id ?? null);
 }
+
+export const isLoopback = (address: string): boolean =>
+  /^(?:127\.|\[::1\]|localhost:)/.test(address);

@@ -1,6 +1,6 @@
 /** Every line of hashicorp/raft and of Consul, Nomad and Vault that matters to elections, in all wordings. */
 
-export type Product = "Consul" | "Nomad" | "Vault" | "hashicorp/raft";
+import type { Product } from "../products.ts";
 
 export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
@@ -39,7 +39,7 @@ const keysOf = {
   message: [],
   ip: [],
   version: [],
-  timeout: [],
+  lease: [],
   count: [],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
@@ -146,11 +146,16 @@ const table = {
     /^(?:failed to get previous log|snapshot network transfer|copied .*local snapshot|Installed remote)/i,
   ],
   /* The products. */
-  booted: [/^==> (?:Starting (?:Consul|Nomad) agent|(?:Vault|OpenBao) server configuration:)/],
+  booted: [
+    "Starting Nomad agent...",
+    /^==> (?:Starting (?:Consul|Nomad) agent|(?:Vault|OpenBao) server configuration:)/,
+  ],
   version: [/^\s*Version: '?(?:(?:Vault|OpenBao) )?v?(?<version>\d+\.\d+\.\d+[\w.+-]*)/],
   ownId: [/^\s*Node ID: '(?<id>[\w-]+)'/],
   ownName: [/^\s*Node name: '(?<name>[\w.-]+)'/],
-  timeouts: [/^creating Raft: config="?&raft\.Config\{.*?HeartbeatTimeout:(?<timeout>\d+)/],
+  timeouts: [
+    /^creating Raft: config="?&raft\.Config\{.*?LeaderLeaseTimeout:(?<lease>\d+)(?:, LocalID:\\?"(?<id>[^\\"]+))?/,
+  ],
   bootstraps: [
     "found expected number of peers, attempting to bootstrap cluster...",
     "found expected number of peers, attempting bootstrap",
@@ -160,7 +165,7 @@ const table = {
   isNew: ["security barrier not initialized"],
   expects: [/^bootstrap_expect > 0: expecting (?<count>\d+) servers/],
   joined: [/^EventMemberJoin: (?<name>\S+) (?<ip>\S+)/],
-  failed: [/^EventMemberFailed: (?<name>\S+)/],
+  failed: [/^EventMemberFailed: (?<name>\S+)(?: (?<ip>\S+))?/],
   left: [/^EventMemberLeave: (?<name>\S+)/],
   server: [
     "adding server",
@@ -180,15 +185,18 @@ const table = {
     "requesting shutdown",
     "Requesting shutdown",
     "shutting down server",
+    /^Caught(?: signal)?$/,
     /^(?:==> )?Caught(?: signal)?: |^==> (?:Vault|OpenBao) shutdown triggered/,
   ],
   sealed: ["vault is sealed"],
   unsealed: ["vault is unsealed"],
+  active: ["acquired lock, enabling active operation"],
   requestFailed: [/No cluster leader\b|\bactive cluster node not found/],
   /* Any other line of a server. */
   error: [
     /^(?:join attempt failed|a TLS certificate with a CommonName|[Uu]nable to get address for se)/,
     /failed to get conn: dial tcp /,
+    /==> Error starting agent: /,
   ],
   other: [
     /\bgithub\.com\/hashicorp(?:-forge\/bbolt|\/(?:raft|nomad\/nomad|consul\/agent|vault))\b/,
@@ -242,7 +250,8 @@ const mayTell = new RegExp(
 );
 const level = /\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] +/;
 /** As syslog has it, without a level. */
-const module = /(?:^|\s)(?=(?:agent|nomad|storage|consul|core|raft|serf|worker)[\w.-]*: )/;
+const module =
+  /(?:^|\s)(?===> Error starting agent: |(?:agent|nomad|storage|consul|core|raft|serf|worker)[\w.-]*: )/;
 /** Some logs have the place in the source first. */
 const modules = /^(?:[\w./-]+\.go:\d+: +)?((?:[a-z][\w.-]*: +){0,2})(.*)$/s;
 const wordsMax = 8000;
@@ -260,7 +269,10 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   const [from, rank] = isObject
     ? [`${String(fields["@module"])}: `, String(fields["@level"])]
     : [named, begin?.[0] ?? ""];
-  const found = kindOf(words) ?? otherKind(from, rank);
+  const config = fields?.["config"];
+  const found =
+    kindOf(typeof config === "string" ? `${words}: config=${config}` : words) ??
+    otherKind(from, rank);
   if (found === null) return null;
   // Any server may listen on all addresses of its host.
   const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(words)?.[1];
@@ -299,7 +311,7 @@ function otherKind(from: string, rank: string): ReturnType<typeof kindOf> {
 
 function productOf(words: string): Product | null {
   if (/\bnomad\b|Nomad agent/.test(words)) return "Nomad";
-  if (/\bconsul\b|\bagent\.server\b|Consul agent/.test(words)) return "Consul";
+  if (/\bconsul\b|\bagent\.server\b|Consul (?:agent|server)/.test(words)) return "Consul";
   return /\b(?:storage|ha)\.raft\b|hashicorp(?:-forge|\/vault)|\bcore: |Vault|OpenBao/.test(words)
     ? "Vault"
     : null;
@@ -327,7 +339,8 @@ function asText(value: unknown): string | null {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) return value.map(asText).join(" ");
   if (typeof value !== "object") return String(value);
-  const { Suffrage, ID, Address } = value as Fields;
+  const { Suffrage, ID, Address, IP, Port } = value as Fields;
+  if (typeof IP === "string") return `${IP.includes(":") ? `[${IP}]` : IP}:${String(Port)}`;
   if (ID === undefined) return null;
   return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${String(ID)} Address:${String(Address)}}`;
 }

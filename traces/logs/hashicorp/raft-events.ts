@@ -2,48 +2,14 @@
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { ServerEvent } from "../history/history.ts";
-import type { LogRecord } from "../ingest/log-file.ts";
+import type { LogRecord } from "../record.ts";
 import { findNextLine, lineKindsWithOwnTerm } from "./elections.ts";
-import type { Election, MemberLine, ContactFailures, TermsByRecord } from "./elections.ts";
-import { toServerEvents, isLoopback } from "./server-events.ts";
+import type { Election, MemberLine, TermsByRecord } from "./elections.ts";
+import { isAddress, isLoopback, parseServerNameAndAddress } from "./identity.ts";
 import { parseServerList } from "./lines.ts";
-import type { HashicorpLineKind, HashicorpLine } from "./lines.ts";
-import { isAddress, parseServerNameAndAddress } from "./identity.ts";
-
-/** What all logs tell. */
-export interface TranslationContext {
-  readonly terms: TermsByRecord;
-  /** Of all servers. */
-  readonly elections: readonly Election[];
-  readonly misses: ContactFailures;
-}
-
-/** What is known about the server when a line is reached. */
-export interface TranslationState extends TranslationContext {
-  readonly id: string;
-  readonly lines: readonly MemberLine[];
-  /** Serf's other members are no servers. */
-  readonly servers: ReadonlySet<string>;
-  readonly hasPreVote: boolean;
-  /** The first that it gives as its own. */
-  readonly address: string | undefined;
-  /** The leader that its last timeout names; "": none. */
-  unheard: string;
-  /** How often it has failed to reach each peer, before its first line about a role. */
-  readonly tries: Map<string, number>;
-  term: number;
-  role: "follower" | "candidate" | "leader";
-  lead: string | null;
-  /** The leader that it no longer heard. */
-  missed: string | null;
-  before: HashicorpLineKind | null;
-  /** Has it ever had data? */
-  hasRun: boolean;
-  /** Peers that serf calls failed. */
-  readonly failed: Set<string>;
-  /** Peers that did not answer this candidate. */
-  readonly unanswered: Set<string>;
-}
+import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
+import { toServerEvents } from "./server-events.ts";
+import type { TranslationContext, TranslationState } from "./translation-state.ts";
 
 type Meaning = ParsedRaftLine | ServerEvent;
 
@@ -64,8 +30,7 @@ export function translateMemberLog(
     missed: null,
     before: null,
     hasRun: false,
-    failed: new Set(),
-    unanswered: new Set(),
+
     unheard: "",
     tries: new Map(),
     address: lines.map(({ record }) => record.hashicorp.values.own ?? "").find(isAddress),
@@ -73,11 +38,11 @@ export function translateMemberLog(
   return lines.flatMap((line, at) => {
     const { record } = line;
     const { kind } = record.hashicorp;
-    if (lineKindsWithOwnTerm.has(kind))
-      walk.term = Math.max(walk.term, context.terms.get(record) ?? 0);
+    if (lineKindsWithOwnTerm.has(kind)) walk.term = context.terms.get(record) ?? walk.term;
     const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
-    const begins = kind === "configuration" && beginsProcess(lines) && !isAfterJoin(lines[at - 1]);
+    const begins =
+      kind === "configuration" && beginsProcess(lines) && !isVaultJoin(record.hashicorp);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): LogRecord => ({
       ...record,
@@ -87,6 +52,13 @@ export function translateMemberLog(
         ? { parsed: meaning, event: null }
         : { parsed: null, event: meaning }),
     }));
+    if (at === 0 && context.misses.electionMs !== null)
+      own.push({
+        ...record,
+        owner: id,
+        stage: null,
+        event: { kind: "setting", settings: { electionMs: context.misses.electionMs } },
+      });
     return [...own, ...followedAfter(line, at, walk)];
   });
 }
@@ -95,7 +67,9 @@ const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
   new Set(
     lines.flatMap(({ record: { hashicorp }, idOf }) => {
       const name =
-        hashicorp.kind === "server" ? parseServerNameAndAddress(hashicorp)?.id : undefined;
+        hashicorp.kind === "server"
+          ? parseServerNameAndAddress(hashicorp)?.id
+          : hashicorp.values.leaderId;
       return name === undefined ? [] : [idOf(name)];
     }),
   );
@@ -110,8 +84,8 @@ const beginsProcess = (lines: readonly MemberLine[]): boolean =>
   );
 
 /** A new Vault makes its first raft long after its start. */
-const isAfterJoin = (before: MemberLine | undefined): boolean =>
-  /join raft cluster/.test(before?.record.text ?? "");
+const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
+  product === "Vault" && values.index === "1";
 
 /** Lines of the same kind as the one before would not change what it means. */
 const ofRoles: ReadonlySet<HashicorpLineKind> = new Set([
@@ -222,7 +196,18 @@ function changed(line: MemberLine, node: string): readonly Meaning[] {
   }));
   const of = (isVoter: boolean): readonly string[] =>
     servers.filter((one) => one.isVoter === isVoter).map(({ id }) => id);
-  return [raftLine("switchedConfiguration", { node, voters: of(true), learners: of(false) })];
+  const configuration = raftLine("switchedConfiguration", {
+    node,
+    voters: of(true),
+    learners: of(false),
+  });
+  // JSON logs have the command's number.
+  if ((values.command !== "RemoveServer" && values.command !== "3") || values.peer === undefined)
+    return [configuration];
+  return [
+    configuration,
+    { kind: "failure", of: "removed", why: line.record.text, member: line.idOf(values.peer) },
+  ];
 }
 
 /** How many voters there are: often no other line of a log tells. */
@@ -249,8 +234,7 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   const next = lines.slice(at + 1).find(({ record }) => record.hashicorp.values.own !== undefined);
   const own = next?.record.hashicorp.values.own ?? null;
   Object.assign(walk, { role: "follower", lead: null, hasRun: hasRun || peers.length > 0 });
-  walk.unanswered.clear();
-  walk.failed.clear();
+
   const isOnNetwork = servers.length > 1 && own !== null && isAddress(own) && !isLoopback(own);
   const misnamed = servers.filter(({ address }) => isOnNetwork && isLoopback(address));
   const isUnlisted =
@@ -259,12 +243,13 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   const lastIndex = isNew && !hasRun ? 0 : Number(index);
   return [
     raftLine("newRaft", { node, peers, term, commit: 0, applied: 0, lastIndex, lastTerm: 0 }),
+
     { kind: "configured", index: Number(index), servers, own },
     ...misnamed.map(
       ({ id, address }) =>
         ({
           kind: "failure",
-          of: "initialCluster",
+          of: "loopbackAddress",
           why: `known at ${address}`,
           member: id,
         }) as const,
@@ -278,18 +263,14 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
 
 function becameFollower(line: MemberLine, walk: TranslationState): readonly Meaning[] {
   const { leader = "", leaderId = leader } = line.record.hashicorp.values;
-  const { id: node, term, lead, role, unanswered, failed } = walk;
+  const { id: node, term, lead, role } = walk;
   const next = leaderId === "" ? null : line.idOf(leaderId);
   Object.assign(walk, { role: "follower", lead: null });
-  // A follower asks nobody, so its log no longer shows who is there.
-  const isLed = next !== null || walk.elections.length > 0 || !timesOutSoon(line, walk);
-  const notAsked = [...unanswered].filter((peer) => isLed && !failed.has(peer));
-  if (isLed) unanswered.clear();
+
   return [
     raftLine("becameFollower", { node, term }),
     ...(role === "leader" && lead !== null ? [raftLine("lostLeader", { node, lead, term })] : []),
     ...(next === null ? [] : follow(walk, next)),
-    ...notAsked.map((peer) => ({ kind: "peerRemoved", peer }) as const),
   ];
 }
 
@@ -299,14 +280,6 @@ function lostLead(line: MemberLine, walk: TranslationState): readonly Meaning[] 
   Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
   return becameFollower(line, walk);
 }
-
-/** Does it campaign again before a leader can have reached it? */
-function timesOutSoon(line: MemberLine, { lines }: TranslationState): boolean {
-  const next = findNextLine(ofRoles, lines, lines.indexOf(line))?.record;
-  const afterMs = (next?.timestamp?.ms ?? Infinity) - (line.record.timestamp?.ms ?? 0);
-  return next?.hashicorp.kind === "timedOut" && afterMs <= longestTimeoutMs;
-}
-const longestTimeoutMs = 15_000;
 
 /** A candidate waits for a timeout, unless its leader told it to campaign. */
 function becameCandidate({ idOf, record }: MemberLine, walk: TranslationState): readonly Meaning[] {
@@ -357,12 +330,11 @@ function follow(walk: TranslationState, lead: string, elected?: Election): reado
   ];
 }
 
-/** The peer's term is not in the line; its own log may have it. */
-function higherTerm(line: MemberLine, { id: node, term, terms }: TranslationState): Meaning {
+/** The line lacks the peer's term, so the lowest possible one stands in for it. */
+function higherTerm(line: MemberLine, { id: node, term }: TranslationState): Meaning {
   const { peer = "" } = line.record.hashicorp.values;
   const from = line.idOf(parseServerList(peer)[0]?.id ?? peer);
-  const known = [...terms.values()].filter((one) => one > term);
-  const messageTerm = known[0] ?? term + 1;
+  const messageTerm = term + 1;
   return raftLine("higherTerm", { node, term, type: "MsgAppResp", from, messageTerm });
 }
 
@@ -374,7 +346,7 @@ function refusedVote({ record, idOf }: MemberLine, walk: TranslationState): read
   const about = { node, vote: "0", type, from: idOf(from), term };
   if (kind === "hasLeader") {
     const lease = { logTerm: 0, index: 0, messageLogTerm: 0, messageIndex: 0, remaining: 0 };
-    const lead = leaderId === "" ? [] : follow(walk, idOf(leaderId));
+    const lead = leaderId === "" || walk.role === "leader" ? [] : follow(walk, idOf(leaderId));
     return [...lead, raftLine("leaseNotExpired", { ...about, ...lease })];
   }
   // A voter adopts the term of a request before it looks at the log.
@@ -396,7 +368,12 @@ function followedAfter(
   at: number,
   walk: TranslationState,
 ): readonly LogRecord[] {
-  if (walk.role !== "follower" || !ofRoles.has(record.hashicorp.kind)) return [];
+  if (
+    walk.role !== "follower" ||
+    record.hashicorp.kind === "booted" ||
+    !ofRoles.has(record.hashicorp.kind)
+  )
+    return [];
   const isSettled = record.hashicorp.kind === "follower";
   const next = findNextLine(ofRoles, walk.lines, at);
   const [from, to] = [record.timestamp?.ms, next?.record.timestamp?.ms ?? Infinity];
@@ -414,7 +391,7 @@ function followedAfter(
       const isLater = election.ms > from;
       const before = isLater ? (lineBefore(election.ms, walk) ?? record) : record;
       const timestamp = isLater ? election.record.timestamp : record.timestamp;
-      const own = { ...before, owner: walk.id, stage: null, timestamp };
+      const own = { ...before, owner: walk.id, stage: null, timestamp, inferred: true };
       return follow(walk, election.lead, election).flatMap((meaning) =>
         "fields" in meaning ? [{ ...own, parsed: meaning, event: null }] : [],
       );

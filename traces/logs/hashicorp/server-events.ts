@@ -2,11 +2,12 @@
 
 import { classifyFatalError } from "../etcd/fatal-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
-import type { LogRecord } from "../ingest/log-file.ts";
+import type { LogRecord } from "../record.ts";
 import { loggedDurationMs } from "./elections.ts";
-import type { MemberLine, ContactFailure, HashicorpRecord } from "./elections.ts";
+import type { ContactFailure, HashicorpRecord, MemberLine } from "./elections.ts";
+import { isLoopback } from "./identity.ts";
 import { parseServerList } from "./lines.ts";
-import type { TranslationState } from "./raft-events.ts";
+import type { TranslationState } from "./translation-state.ts";
 
 export function toServerEvents(
   { record, idOf }: MemberLine,
@@ -19,7 +20,7 @@ export function toServerEvents(
   const isPeer = peer !== walk.id;
   const misnamed = misnamedPeer(record, walk);
   if (misnamed !== null)
-    return [{ kind: "failure", of: "initialCluster", why: misnamed, member: peer }];
+    return [{ kind: "failure", of: "loopbackAddress", why: misnamed, member: peer }];
   switch (kind) {
     case "booted":
       walk.before = null;
@@ -29,25 +30,20 @@ export function toServerEvents(
       ];
     case "sealed":
     case "unsealed":
+    case "active":
       return [{ kind }];
     case "version":
       return [{ kind: "version", version: values.version ?? "" }];
-    case "timeouts":
-      return [{ kind: "setting", settings: { electionMs: Number(values.timeout) / 1e6 } }];
     case "unanswered":
-      walk.unanswered.add(peer);
-      return [{ kind: "peerInactive", peer, error }];
     case "unreached":
       return [{ kind: "peerInactive", peer, error }];
     case "uncontacted":
-      return uncontacted(record, peer, walk);
+      return uncontacted(record, peer, at, walk);
     case "replicates":
       return [{ kind: "peerActive", peer }];
     case "failed":
-      walk.failed.add(peer);
       return isPeer && walk.servers.has(peer) ? [{ kind: "peerInactive", peer, error: null }] : [];
     case "joined":
-      walk.failed.delete(peer);
       return isPeer && walk.servers.has(peer) ? [{ kind: "peerActive", peer }] : [];
     case "left":
       return isPeer && walk.servers.has(peer) ? [hasLeft(record, peer)] : [];
@@ -89,7 +85,13 @@ function ofOtherLines(
     case "commitFailed":
     case "error": {
       const of = classifyFatalError(message);
-      const isOfData = of === "noSpace" || of === "corrupt";
+      if (message.startsWith("==> Error starting agent"))
+        return [{ kind: "panic", of: of ?? "stopped", why: message.slice(4) }];
+      // Followers forward requests to the leader, so they notice its exit before Raft does.
+      const refusedBy = /dial tcp (?:\S+->)?(\S+): connect: connection refused/.exec(message)?.[1];
+      if (refusedBy !== undefined && walk.servers.has(idOf(refusedBy)))
+        return [{ kind: "peerUnhealthy", peer: idOf(refusedBy), error: message }];
+      const isOfData = of === "diskFull" || of === "corrupt";
       return [
         isOfData
           ? { kind: "failure", of, why: message, member: null }
@@ -121,9 +123,6 @@ function misnamedPeer(
   const isWrong = own !== undefined && isLoopback(address) && !isLoopback(own);
   return isWrong ? `known at ${address}` : null;
 }
-
-export const isLoopback = (address: string): boolean =>
-  /^(?:127\.|\[::1\]|localhost:)/.test(address);
 
 function peerIn({ hashicorp: { kind, values } }: HashicorpRecord): string {
   const named = kind === "asked" ? values.from : values.peer;
@@ -160,7 +159,8 @@ const isNeverElected = (
   !elections.some(({ ms }) => ms >= (timestamp?.ms ?? 0)) &&
   !lines.some(
     ({ record: one }) =>
-      one.hashicorp.kind === "follows" && (one.timestamp?.ms ?? 0) >= (timestamp?.ms ?? 0),
+      ["follows", "hasVoted", "receiving", "candidate"].includes(one.hashicorp.kind) &&
+      (one.timestamp?.ms ?? 0) >= (timestamp?.ms ?? 0),
   );
 
 /**
@@ -170,17 +170,21 @@ const isNeverElected = (
 function uncontacted(
   record: HashicorpRecord,
   peer: string,
-  { misses }: TranslationState,
+  index: number,
+  { misses, lines }: TranslationState,
 ): readonly ServerEvent[] {
-  const { leaseMs, of, timeoutMs } = misses;
-  if (leaseMs === 0) return [{ kind: "peerInactive", peer, error: null }];
+  const { leaseMs, of } = misses;
+  const unanswered = {
+    kind: "heartbeatUnanswered",
+    peer,
+    silenceMs: loggedDurationMs(record),
+  } as const;
+  if (leaseMs === 0) return [unanswered];
   const { peer: named = "" } = record.hashicorp.values;
   const all = of.get(named) ?? [];
   const at = misses.places.get(record) ?? -1;
   const ms = record.timestamp?.ms ?? 0;
-  // Usually a heartbeat timeout is two leases.
-  const electionMs = timeoutMs ?? 2 * leaseMs;
-  const timeout = { kind: "setting", settings: { electionMs } } as const;
+
   const byMs = loggedDurationMs(record) - leaseMs;
   const isFirst = isNew(all, at, leaseMs);
   const isThen = (one: ContactFailure): boolean => Math.abs(one.ms - ms) <= leaseMs;
@@ -190,10 +194,16 @@ function uncontacted(
         other !== named && more.some((one, place) => isThen(one) && isNew(more, place, leaseMs)),
     );
   if (isFirst && byMs > leaseMs / 2 && missesOthers())
-    return [timeout, { kind: "heartbeatLate", byMs, to: peer }];
+    return [{ kind: "heartbeatLate", byMs: unanswered.silenceMs, to: peer }];
   const isBack = isFirst && (all[at + 1]?.ms ?? Infinity) >= ms + 2 * leaseMs;
-  return isBack ? [timeout] : [timeout, { kind: "peerInactive", peer, error: null }];
+  // A leader that steps down stops checking.
+  const stepsDown = lines
+    .slice(index, index + maxLinesToStepDown)
+    .some((line) => ["lostQuorum", "newerTerm"].includes(line.record.hashicorp.kind));
+  return isBack && !stepsDown ? [] : [unanswered];
 }
+
+const maxLinesToStepDown = 10;
 
 /** Was the peer there before? */
 const isNew = (all: readonly ContactFailure[], at: number, leaseMs: number): boolean =>

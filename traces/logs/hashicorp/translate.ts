@@ -4,14 +4,15 @@
  */
 
 import type { MemberAlias } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "../ingest/log-file.ts";
 import { groupToMap } from "../ingest/members.ts";
+import { inferNameFromPath } from "../ingest/origin.ts";
 import { isNewestFirst } from "../ingest/processes.ts";
-import { findWonElections, findContactFailures, inferTerms } from "./elections.ts";
-import type { MemberLine, HashicorpRecord } from "./elections.ts";
-import type { Product } from "./lines.ts";
-import { translateMemberLog } from "./raft-events.ts";
+import type { Product } from "../products.ts";
+import type { LogRecord, ParsedLogFile } from "../record.ts";
+import { findContactFailures, findWonElections, inferTerms } from "./elections.ts";
+import type { HashicorpRecord, MemberLine } from "./elections.ts";
 import { resolveServerIdentities } from "./identity.ts";
+import { translateMemberLog } from "./raft-events.ts";
 
 const isOwn = (record: LogRecord): record is HashicorpRecord => record.hashicorp !== null;
 
@@ -83,7 +84,11 @@ function membersIn(records: readonly HashicorpRecord[]): {
   const byWriter = groupToMap(
     runs,
     ({ own: [first], stream }) =>
-      servers.writerOf(stream) ?? first?.origin ?? first?.place.file ?? "",
+      servers.writerOf(stream) ??
+      servers.findByName(first?.origin ?? inferNameFromPath(first?.place.file ?? "")) ??
+      first?.origin ??
+      first?.place.file ??
+      "",
   );
   const members = [...byWriter].map(([id, all]) => {
     const inOrder = all.toSorted((one, other) => startOf(one.own) - startOf(other.own));

@@ -1,12 +1,13 @@
 /** The contents of etcd's logs, member by member: the input of checks, explanations and `validate`. */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import type { Product, ConfiguredServer } from "../hashicorp/lines.ts";
+import type { ConfiguredServer } from "../hashicorp/lines.ts";
+import type { Product } from "../products.ts";
 
 /** Everything that was read. The lines of two members are not ordered; `causal-order.ts` estimates their order. */
 export interface History {
-  /** The program that wrote the logs; absent: etcd. */
-  readonly product?: Product;
+  /** The program that wrote the logs. */
+  readonly product: Product;
   /** By name. Only members that have lines; others are in `absent`. */
   readonly members: readonly MemberHistory[];
   /** Ids that lines name (peers, candidates, leaders) but that have no lines. */
@@ -78,6 +79,8 @@ export interface HistoryLine {
   readonly process: number;
   /** Its position among all kept lines of the member, of raft and server together. */
   readonly order: number;
+  /** True if the member did not write this line: it was deduced from its silence and another log. */
+  readonly inferred?: boolean;
   /** The message alone, without the logger's prefix. */
   readonly text: string;
 }
@@ -124,6 +127,8 @@ export type ServerEvent =
   | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "peerUnhealthy"; readonly peer: string; readonly error: string | null }
+  /** A leader of hashicorp/raft has had no answer from a follower for `silenceMs`. */
+  | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
   /** To a peer that takes nothing any more. */
   | { readonly kind: "messageDropped"; readonly peer: string }
   /** `from`: the address of whoever connected. */
@@ -158,6 +163,8 @@ export type ServerEvent =
   | { readonly kind: "stopping" }
   /** Of Consul, Nomad and Vault: it waits for more servers, or for its keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
+  /** A Vault leader has taken the HA lock. Until then it serves no requests. */
+  | { readonly kind: "active" }
   /** The servers that hashicorp/raft knows at its start, and its own address; null: unknown. */
   | {
       readonly kind: "configured";
@@ -188,6 +195,10 @@ export type ServerEvent =
  */
 export type FatalErrorKind =
   | "corrupt"
+  | "hashMismatch"
+  | "diskFull"
+  | "loopbackAddress"
+  | "peersUnavailable"
   | "logLost"
   | "removed"
   | "replaced"
@@ -214,6 +225,10 @@ export interface FileParseReport {
   /** Lines about raft that no template matches: the first few, and how many there are. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
+  /** How many lines were cut off at a terminal's width. */
+  readonly truncatedLines: number;
+  /** True if reading stopped early, or old lines were dropped to bound memory. */
+  readonly isPartial: boolean;
   /** The formats found, with how often: "journald", "capnslog", "zap", "raft logger"… */
   readonly formats: Readonly<Record<string, number>>;
   /** What a reader should know: truncated, binary, unordered or broken lines, and gaps. */

@@ -73,7 +73,8 @@ export function findHistoryViolations(history: History): readonly HistoryViolati
         other,
       );
     }),
-    ...members.flatMap((member) => {
+    // hashicorp/raft logs too few terms and indexes for the other invariants.
+    ...(history.product === "etcd" ? members : []).flatMap((member) => {
       const unsaved = unsavedIn(member, history);
       const saved = member.raft.filter((line) => !unsaved.has(line));
       return [

@@ -1,9 +1,9 @@
 /** What a member's lines of raft mean, in a log or in a trace: its state, and the events of elections. */
 
+import type { MemberFields } from "../../schema/model-schema.ts";
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import type { MemberFields } from "../../schema/model-schema.ts";
-import { isLeaderMessageType } from "./causal-order.ts";
+import { isLeaderMessageType } from "./message-edges.ts";
 
 /** A member's state. Of a member in a log, only what its lines show. */
 export type PartialMemberState = Partial<MemberFields>;

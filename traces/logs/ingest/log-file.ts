@@ -1,68 +1,26 @@
 /** Reads a file line by line, and sorts the lines: raft, the server, unknown, or other things. */
 
 import { authorIdOf } from "../etcd/raft-lines.ts";
-import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import { isRepetitiveLine } from "../hashicorp/lines.ts";
-import type { HashicorpLine } from "../hashicorp/lines.ts";
-import { createMultilineJoiner } from "./multiline.ts";
-import { etcdCallerPattern } from "../etcd/unclassified-errors.ts";
-import type {
-  SourceLocation,
-  ServerEvent,
-  FileParseReport,
-  Timestamp,
-  UnparsedLine,
-} from "../history/history.ts";
-import { isRecognizedMessage } from "./extract-message.ts";
-import type { ExtractedMessage } from "./extract-message.ts";
-import { inferNameFromPath, parseLineOrigin } from "./origin.ts";
 import {
-  execFailedMessage,
   crashLoopMessage,
+  execFailedMessage,
   parseLocalMemberId,
   startTimeoutMessage,
   unitFailedMessage,
 } from "../etcd/server-lines.ts";
+import { etcdCallerPattern } from "../etcd/unclassified-errors.ts";
+import { isRepetitiveLine } from "../hashicorp/lines.ts";
+import type { SourceLocation, UnparsedLine } from "../history/history.ts";
+import type { LogRecord, ParsedLogFile } from "../record.ts";
 import type { LineSink } from "./archives.ts";
-
-/** A kept line, before its member and process are known. */
-export interface LogRecord {
-  readonly place: SourceLocation;
-  readonly timestamp: Timestamp | null;
-  /** The outer timestamp, if the line has two. */
-  readonly outer: Timestamp | null;
-  readonly text: string;
-  readonly parsed: ParsedRaftLine | null;
-  readonly event: ServerEvent | null;
-  /** null: the line is etcd's. */
-  readonly hashicorp: HashicorpLine | null;
-  readonly pid: number | null;
-  /** The pod, container or host, if one is named. */
-  readonly origin: string | null;
-  /** The member that the line names as its writer. */
-  readonly owner: string | null;
-  /** Some databases run many raft groups in one process. */
-  readonly group: string | null;
-  /** Which stage of a start the line belongs to; null: none. */
-  readonly stage: number | null;
-  /** The versions that log in this format, if it shows that. */
-  readonly family: string | null;
-}
-
-export interface ParsedLogFile {
-  readonly records: readonly LogRecord[];
-  readonly report: FileParseReport;
-  /** Lines in etcd's own format, whatever they say. */
-  readonly etcds: number;
-  /** Other programs that may have written these lines, with how many lines there are. */
-  readonly foreign: ReadonlyMap<string, number>;
-}
+import { isRecognizedMessage } from "./extract-message.ts";
+import type { ExtractedMessage } from "./extract-message.ts";
+import { createMultilineJoiner } from "./multiline.ts";
+import { inferNameFromPath, parseLineOrigin } from "./origin.ts";
 
 /** How many more lines may be kept, from all files together. */
 export interface RecordBudget {
   left: number;
-  /** Told of each kept line at once, and of those that are kept before it. */
-  readonly onLine?: ((line: LogRecord, before: readonly LogRecord[]) => void) | undefined;
 }
 
 const unknownShown = 20;
@@ -81,12 +39,13 @@ interface Growing {
   heading: string | null;
 }
 
-/** `done` gets the contents of the file once it has been read. */
-export function createLogFileParser(
-  file: string,
-  room: RecordBudget,
-  done: (log: ParsedLogFile) => void,
-): LineSink {
+export interface LogFileParser extends LineSink {
+  /** Returns what has been read so far. */
+  readonly snapshot: () => ParsedLogFile;
+}
+
+export function createLogFileParser(file: string, room: RecordBudget): LogFileParser {
+  let decodingWarnings: readonly string[] = [];
   const log: Growing = {
     file,
     records: [],
@@ -102,7 +61,7 @@ export function createLogFileParser(
       log.count.tooMany += 1;
       return;
     }
-    room.onLine?.(record, log.records);
+
     room.left -= 1;
     log.records.push(record);
   });
@@ -117,11 +76,26 @@ export function createLogFileParser(
     end: (odd) => {
       joiner.end();
       sample.end();
+      decodingWarnings = odd;
+    },
+    snapshot: () => {
       const { count, records, unknown, formats, foreign } = log;
       const { lines, raft, server, noise, unknown: unknownCount, etcds } = count;
-      const warnings = warningsOf({ ...count, joined: joiner.joined() }, odd);
-      const report = { file, lines, raft, server, noise, unknown, unknownCount, formats, warnings };
-      done({ records, report, etcds, foreign });
+      const warnings = warningsOf({ ...count, joined: joiner.joined() }, decodingWarnings);
+      const report = {
+        file,
+        lines,
+        raft,
+        server,
+        noise,
+        unknown,
+        unknownCount,
+        formats,
+        warnings,
+        truncatedLines: count.cut,
+        isPartial: count.tooMany > 0,
+      };
+      return { records: [...records, ...sample.pending()], report, etcds, foreign };
     },
   };
 }
@@ -336,6 +310,8 @@ const rare: ReadonlySet<string> = new Set([
 
 /** Of each kind of line, so many at the beginning of a run and so many at its end. */
 const nearMax = 40;
+/** Lines are sampled separately for each kind and peer, in at most this many groups. */
+const maxRuns = 200;
 
 interface Held {
   readonly message: ExtractedMessage;
@@ -346,6 +322,8 @@ interface Held {
 interface Sampling {
   /** `make` is called if the line is kept, now or later. */
   readonly take: (message: ExtractedMessage, make: () => readonly LogRecord[]) => void;
+  /** Returns the records that are still held back. */
+  readonly pending: () => LogRecord[];
   readonly end: () => void;
 }
 
@@ -353,10 +331,14 @@ interface Sampling {
 function sampling(keep: (record: LogRecord) => void): Sampling {
   const runs = new Map<string, Held[]>();
   let order = 0;
+  const pending = (): LogRecord[] =>
+    [...runs.values()]
+      .flat()
+      .sort((a, b) => a.order - b.order)
+      .flatMap(({ make }) => make());
   const end = (): void => {
-    const held = [...runs.values()].flat().toSorted((one, other) => one.order - other.order);
+    for (const record of pending()) keep(record);
     runs.clear();
-    for (const { make } of held) for (const record of make()) keep(record);
   };
   const take: Sampling["take"] = (message, make) => {
     const kind = repeatedIn(message);
@@ -364,6 +346,7 @@ function sampling(keep: (record: LogRecord) => void): Sampling {
       if (runs.size > 0) end();
       for (const record of make()) keep(record);
     } else {
+      if (runs.size >= maxRuns) end();
       const run = runs.get(kind) ?? [];
       if (run.length === 0) runs.set(kind, run);
       run.push({ message, order, make });
@@ -372,13 +355,15 @@ function sampling(keep: (record: LogRecord) => void): Sampling {
         run.splice(nearMax, nearMax, longest(run.slice(nearMax, 2 * nearMax)));
     }
   };
-  return { take, end };
+  return { take, pending, end };
 }
 
 /** The kind of a line that may be repeated without end; null: it is rare. */
 function repeatedIn({ parsed, events: [event], hashicorp }: ExtractedMessage): string | null {
-  if (hashicorp !== null) return isRepetitiveLine(hashicorp) ? hashicorp.kind : null;
-  return parsed !== null || event === undefined || rare.has(event.kind) ? null : event.kind;
+  if (hashicorp !== null)
+    return isRepetitiveLine(hashicorp) ? `${hashicorp.kind} ${hashicorp.values.peer}` : null;
+  if (parsed !== null || event === undefined || rare.has(event.kind)) return null;
+  return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }
 
 /** The worst line stands for those left out. */

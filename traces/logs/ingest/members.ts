@@ -3,7 +3,7 @@
 import { err } from "../../schema/parse-json.ts";
 import type { Result } from "../../schema/parse-json.ts";
 import type { MemberAlias } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "./log-file.ts";
+import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { inferNameFromPath } from "./origin.ts";
 
 /** All lines of one member in one file, in the file's order. */

@@ -1,14 +1,14 @@
 /** Puts a member's lines from all files into one order, and numbers its processes. */
 
 import type {
-  SourceLocation,
   ProcessLifetime,
   RaftLine,
   ServerLine,
+  SourceLocation,
   Timestamp,
   TimestampBasis,
 } from "../history/history.ts";
-import type { LogRecord } from "./log-file.ts";
+import type { LogRecord } from "../record.ts";
 import type { MemberLog } from "./members.ts";
 
 export interface MergedMemberLog {
@@ -29,7 +29,10 @@ export function mergeMemberLogs(shares: readonly MemberLog[]): MergedMemberLog {
 
 /** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer timestamps is kept. */
 function withoutCopies(shares: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
-  const finestFirst = shares.toSorted((one, other) => resolutionOf(one) - resolutionOf(other));
+  const finestFirst = shares.toSorted(
+    (one, other) =>
+      resolutionOf(one) - resolutionOf(other) || other.records.length - one.records.length,
+  );
   const kept: MemberLog[] = [];
   for (const share of finestFirst) {
     const original = kept.find((one) => holds(one, share));
@@ -46,15 +49,18 @@ const resolutionOf = ({ records }: MemberLog): number =>
 /** Does the first list contain every raft line of the second, in order? */
 function holds(first: MemberLog, second: MemberLog): boolean {
   const wanted = second.records.filter(({ parsed }) => parsed !== null);
-  if (wanted.length < copyMin) return false;
+  // A few lines may really occur twice, but not with the same timestamps.
+  const needsSameTime = wanted.length < copyMin;
+  if (wanted.length === 0 || (needsSameTime && wanted.length < second.records.length)) return false;
   let at = 0;
-  for (const { text, parsed } of first.records) {
+  for (const { text, parsed, timestamp } of first.records) {
+    if (needsSameTime && (timestamp === null || timestamp.ms !== wanted[at]?.timestamp?.ms))
+      continue;
     if (parsed !== null && text === wanted[at]?.text) at += 1;
   }
   return at === wanted.length;
 }
 
-/** Fewer lines may really occur twice. */
 const copyMin = 4;
 
 /**
@@ -134,7 +140,10 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
   const raft: RaftLine[] = [];
   const server: ServerLine[] = [];
   const beginnings = beginningsIn(records);
-  for (const [order, { place, timestamp, text, parsed, event, pid }] of records.entries()) {
+  for (const [
+    order,
+    { place, timestamp, text, parsed, event, pid, inferred = false },
+  ] of records.entries()) {
     const current = processes.at(-1);
     const begins = beginnings.has(order);
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;
@@ -150,7 +159,7 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
     if (event?.kind === "outOfMemory") process.end = "memory";
-    const line = { place, timestamp, process: process.number, order, text };
+    const line = { place, timestamp, process: process.number, order, text, inferred };
     if (parsed !== null) raft.push({ ...line, source: "raft", parsed });
     else if (event !== null) server.push({ ...line, source: "server", event });
   }
@@ -169,7 +178,9 @@ function beginningsIn(records: readonly LogRecord[]): ReadonlySet<number> {
     if (stage !== null) {
       if (at === first) found.add(0);
       else if (stage <= reached)
-        found.add(parsed?.kind === "newRaft" ? firstOfStart(records, at) : at);
+        found.add(
+          includePreamble(records, parsed?.kind === "newRaft" ? firstOfStart(records, at) : at),
+        );
       reached = stage;
     } else if ((parsed !== null && !startKinds.has(parsed.kind)) || event?.kind === "peerActive") {
       reached = Infinity;
@@ -185,6 +196,24 @@ const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   (event.kind === "failure"
     ? event.of === "stopped"
     : ["name", "setting", "memberMap"].includes(event.kind));
+
+const preambleMs = 300;
+
+/** Moves a start back over the lines that the new process logs before its first stage. */
+function includePreamble(records: readonly LogRecord[], start: number): number {
+  const startMs = records[start]?.timestamp?.ms ?? Infinity;
+  const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
+    if (event?.kind === "started") return event.how === "began" && stage === null;
+    return (
+      (event?.kind === "unclassifiedError" || event?.kind === "setting") &&
+      timestamp !== null &&
+      startMs - timestamp.ms < preambleMs
+    );
+  };
+  let first = start;
+  while (first > 0 && isPreamble(records[first - 1]!)) first -= 1;
+  return first;
+}
 
 const startKinds = new Set(["becameFollower", "switchedConfiguration", "otherConfiguration"]);
 

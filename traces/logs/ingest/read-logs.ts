@@ -3,22 +3,23 @@
 import { err } from "../../schema/parse-json.ts";
 import type { Result } from "../../schema/parse-json.ts";
 import { formatValueForError } from "../../schema/read.ts";
-import { normalizeHashicorpLogs, detectProduct } from "../hashicorp/translate.ts";
-import type { Product } from "../hashicorp/lines.ts";
+import { isMemberId } from "../etcd/server-lines.ts";
+import { detectProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
 import type {
-  MemberWithoutLog,
-  History,
-  MemberHistory,
-  MemberAlias,
   FileParseReport,
+  History,
+  MemberAlias,
+  MemberHistory,
+  MemberWithoutLog,
 } from "../history/history.ts";
+import type { Product } from "../products.ts";
+import type { LogRecord, ParsedLogFile } from "../record.ts";
+import { createArchiveExtractor, createLineSplitter } from "./archives.ts";
 import { createLogFileParser } from "./log-file.ts";
-import type { LogRecord, ParsedLogFile, RecordBudget } from "./log-file.ts";
+import type { LogFileParser, RecordBudget } from "./log-file.ts";
 import { assignMemberNames, splitByMember } from "./members.ts";
 import type { MemberLog } from "./members.ts";
 import { mergeMemberLogs } from "./processes.ts";
-import { isMemberId } from "../etcd/server-lines.ts";
-import { createLineSplitter, createArchiveExtractor } from "./archives.ts";
 import { detectSettings, detectVersion } from "./versions.ts";
 
 /** A log, a compressed log, or an archive, even a nested one. */
@@ -36,8 +37,8 @@ export interface ReadOptions {
   readonly version?: string;
   /** How many lines are kept in all; the oldest ones beyond are only counted. */
   readonly maxRecords?: number;
-  /** For a log that is still being written: told of each kept line at once. */
-  readonly onLine?: RecordBudget["onLine"];
+  /** For live mode: receives a function that returns the history of the lines read so far. */
+  readonly onStart?: (snapshot: () => History) => void;
 }
 
 /** Each takes some hundred bytes, so this fits into a small machine's memory. */
@@ -51,12 +52,17 @@ export async function readLogs(
   files: Iterable<SourceFile> | AsyncIterable<SourceFile>,
   options: ReadOptions = {},
 ): Promise<Result<History>> {
-  const logs: ParsedLogFile[] = [];
+  const parsers: LogFileParser[] = [];
+  const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
   const odd = new Map<string, string>();
-  const room: RecordBudget = { left: options.maxRecords ?? keptMaxDefault, onLine: options.onLine };
+  const room: RecordBudget = { left: options.maxRecords ?? keptMaxDefault };
+  options.onStart?.(() => assembleHistory(listLogs(), odd, options));
   const found = {
-    open: (name: string) =>
-      createLineSplitter(createLogFileParser(name, room, (log) => logs.push(log))),
+    open: (name: string) => {
+      const parser = createLogFileParser(name, room);
+      parsers.push(parser);
+      return createLineSplitter(parser);
+    },
     broken: (name: string, why: string) => void odd.set(name, why),
   };
   for await (const { name, pieces } of files) {
@@ -71,18 +77,26 @@ export async function readLogs(
     }
     bytes.end();
   }
+  const logs = listLogs();
+  const history = assembleHistory(logs, odd, options);
+  if (history.members.length > 0 || logs.some(({ etcds }) => etcds > 0))
+    return { ok: true, value: history };
+  return err(refusalOf(logs, odd));
+}
+
+function assembleHistory(
+  logs: readonly ParsedLogFile[],
+  odd: ReadonlyMap<string, string>,
+  options: ReadOptions,
+): History {
   const { own, leftOut } = ofOneLibrary(
     logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
   );
   const product = detectProduct(own);
   const read = historyOf(ofOneGroup(normalizeHashicorpLogs(own)), product, odd, options);
-  const history =
-    leftOut === null
-      ? read
-      : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
-  if (history.members.length > 0 || own.some(({ etcds }) => etcds > 0))
-    return { ok: true, value: history };
-  return err(refusalOf(logs, odd));
+  return leftOut === null
+    ? read
+    : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
 }
 
 /** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
@@ -197,12 +211,12 @@ function historyOf(
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: absentOf(sorted, names, options.members ?? [], isMember),
     clusterSize: product === null ? sizeOf(sorted) : largestSize(sorted),
-    ...(product === null ? {} : { product }),
+    product: product ?? "etcd",
     sources: logs.map(({ report }): FileParseReport => {
       const why = odd.get(report.file);
       const broken = why === undefined ? [] : [`reading stopped before the end (${why})`];
       const about = [...broken, ...report.warnings, ...(warnings.get(report.file) ?? [])];
-      return { ...report, warnings: about };
+      return { ...report, warnings: about, isPartial: report.isPartial || why !== undefined };
     }),
   };
 }
@@ -343,7 +357,8 @@ function sizeOf(members: readonly MemberHistory[]): number | null {
     if (parsed.kind === "tally" && "quorum" in parsed.fields)
       quorum = Math.max(quorum, parsed.fields.quorum);
   }
-  if (configured > 0) return configured;
+  // A restarted member replays its changes, so a later line may extend the last complete configuration.
+  if (configured > 0) return growing > 1 ? growing : configured;
   const asked = Math.max(0, ...members.map(votersAsked));
   if (asked > 0) return asked;
   return quorum > 0 ? quorum * 2 - 1 : null;

@@ -1,7 +1,7 @@
 /** etcd's version and settings, from a member's lines or from their wording. */
 
-import type { MemberHistory, LoggedSettings } from "../history/history.ts";
-import type { LogRecord } from "./log-file.ts";
+import type { LoggedSettings, MemberHistory } from "../history/history.ts";
+import type { LogRecord } from "../record.ts";
 
 export interface DetectedVersion {
   readonly version: string | null;

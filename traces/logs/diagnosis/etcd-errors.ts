@@ -1,8 +1,6 @@
 /** Errors with which a member does not start, or refuses a change: what each means, and what helps. */
 
-import type { History } from "../history/history.ts";
-import type { Meaning, Meanings } from "./data-safety.ts";
-import { hashicorpMeanings } from "./hashicorp-errors.ts";
+import type { ErrorCatalog } from "./advice.ts";
 
 const ofFileSystem = new RegExp(
   "input/output error|operation not supported|read-only file system|structure needs clean|stale .*handle|" +
@@ -13,19 +11,12 @@ const ofFileSystem = new RegExp(
 const otherAddress =
   /not a member of the etcd cluster\. Found \[.*?([\w.-]+)=\w+:\/\/([^\s:]+).*\], expect: \1=([\w.:-]+)/;
 
-const meanings: Meanings = [
-  [
-    /^cut off$/,
-    () => ({
-      message: "The lines are cut off at the terminal's width, before the words that matter.",
-      helps: ["seeOtherLogs", "Give the whole log: journalctl -u etcd --no-pager."],
-    }),
-  ],
+export const etcdErrorCatalog: ErrorCatalog = [
   [
     /not ready in time/,
     (who) => ({
       message: `systemd ended etcd on ${who}: it is ready only when there is a leader, and none was found in time.`,
-      helps: [
+      advice: [
         "startPeers",
         "Start all members at the same time. If that does not help, read journalctl -u etcd.",
       ],
@@ -36,7 +27,7 @@ const meanings: Meanings = [
     /if this node was removed from the cluster/,
     (who) => ({
       message: `etcd on ${who} ended; k3s does not know why.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         `See on another server whether ${who} is still a member, and read the lines before this one.`,
       ],
@@ -46,7 +37,7 @@ const meanings: Meanings = [
     /^systemd cannot run the program$/,
     (who) => ({
       message: `systemd on ${who} cannot run etcd: its file is missing, not executable, or for another processor.`,
-      helps: [
+      advice: [
         "startPeers",
         "Run the command after ExecStart= by hand, and correct its path or its file.",
       ],
@@ -56,7 +47,7 @@ const meanings: Meanings = [
     /^the container ends/,
     (who) => ({
       message: `etcd's container on ${who} ends again and again, and kubelet does not know why.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "Read the container's own last lines: crictl ps -a --name etcd, then crictl logs with its id.",
       ],
@@ -66,7 +57,7 @@ const meanings: Meanings = [
     /^code=\w+, status=\S+|^the unit failed$/,
     (who, [exit]) => ({
       message: `etcd on ${who} ended (${exit}), and systemd does not know why.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         `Read etcd's own last lines before that: journalctl -u etcd on ${who}.`,
       ],
@@ -76,7 +67,7 @@ const meanings: Meanings = [
     /(?:verifying|verify) flags,?:? (.*?)(?:\. See 'etcd --help'.*)?$/,
     (who, [, error = ""]) => ({
       message: `${who} does not start, as etcd refuses its options: ${error}.`,
-      helps: [
+      advice: [
         "startPeers",
         "Correct them on its command line or in its environment, then start it again.",
       ],
@@ -86,21 +77,21 @@ const meanings: Meanings = [
     /version (?:in)?compatib|is not compatible|running cluster version|ignored by peer/,
     () => ({
       message: "Members refuse each other, as their versions of etcd are too far apart.",
-      helps: ["upgrade", "Upgrade all members by one minor version, then by the next."],
+      advice: ["upgrade", "Upgrade all members by one minor version, then by the next."],
     }),
   ],
   [
     ofFileSystem,
     (who, [error]) => ({
       message: `The disk or the file system of ${who} fails: ${error}.`,
-      helps: ["seeOtherLogs", `Read dmesg on ${who}, and mend that before etcd starts again.`],
+      advice: ["seeOtherLogs", `Read dmesg on ${who}, and mend that before etcd starts again.`],
     }),
   ],
   [
     /zero endpoints/,
     () => ({
       message: "This is a proxy, and no member answers it.",
-      helps: [
+      advice: [
         "startPeers",
         "Start the members, and check that the client URLs they advertise can be reached from here.",
       ],
@@ -110,7 +101,7 @@ const meanings: Meanings = [
     /downgrade(?:.*determined cluster version: (\d+\.\d+))?/,
     (who, [, version = null]) => ({
       message: `The data of ${who} are of a newer etcd than the one that was started.`,
-      helps: [
+      advice: [
         "upgrade",
         `Start ${who} with etcd ${version ?? "of the version that it had before"} or later.`,
       ],
@@ -120,7 +111,7 @@ const meanings: Meanings = [
     /discovery token .* was used|registered with discovery/,
     (who) => ({
       message: `${who} does not start: its discovery token has been used before.`,
-      helps: [
+      advice: [
         "fixInitialCluster",
         "Get a new discovery token, and give it to all members of the new cluster.",
       ],
@@ -130,14 +121,14 @@ const meanings: Meanings = [
     /(?:another etcd process is using|flocked by)/,
     (who) => ({
       message: `${who} waits for its database file: it is large, or another etcd process has it open.`,
-      helps: ["seeOtherLogs", `See whether a second etcd runs on ${who}. If not, wait.`],
+      advice: ["seeOtherLogs", `See whether a second etcd runs on ${who}. If not, wait.`],
     }),
   ],
   [
     /file already locked/,
     (who) => ({
       message: `The data directory of ${who} is locked: another etcd uses it.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         `See whether a second etcd runs on ${who}. On NFS, a host that died may still have the lock.`,
       ],
@@ -147,7 +138,7 @@ const meanings: Meanings = [
     /address already in use/,
     (who, { input }) => ({
       message: `A port that etcd needs on ${who} is taken (${addressIn(input)}).`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "See who listens there (ss -ltnp). If it is etcd itself, this second start can be ignored.",
       ],
@@ -157,21 +148,21 @@ const meanings: Meanings = [
     /cannot assign requested address|address family not supported/,
     (who, { input }) => ({
       message: `The host of ${who} does not have the address on which etcd is to listen (${addressIn(input)}).`,
-      helps: ["fixNames", "Give the host that address, or change the URLs on which etcd listens."],
+      advice: ["fixNames", "Give the host that address, or change the URLs on which etcd listens."],
     }),
   ],
   [
     /(?:open|mkdir|stat) (\S+): permission denied/,
     (who, [, file = ""]) => ({
       message: `The user that runs etcd on ${who} may not open ${file}.`,
-      helps: ["startPeers", "Give that user the right to (chown, chmod), then start etcd again."],
+      advice: ["startPeers", "Give that user the right to (chown, chmod), then start etcd again."],
     }),
   ],
   [
     /open (\S+\.(?:pem|crt|key|ya?ml|conf|json)): no such file/,
     (who, [, file = ""]) => ({
       message: `etcd on ${who} does not find ${file}.`,
-      helps: [
+      advice: [
         "startPeers",
         "Put that file there, or correct the option that names it, then start etcd again.",
       ],
@@ -181,38 +172,32 @@ const meanings: Meanings = [
     /out of memory/,
     (who) => ({
       message: `etcd on ${who} ended, as it got no more memory.`,
-      helps: ["lessLoad", `Give etcd on ${who} more memory, or fewer and smaller requests.`],
+      advice: ["lessLoad", `Give etcd on ${who} more memory, or fewer and smaller requests.`],
     }),
   ],
   [
     /too many open files/,
     (who) => ({
       message: `etcd on ${who} has no file descriptors left, and takes no new connections.`,
-      helps: [
+      advice: [
         "lessLoad",
         "Raise its limit (LimitNOFILE in the unit), and see which clients keep so many connections.",
       ],
     }),
   ],
-  [
-    /^known at (\S+)/,
-    (who, [, address = ""]) => ({
-      message: `The servers look for ${who === address ? "a peer" : who} at ${address}, which is each server's own host.`,
-      helps: ["fixNames", `Let ${who} advertise an address that the others reach.`],
-    }),
-  ],
+
   [
     /advertised? URLs|(?:from|given) --initial-advertise-peer-urls/,
     (who) => ({
       message: `${who} does not start: --initial-cluster lacks it, or has another URL than --initial-advertise-peer-urls.`,
-      helps: ["fixInitialCluster", "Give it its name there, and the same peer URL in both."],
+      advice: ["fixInitialCluster", "Give it its name there, and the same peer URL in both."],
     }),
   ],
   [
     /discovery (?:cluster|service|endpoint|URL)|discovery\.etcd\.io/i,
     (who, { input }) => ({
       message: `${who} got no list of members from the discovery service: ${input.slice(0, 150)}.`,
-      helps: [
+      advice: [
         "fixInitialCluster",
         "Check that it reaches the discovery URL, or give all members --initial-cluster instead.",
       ],
@@ -222,14 +207,14 @@ const meanings: Meanings = [
     otherAddress,
     (_, [, name, old, now]) => ({
       message: `${name} has another address (${now}) than the one by which the cluster knows it (${old}).`,
-      helps: ["fixNames", `Give the host of ${name} the address ${old} again.`],
+      advice: ["fixNames", `Give the host of ${name} the address ${old} again.`],
     }),
   ],
   [
     /not a member of the etcd cluster/,
     (who) => ({
       message: `${who} is not among the members of the cluster: it was removed, or has never joined.`,
-      helps: [
+      advice: [
         "seeOtherLogs",
         "See in the other members' logs who removed it and why, before you change anything.",
       ],
@@ -239,14 +224,14 @@ const meanings: Meanings = [
     /too many colons in address/,
     (who) => ({
       message: `${who} does not start: an IPv6 address in its URLs has no brackets.`,
-      helps: ["fixNames", "Write such URLs as http://[2001:db8::1]:2380."],
+      advice: ["fixNames", "Write such URLs as http://[2001:db8::1]:2380."],
     }),
   ],
   [
     /too many learner/,
     () => ({
       message: "No member can join before the one that is joining has caught up.",
-      helps: [
+      advice: [
         "seeOtherLogs",
         "Wait, and try again. If it lasts, find the learner (etcdctl member list), and read its log.",
       ],
@@ -257,14 +242,14 @@ const meanings: Meanings = [
     () => ({
       message:
         "This member is a learner: it serves no clients before it has caught up with the leader.",
-      helps: ["seeOtherLogs", "Check its log, if that lasts."],
+      advice: ["seeOtherLogs", "Check its log, if that lasts."],
     }),
   ],
   [
     /waiting to join the cluster/,
     (who) => ({
       message: `etcd on ${who} waits to join the cluster, and has not got an answer from it yet.`,
-      helps: [
+      advice: [
         "fixNetwork",
         "Check that it reaches the other members, and that these have a leader. Never bootstrap a second time.",
       ],
@@ -274,7 +259,7 @@ const meanings: Meanings = [
     /promote (?:a )?learner/,
     () => ({
       message: "A learner was not promoted: it has not caught up with the leader.",
-      helps: ["seeOtherLogs", "Check the learner's log, if that lasts."],
+      advice: ["seeOtherLogs", "Check the learner's log, if that lasts."],
     }),
   ],
   [
@@ -282,7 +267,7 @@ const meanings: Meanings = [
     () => ({
       message:
         "The cluster refuses to add or remove a member: one that it has is not connected, or has only just joined.",
-      helps: [
+      advice: [
         "startPeers",
         "Find it (etcdctl member list, endpoint health). Start it, or remove it if it is gone for good.",
       ],
@@ -291,21 +276,3 @@ const meanings: Meanings = [
 ];
 
 const addressIn = (error: string): string => /listen \w+ (\S+?):? /.exec(error)?.[1] ?? "its URL";
-
-type Program = Pick<History, "product">;
-
-export const meaningsOf = ({ product }: Program): Meanings =>
-  product === undefined ? meanings : hashicorpMeanings;
-
-/** null: only the error itself can be told. */
-export function meaningOf(
-  error: string | null,
-  who: string,
-  program: Program = {},
-): Meaning | null {
-  for (const [words, meaning] of meaningsOf(program)) {
-    const found = words.exec(error ?? "");
-    if (found !== null) return meaning(who, found);
-  }
-  return null;
-}

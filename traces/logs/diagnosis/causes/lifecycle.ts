@@ -1,0 +1,261 @@
+/** Causes in the life of a process: exits, restarts, seals and the first start. */
+
+import { formatClock } from "../../history/analysis.ts";
+import type { LogAnalysis } from "../../history/analysis.ts";
+import type { DownReason, FaultPeriod } from "../../history/fault-period.ts";
+import { containsTime, isOngoing, overlaps } from "../../history/intervals.ts";
+import type { Outage } from "../../history/leadership.ts";
+import type { MemberSummary } from "../../history/member-summary.ts";
+import { isNewMember } from "../../history/observations.ts";
+import { groupToMap } from "../../ingest/members.ts";
+import { recommend } from "../advice.ts";
+import {
+  combineFaults,
+  conjugate,
+  defineCause,
+  detectFromFaults,
+  detectInOutage,
+} from "../cause.ts";
+
+type DownPeriod = Extract<FaultPeriod, { state: "down" }>;
+
+const listDownPeriods = ({ faults }: LogAnalysis): DownPeriod[] =>
+  faults.filter((fault) => fault.state === "down");
+
+/** Singular and plural predicates. */
+const exitDescriptions: Record<DownReason, readonly [string, string]> = {
+  stopped: ["was shut down", "were shut down"],
+  killed: ["exited without logging a shutdown", "exited without logging a shutdown"],
+  rebooted: ["went down with its host", "went down with their hosts"],
+  outOfMemory: ["was killed for lack of memory", "were killed for lack of memory"],
+  crashed: ["exited with an error", "exited with an error"],
+  removed: ["was removed", "were removed"],
+  sealed: ["was sealed", "were sealed"],
+  restarted: ["was restarted", "were restarted"],
+  refused: [
+    "was down (connections were closed or refused)",
+    "were down (connections were closed or refused)",
+  ],
+};
+
+/** Restarts that are further apart are separate operations. */
+const maxRollingPauseMs = 600_000;
+
+/** Finds runs of orderly restarts that cover every available member, one at a time. */
+function findRollingRestarts(
+  periods: readonly DownPeriod[],
+  analysis: LogAnalysis,
+): DownPeriod[][] {
+  const runs: DownPeriod[][] = [];
+  let run: DownPeriod[] = [];
+  for (const period of periods.filter(
+    (candidate) => candidate.reason === "stopped" && !isOngoing(candidate),
+  )) {
+    const pauseMs = period.startMs - (run.at(-1)?.endMs ?? period.startMs);
+    if (pauseMs < 0 || pauseMs > maxRollingPauseMs) run = [];
+    if (pauseMs < 0) continue;
+    run = [...run.slice(run.findIndex(({ member }) => member === period.member) + 1), period];
+    const isCovered = ([id, { events }]: [string, MemberSummary]): boolean =>
+      events[0]!.timeMs > period.endMs ||
+      [...run, ...analysis.faults.filter((fault) => containsTime(fault, period.startMs))].some(
+        ({ member }) => member === id,
+      );
+    if (run.length >= 3 && [...analysis.summaries].every(isCovered)) runs.push(run.splice(0));
+  }
+  return runs;
+}
+
+/** An orderly leader has a successor before it exits. After a kill, an election timeout passes first. */
+function hasHandedOver(
+  { member, startMs, exitMs = startMs }: DownPeriod,
+  { previous, next, ...outage }: Outage,
+  { electionMs }: LogAnalysis,
+): boolean {
+  return (
+    previous?.leader === member &&
+    next !== null &&
+    next.first.timeMs <= exitMs + electionMs / 2 &&
+    outage.endMs - outage.startMs < electionMs / 2
+  );
+}
+
+const memberDown = defineCause({
+  detect(analysis) {
+    const periods = listDownPeriods(analysis).filter(
+      ({ reason }) => reason !== "removed" && reason !== "sealed",
+    );
+    const rolling = findRollingRestarts(periods, analysis);
+    const others = detectFromFaults(
+      periods.filter((period) => !rolling.some((run) => run.includes(period))),
+      analysis,
+    );
+    return [
+      ...rolling.map((run) => ({
+        ...combineFaults(run, analysis),
+        reason: "rollingRestart" as const,
+      })),
+      ...others.map((found) => {
+        const reasons = new Set(
+          found.periods.map(({ reason, error }) =>
+            reason === "killed" && error?.reason === "refused" && isOngoing(found)
+              ? "refused"
+              : reason,
+          ),
+        );
+        return { ...found, reason: reasons.size === 1 ? [...reasons][0]! : null };
+      }),
+    ].map((found) => {
+      // A log that merely begins with a start does not show a fault.
+      const isLogStart = found.reason === "restarted";
+      const outages =
+        found.outages?.filter(
+          (outage) =>
+            !isLogStart ||
+            !isOngoing(outage) ||
+            analysis.leaderless.every(({ campaigns }) => campaigns.length === 0),
+        ) ?? [];
+      const isHandover =
+        found.periods.length === 1 &&
+        isOngoing(found) &&
+        outages.length === 1 &&
+        hasHandedOver(found.periods[0]!, outages[0]!, analysis);
+      return {
+        ...found,
+        outages,
+        isHandover,
+        reason: isHandover ? "stopped" : found.reason,
+        severity:
+          isLogStart && outages.every(({ previous }) => previous === null)
+            ? ("planned" as const)
+            : ("fault" as const),
+      };
+    });
+  },
+  kind: ({ isHandover }) => (isHandover ? "plannedTransfer" : "memberDown"),
+  priority: "process",
+  describe({ periods, reason, isHandover }, context) {
+    if (isHandover)
+      return `${context.who} transferred its leadership and shut down; no log shows its return.`;
+    if (reason === "rollingRestart")
+      return `Rolling restart: ${context.who} were shut down and restarted one at a time.`;
+    const sentences = [
+      ...groupToMap(periods, (period) => `${period.reason} ${isOngoing(period)}`).values(),
+    ].map((group) => {
+      const members = [...new Set(group.map(({ member }) => member))];
+      const [first] = group as [DownPeriod];
+      const exit = `${context.formatNames(members)} ${conjugate(members, ...exitDescriptions[first.reason])}`;
+      if (isOngoing(first))
+        return `${exit}; no log shows ${conjugate(members, "its", "their")} return.`;
+      if (first.reason === "restarted") return `${exit}.`;
+      const time = formatClock(context, first.endMs);
+      return `${exit} and came back${time === null ? "" : ` at ${time}`}.`;
+    });
+    return sentences.join(" ");
+  },
+  advise(
+    { periods, outages, isHandover },
+    { who, formatNames, profile, history, electionMs, raftEvents, tenures, summaries },
+  ) {
+    const stillDown = periods.filter(isOngoing).map(({ member }) => member);
+    const unseal =
+      profile.name === "Vault"
+        ? " A sealed server also refuses connections, and must be unsealed."
+        : "";
+    const wasAdded = (id: string): boolean =>
+      ![...summaries.values()].some(({ contacts }) => contacts.has(id)) &&
+      (raftEvents("switchedConfiguration").find(({ line }) =>
+        line.parsed.fields.voters.includes(id),
+      )?.timeMs ?? -Infinity) > (tenures[0]?.startMs ?? Infinity);
+    const how =
+      profile.library === "etcd" && stillDown.every(wasAdded)
+        ? "with the --initial-cluster that etcdctl member add printed"
+        : "again";
+    const isOrderly = isHandover || periods.every(({ reason }) => reason === "stopped");
+    const lostLeader = outages.some(
+      ({ previous, startMs, endMs }) =>
+        endMs - startMs > electionMs && periods.some(({ member }) => member === previous?.leader),
+    );
+    return [
+      periods.some(({ reason }) => reason === "outOfMemory") &&
+        recommend("lessLoad", `Give ${who} more memory, or reduce the load.`),
+      stillDown.length > 0 &&
+        recommend("startPeers", `Start ${formatNames(stillDown)} ${how}.${unseal}`),
+      !isOrderly &&
+        recommend(
+          "seeOtherLogs",
+          `If this was not intended, check the host logs of ${who} (OOM killer, probes, systemd).`,
+        ),
+      isOrderly &&
+        lostLeader &&
+        history.clusterSize !== 1 &&
+        recommend(
+          "moveLeaderBeforeStop",
+          `Stop one member at a time, and transfer leadership first (${profile.transferLeadership}).`,
+        ),
+    ];
+  },
+});
+
+const sealed = defineCause({
+  kind: "sealed",
+  priority: "trigger",
+  detect(analysis) {
+    // Vault starts sealed, so a seal that follows a restart and has ended is part of that restart.
+    const periods = listDownPeriods(analysis);
+    const isRestart = (seal: DownPeriod): boolean =>
+      periods.some(
+        (other) =>
+          other !== seal &&
+          other.member === seal.member &&
+          overlaps(other, seal, analysis.electionMs),
+      );
+    return detectFromFaults(
+      periods.filter(
+        (period) => period.reason === "sealed" && (isOngoing(period) || !isRestart(period)),
+      ),
+      analysis,
+    );
+  },
+  describe: ({ members }, { who }) =>
+    `${who} ${conjugate(members, ...exitDescriptions.sealed)}. A sealed server does not take part in Raft.`,
+  advise: (found, { who }) => [
+    isOngoing(found) &&
+      recommend("unseal", `Run vault operator unseal on ${who}, once for each required key.`),
+  ],
+});
+
+const bootstrap = defineCause({
+  kind: "bootstrap",
+  priority: "trigger",
+  detect({ outages: [outage], leaderless, lastMs, electionMs }) {
+    if (outage === undefined || outage.previous !== null) return [];
+    const starts = leaderless.filter(
+      (interval) =>
+        overlaps(interval, outage) &&
+        interval.first.line.process <= (interval.first.member.raft[0]?.process ?? 0) &&
+        isNewMember(interval.first.member),
+    );
+    // Counter-evidence: members that keep campaigning are not simply starting up.
+    if (
+      outage.next === null &&
+      lastMs - outage.startMs > 2 * electionMs &&
+      starts.some(({ campaigns }) => campaigns.length > 0)
+    )
+      return [];
+    return detectInOutage(
+      outage,
+      [],
+      starts.map(({ first }) => first),
+    ).map((found) => ({ ...found, severity: "routine" as const }));
+  },
+  describe: (found) =>
+    isOngoing(found)
+      ? "These logs show a first start, and end before they name a leader."
+      : "These logs show a first start and no fault.",
+  advise: (found) => [
+    isOngoing(found) &&
+      recommend("seeOtherLogs", "Check the later lines and the other members' logs."),
+  ],
+});
+
+export const lifecycleCauses = [memberDown, sealed, bootstrap];

@@ -1,0 +1,268 @@
+/** Causes in the cluster's configuration: removals, wrong member lists, cluster IDs and addresses. */
+
+import type { HistoryEvent } from "../../history/causal-order.ts";
+import { isOngoing, overlaps, sliceByTime } from "../../history/intervals.ts";
+import { groupToMap, quorumOf } from "../../ingest/members.ts";
+import { recommend } from "../advice.ts";
+import type { Advice } from "../advice.ts";
+import {
+  combineFaults,
+  conjugate,
+  defineCause,
+  detectFromLines,
+  extendUntilRecovery,
+} from "../cause.ts";
+import type { CauseContext, Detection } from "../cause.ts";
+import { findClusterIds } from "../data-safety.ts";
+import { buildPeersFile } from "../peers-file.ts";
+import { detectErrors } from "./errors.ts";
+
+function adviseRejoin(_: Detection, { who, profile }: CauseContext): Advice[] {
+  if (profile.library === "hashicorp")
+    return [
+      recommend(
+        "seeOtherLogs",
+        `If that was not intended, let ${who} join again, and stop no other server until ${profile.listMembers} shows it as a voter.`,
+      ),
+    ];
+  return [
+    {
+      kind: "removeAndAddMember",
+      message: `Copy the data directory of ${who} if you want it back; otherwise leave it stopped. If the others have a leader and all your data (etcdctl endpoint status --cluster), add it again (etcdctl member add) with an empty directory.`,
+    },
+  ];
+}
+
+const memberRemoved = defineCause({
+  kind: "memberRemoved",
+  priority: "data",
+  detect: (analysis) =>
+    analysis.faults
+      .filter((fault) => fault.state === "down" && fault.reason === "removed")
+      .map((period) => {
+        const found = combineFaults([period], analysis);
+        const outages =
+          found.outages?.filter(
+            ({ previous }) => previous === null || previous.leader === period.member,
+          ) ?? [];
+        // A removal is complete unless the member is started again with its old data.
+        const isRestarted = analysis.summaries
+          .get(period.member)
+          ?.leaderless.some((interval) => interval.isStart && isOngoing(interval));
+        return { ...found, outages, endMs: isRestarted ? Infinity : period.startMs };
+      }),
+  describe: (_, { who }) => `${who} was removed from the cluster.`,
+  advise: adviseRejoin,
+});
+
+const memberReplaced = defineCause({
+  kind: "memberRemoved",
+  priority: "data",
+  detect: (analysis) =>
+    detectErrors("replaced", analysis).map((found) => ({ ...found, certainty: "likely" as const })),
+  describe: (_, { who }) =>
+    `The peers of ${who} know its address under another ID: it was replaced, but still has its old data.`,
+  advise: adviseRejoin,
+});
+
+/**
+ * Counter-evidence: a member that is starting or stopping does not know its peers, and a caller that
+ * any member exchanges messages with, or misses, belongs to the cluster.
+ */
+const unknownPeer = defineCause({
+  kind: "memberRemoved",
+  priority: "network",
+  detect: (analysis) =>
+    detectErrors("unknownPeer", analysis)
+      .filter(({ members: [caller], evidence }) => {
+        const isKnown =
+          [...analysis.summaries].some(
+            ([id, { contacts }]) => id === caller || contacts.has(caller!),
+          ) || analysis.reports.some(({ peer }) => peer === caller);
+        const isTransient = ({ member, timeMs }: HistoryEvent): boolean =>
+          analysis.faults.some(
+            (fault) =>
+              fault.member === member.id &&
+              fault.state === "down" &&
+              overlaps(fault, { startMs: timeMs, endMs: timeMs }, analysis.electionMs),
+          ) ||
+          sliceByTime(
+            analysis.serverEvents("peerRemoved"),
+            timeMs - analysis.electionMs,
+            timeMs + analysis.electionMs,
+          ).length > 0;
+        return !isKnown && !evidence.every(isTransient);
+      })
+      .map((found) => ({
+        ...found,
+        certainty: "likely" as const,
+        endMs: found.evidence.at(-1)!.timeMs,
+      })),
+  describe: (_, { who }) =>
+    `${who} contacts a member whose configuration does not contain it: it was removed, never added, or belongs to another cluster.`,
+  advise: (_, { who, profile }) => [
+    recommend(
+      "fixInitialCluster",
+      `Compare ${profile.listMembers} here and on ${who} before you change anything.`,
+    ),
+  ],
+});
+
+const wrongInitialCluster = defineCause({
+  kind: "wrongInitialCluster",
+  priority: "data",
+  // etcd also rejects a correct member list if it cannot resolve the names in it.
+  detect: (analysis) =>
+    analysis.faults.some((fault) => isOngoing(fault) && fault.error?.reason === "noSuchHost")
+      ? []
+      : detectErrors("initialCluster", analysis),
+  describe: ({ meaning }, { who }) =>
+    meaning?.message ?? `${who} cannot start: its member list differs from the cluster's.`,
+  advise: ({ meaning }, { who }) => [
+    meaning === null
+      ? recommend(
+          "fixInitialCluster",
+          `Set --initial-cluster on ${who} to the members in etcdctl member list. If it is not among them, run etcdctl member add first.`,
+        )
+      : recommend(...meaning.advice),
+  ],
+});
+
+const loopbackAddress = defineCause({
+  kind: "wrongInitialCluster",
+  priority: "configuration",
+  detect: (analysis) => detectErrors("loopbackAddress", analysis),
+  describe: ({ text }, { who }) =>
+    `${who} is ${text}, a loopback address that other hosts cannot reach.`,
+  advise: (_, { who, profile }) => [
+    recommend(
+      "fixNames",
+      `Set ${profile.advertiseSetting} on ${who} to an address that the others can reach, and restart it.`,
+    ),
+  ],
+});
+
+const clusterIdMismatch = defineCause({
+  kind: "clusterIdMismatch",
+  priority: "data",
+  detect({ serverEvents, history }) {
+    const lines = serverEvents("clusterIdMismatch");
+    const clusterIds = findClusterIds(history);
+    const involved = [
+      ...clusterIds.keys(),
+      ...lines.flatMap(({ member, line }) =>
+        clusterIds.size > 1 ? [member.id] : [member.id, line.event.peer ?? member.id],
+      ),
+    ];
+    const [largest = [], second = largest] = [
+      ...groupToMap([...clusterIds.keys()], (id) => clusterIds.get(id)).values(),
+    ].sort((a, b) => b.length - a.length);
+    const members =
+      largest.length > second.length ? involved.filter((id) => !largest.includes(id)) : involved;
+    return detectFromLines(members, lines).map((found) => ({ ...found, endMs: Infinity }));
+  },
+  describe: ({ members }, { who }) =>
+    `${who}${members.length > 1 ? "" : " and its peers"} have different cluster IDs and reject each other.`,
+  // The larger side may be a new, empty cluster.
+  advise: () => [
+    recommend(
+      "fixInitialCluster",
+      "Copy each data directory first. Compare both sides (etcdctl endpoint status: index, size). Keep the side with your data, and let the others join it with an empty directory and --initial-cluster-state existing.",
+    ),
+  ],
+});
+
+const addressesChanged = defineCause({
+  kind: "addressesChanged",
+  priority: "configuration",
+  detect(analysis) {
+    const starts = analysis.serverEvents("configured").filter(
+      ({
+        member,
+        line: {
+          event: { servers, own },
+        },
+      }) =>
+        servers.some(
+          ({ id, address }) => id === member.id && own !== null && own !== id && own !== address,
+        ),
+    );
+    const moved = new Set(starts.map(({ member }) => member.id));
+    const voters = starts[0]?.line.event.servers.filter(({ isVoter }) => isVoter).length ?? 0;
+    // Counter-evidence: while a quorum keeps its addresses, the leader updates those of the others.
+    if (
+      voters - moved.size >= quorumOf(voters) &&
+      (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
+    )
+      return [];
+    return detectFromLines([...moved], starts).map((found) => extendUntilRecovery(found, analysis));
+  },
+  describe: ({ members }, { who }) =>
+    `${who} started at ${conjugate(members, "a new address", "new addresses")}, but the Raft configuration still had the old ${conjugate(members, "one", "ones")}.`,
+  advise(found, { history, leader, profile, who, formatNames }) {
+    if (!isOngoing(found)) return [];
+    // The other servers may be healthy, and a forced configuration would end that.
+    if (leader.state !== "none")
+      return [
+        recommend(
+          "seeOtherLogs",
+          `Check ${profile.listMembers} on another server. If there is a leader, let only ${who} join again. If not, explain the logs of all servers together.`,
+        ),
+      ];
+    const file = buildPeersFile(history, formatNames);
+    if (!file.established)
+      return [
+        recommend(
+          "seeOtherLogs",
+          `Do not write peers.json yet: ${file.problem}. Restart each server so that it logs its configuration, then explain all logs together.`,
+        ),
+      ];
+    let notes = `The latest configuration has index ${file.index}.`;
+    if (file.omitted.length > 0) notes += ` It no longer contains ${formatNames(file.omitted)}.`;
+    if (file.withoutAddress.length > 0)
+      notes += ` Fill in the address of ${formatNames(file.withoutAddress)}.`;
+    const path = `${profile.name === "Nomad" ? "server/" : ""}raft/peers.json`;
+    return [
+      {
+        kind: "recoverPeers",
+        message: `Copy each data directory while all servers are stopped. ${notes} Write this to ${path} in each data directory, then start all servers: ${file.json}`,
+      },
+    ];
+  },
+});
+
+const neverBootstrapped = defineCause({
+  kind: "neverBootstrapped",
+  priority: "trigger",
+  detect(analysis) {
+    const lines = analysis.tenures.length > 0 ? [] : analysis.serverEvents("notBootstrapped");
+    return detectFromLines(
+      lines.map(({ member }) => member.id),
+      lines,
+      "likely",
+    ).map((found) => extendUntilRecovery(found, analysis));
+  },
+  describe: ({ members }, { who }) =>
+    `${who} ${conjugate(members, "is", "are")} waiting for more servers before the first election.`,
+  advise: () => [
+    recommend(
+      "startPeers",
+      "Start the missing servers: bootstrap_expect sets how many are needed.",
+    ),
+    recommend(
+      "fixInitialCluster",
+      "If all are running, check retry_join, and that all have the same bootstrap_expect.",
+    ),
+  ],
+});
+
+export const membershipCauses = [
+  addressesChanged,
+  loopbackAddress,
+  memberRemoved,
+  memberReplaced,
+  unknownPeer,
+  wrongInitialCluster,
+  clusterIdMismatch,
+  neverBootstrapped,
+];

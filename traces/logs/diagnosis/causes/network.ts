@@ -1,0 +1,255 @@
+/** Causes between members: partitions, unreachable peers, TLS and clocks. */
+
+import type { CauseKind } from "../../../schema/explanation.ts";
+import { formatDuration } from "../../../timeline/narrate.ts";
+import { isLoopback } from "../../hashicorp/identity.ts";
+import type { LogAnalysis } from "../../history/analysis.ts";
+import type { FaultPeriod } from "../../history/fault-period.ts";
+import { containsTime, isOngoing } from "../../history/intervals.ts";
+import { filterByKind } from "../../history/observations.ts";
+import { groupToMap } from "../../ingest/members.ts";
+import { classifyNetworkError, pickMostSpecificError } from "../../network-errors.ts";
+import type { NetworkError, NetworkReason, TlsProblem } from "../../network-errors.ts";
+import { recommend } from "../advice.ts";
+import type { Advice } from "../advice.ts";
+import { conjugate, defineCause, detectFromFaults, detectFromLines, quoteError } from "../cause.ts";
+import type { Detection } from "../cause.ts";
+
+const errorDescriptions: Record<Exclude<NetworkReason, "certificate">, string> = {
+  refused: "connections were refused",
+  timeout: "connections timed out",
+  noRoute: "there was no route",
+  noSuchHost: "name resolution failed",
+  closed: "connections were closed",
+  reset: "connections were reset",
+  canceled: "requests were canceled",
+};
+
+function describeError(error: NetworkError | null): string {
+  if (error === null) return "no line gives the reason";
+  if (error.reason === null) return quoteError(error.text);
+  if (error.reason !== "certificate") return errorDescriptions[error.reason];
+  if (error.problem === "rejectedByPeer")
+    return "the other side rejected this member's certificate";
+  return error.problem === "schemeMismatch"
+    ? "one side uses HTTPS and the other HTTP"
+    : `TLS failed (${quoteError(error.text)})`;
+}
+
+const wrongNameAdvice = recommend(
+  "renewCertificates",
+  "Issue certificates that name the addresses that the members really use.",
+);
+const tlsAdvice: Record<TlsProblem, Advice> = {
+  rejectedByPeer: recommend(
+    "renewCertificates",
+    "Check this member's certificate: issuer, names and validity period.",
+  ),
+  schemeMismatch: recommend("fixNames", "Use the same URL scheme, https or http, on both sides."),
+  notYetValid: recommend(
+    "fixClock",
+    "Correct the clock: by its time, the certificates are not valid yet.",
+  ),
+  expired: recommend(
+    "renewCertificates",
+    "If the clocks are right, renew the certificates and restart the processes that use them.",
+  ),
+  keyUsage: recommend(
+    "renewCertificates",
+    "Issue certificates that allow both serverAuth and clientAuth.",
+  ),
+  wrongName: wrongNameAdvice,
+  wrongPeerName: wrongNameAdvice,
+  untrusted: recommend(
+    "renewCertificates",
+    "Issue certificates from an authority that both sides trust.",
+  ),
+};
+
+function adviseOnError(error: NetworkError | null, who: string): Advice {
+  if (error?.reason === "certificate") return tlsAdvice[error.problem];
+  if (error?.reason === "noSuchHost")
+    return recommend("fixNames", `Fix DNS, or the peer addresses of ${who}.`);
+  return recommend("fixNetwork", `Check the network of ${who}: firewall, routes and link.`);
+}
+
+function detectNetworkFaults<Period extends FaultPeriod>(
+  periods: readonly Period[],
+  analysis: LogAnalysis,
+) {
+  return detectFromFaults(periods, analysis).map((found) => {
+    const error = pickMostSpecificError(found.periods.map((period) => period.error ?? null));
+    return {
+      ...found,
+      error,
+      reason: error?.reason === "closed" ? "reset" : (error?.reason ?? null),
+    };
+  });
+}
+
+const kindByReason = ({ reason }: Detection): CauseKind =>
+  reason === null ? "linkLost" : "peersUnreachable";
+
+const partition = defineCause({
+  kind: kindByReason,
+  priority: "process",
+  detect: (analysis) =>
+    detectNetworkFaults(
+      analysis.faults.filter(({ state }) => state === "partitioned"),
+      analysis,
+    ),
+  describe(found, { who }) {
+    const extent = isOngoing(found)
+      ? "until the end of the logs"
+      : `for about ${formatDuration(found.endMs - found.startMs)}`;
+    return `${who} ${conjugate(found.members, "was", "were")} running but partitioned ${extent}: ${describeError(found.error)}.`;
+  },
+  advise: ({ error }, { who }) => [adviseOnError(error, who)],
+});
+
+const unreachable = defineCause({
+  kind: kindByReason,
+  priority: "network",
+  detect: (analysis) =>
+    detectNetworkFaults(
+      analysis.faults.filter((fault) => fault.state === "unknown"),
+      analysis,
+    ).map((found) => ({
+      ...found,
+      peers: found.members,
+      // Nobody is blamed while either side may be at fault.
+      members: found.certainty === "unknown" ? [] : found.members,
+      reporters: [...new Set(found.periods.flatMap(({ reporters }) => reporters))],
+    })),
+  describe({ reporters, peers, certainty, error }, { formatNames }) {
+    const who = formatNames(peers);
+    const isMutual = reporters.every((id) => peers.includes(id));
+    const failure = `${isMutual ? `${who} could not reach each other` : `${formatNames(reporters)} could not reach ${who}`}: ${describeError(error)}.`;
+    return certainty === "unknown"
+      ? `${failure} The logs do not show which side is at fault: a member that reports this may be cut off itself.`
+      : failure;
+  },
+  advise(found, { who, formatNames }) {
+    const { error, reporters, peers, certainty } = found;
+    const mayBeDown = peers.filter((id) => !reporters.includes(id));
+    return [
+      adviseOnError(
+        error,
+        certainty === "unknown" ? formatNames([...new Set([...reporters, ...peers])]) : who,
+      ),
+      isOngoing(found) &&
+        error?.reason !== "certificate" &&
+        mayBeDown.length > 0 &&
+        recommend(
+          "startPeers",
+          `Start ${formatNames(mayBeDown)} if ${conjugate(mayBeDown, "it is", "they are")} down.`,
+        ),
+    ];
+  },
+});
+
+/** A voter that ignores a candidate for more than a timeout has a leader that the candidate does not hear. */
+const unheardLeader = defineCause({
+  kind: "linkLost",
+  priority: "symptom",
+  detect({ electionEvents, electionMs, summaries, outages }) {
+    const ignored = filterByKind("heldLease", electionEvents).filter(
+      ({ candidate, timeMs }) =>
+        !summaries.has(candidate) && !outages.some((outage) => containsTime(outage, timeMs)),
+    );
+    return [...groupToMap(ignored, ({ candidate }) => candidate)]
+      .flatMap(([candidate, events]) =>
+        detectFromLines(
+          [candidate],
+          events.map(({ event }) => event),
+          "likely",
+        ),
+      )
+      .filter(({ startMs, endMs }) => endMs - startMs >= electionMs);
+  },
+  describe: (_, { who }) =>
+    `${who} keeps requesting votes, so it does not hear the leader that the voters follow.`,
+  advise: (_, { who }) => [adviseOnError(null, who)],
+});
+
+/** Incoming TLS connections that this member rejects. The caller may be a peer or a client. */
+const rejectedConnections = defineCause({
+  detect({ serverEvents, leader, faults, lastMs }) {
+    const rejections = serverEvents("connectionRejected")
+      .map((event) => ({
+        event,
+        from: event.line.event.from,
+        error: classifyNetworkError(event.line.event.error),
+      }))
+      .filter(({ error }) => error.reason === "certificate");
+    const error = pickMostSpecificError(rejections.map((rejection) => rejection.error));
+    if (
+      error?.reason !== "certificate" ||
+      faults.some((fault) => fault.error?.reason === "certificate")
+    )
+      return [];
+    const { from } = rejections.find((rejection) => rejection.error === error)!;
+    const peers = faults
+      .filter((fault) => fault.error?.text.includes(` ${from}:`))
+      .map(({ member }) => member);
+    const isLocal = isLoopback(from);
+    const isPeer =
+      peers.length > 0 ||
+      error.problem === "wrongPeerName" ||
+      (leader.state !== "leads" && !isLocal && faults.length === 0);
+    // A rejected client explains no fault of a member, except that a failing local probe gets it stopped.
+    const isRelevant =
+      isPeer ||
+      faults.every(
+        (fault) =>
+          isLocal &&
+          fault.state === "down" &&
+          (fault.reason === "stopped" || fault.reason === "restarted"),
+      );
+    return detectFromLines(
+      peers,
+      rejections.map(({ event }) => event),
+      "likely",
+    ).map((found) => ({
+      ...found,
+      error,
+      from,
+      isPeer,
+      reason: isPeer ? "certificate" : null,
+      endMs: lastMs - found.endMs < maxRetryIntervalMs ? Infinity : found.endMs,
+      severity: isRelevant ? ("fault" as const) : ("warning" as const),
+    }));
+  },
+  kind: ({ isPeer }) => (isPeer ? "peersUnreachable" : "none"),
+  priority: "trigger",
+  describe: ({ from, error, isPeer }) =>
+    `Connections from ${from}${isPeer ? "" : ", probably a client,"} failed: ${describeError(error)}.`,
+  advise: ({ error }) => [tlsAdvice[error.problem]],
+});
+
+/** A rejected caller that is silent for this long has stopped trying. */
+const maxRetryIntervalMs = 300_000;
+
+const clockDrift = defineCause({
+  kind: "none",
+  priority: "symptom",
+  detect({ serverEvents, faults }) {
+    // A probe that a fault has delayed looks like a clock difference.
+    const lines = faults.length > 0 ? [] : serverEvents("clockDrift");
+    return detectFromLines(
+      lines.map(({ line }) => line.event.peer),
+      lines,
+    ).map((found) => ({ ...found, severity: "warning" as const }));
+  },
+  describe: (_, { who }) =>
+    `The clock of ${who} differs from a peer's. That affects certificates, but not elections.`,
+  advise: () => [recommend("fixClock", "Synchronize the clocks of all members with NTP.")],
+});
+
+export const networkCauses = [
+  partition,
+  unreachable,
+  unheardLeader,
+  rejectedConnections,
+  clockDrift,
+];

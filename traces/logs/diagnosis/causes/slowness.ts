@@ -1,0 +1,138 @@
+/** Causes in which a running member made no progress: pauses, slow disks and overload. */
+
+import { formatDuration } from "../../../timeline/narrate.ts";
+import type { LogAnalysis } from "../../history/analysis.ts";
+import { containsTime, overlaps, sliceByTime } from "../../history/intervals.ts";
+import { filterByKind } from "../../history/observations.ts";
+import { listSlowOperations } from "../../history/stalls.ts";
+import { recommend } from "../advice.ts";
+import { conjugate, defineCause, detectFromFaults, detectFromLines } from "../cause.ts";
+import type { Detection } from "../cause.ts";
+
+const listPauses = ({ faults }: LogAnalysis) => faults.filter((fault) => fault.state === "paused");
+
+/** A member that resumes may campaign at once and depose the leader. That outage is due to the pause. */
+function addOutagesOnResume<Found extends Detection>(
+  found: Found,
+  { outages, electionEvents, electionMs }: LogAnalysis,
+): Found {
+  const disruptions = filterByKind(
+    "deposed",
+    sliceByTime(electionEvents, found.startMs, found.endMs + 3 * electionMs),
+  ).filter(({ by }) => by !== null && found.members.includes(by.from));
+  return {
+    ...found,
+    outages: outages.filter(
+      (outage) =>
+        found.outages?.includes(outage) ||
+        disruptions.some(({ timeMs }) => containsTime(outage, timeMs)),
+    ),
+  };
+}
+
+const processPaused = defineCause({
+  kind: "processPaused",
+  priority: "trigger",
+  detect: (analysis) =>
+    detectFromFaults(
+      listPauses(analysis).filter(({ reason }) => reason === "silent"),
+      analysis,
+    ).map((found) => addOutagesOnResume(found, analysis)),
+  describe({ members, periods: [first] }, { who }) {
+    const duration =
+      first?.durationMs == null ? "" : ` for about ${formatDuration(first.durationMs)}`;
+    return `${who} ${conjugate(members, "was", "were")} paused${duration}: unresponsive, without the election timeouts that a partitioned member logs.`;
+  },
+  advise: (_, { who }) => [
+    recommend(
+      "lessLoad",
+      `Check the host of ${who} for VM pauses, CPU starvation, swapping or a hung disk.`,
+    ),
+  ],
+});
+
+const slowMember = defineCause({
+  detect(analysis) {
+    const pauses = listPauses(analysis);
+    return [...analysis.summaries].flatMap(([id, summary]) => {
+      const own = pauses.filter(({ member }) => member === id);
+      const stalls = own.filter(({ reason }) => reason !== "silent");
+      const operations = listSlowOperations(summary).filter(({ durationMs, event }) => {
+        const isInPause = own.some(
+          (pause) =>
+            pause.reason === "silent" && Math.abs(pause.endMs - event.timeMs) < analysis.electionMs,
+        );
+        return !isInPause && (durationMs ?? Infinity) >= analysis.electionMs / 2;
+      });
+      // A slow sync also delays heartbeats, so it is the better explanation.
+      const [worst] = operations.toSorted(
+        (a, b) =>
+          Number(b.kind === "disk") - Number(a.kind === "disk") ||
+          (b.durationMs ?? 0) - (a.durationMs ?? 0),
+      );
+      if (worst === undefined) return [];
+      const outages = analysis.outages.filter(({ faults }) =>
+        stalls.some((stall) => faults.includes(stall)),
+      );
+      const wasLeader =
+        operations.some(({ kind }) => kind === "heartbeat") ||
+        analysis.tenures.some(
+          (tenure) => tenure.leader === id && stalls.some((stall) => overlaps(stall, tenure)),
+        );
+      return detectFromLines(
+        [id],
+        operations.map(({ event }) => event),
+      ).map((found) => ({
+        ...found,
+        outages,
+        worst,
+        wasLeader,
+        reason: worst.kind === "disk" ? "disk" : "load",
+      }));
+    });
+  },
+  kind: ({ wasLeader }) => (wasLeader ? "slowLeader" : "slowFollower"),
+  priority: "trigger",
+  describe({ worst: { kind, durationMs } }, { who, electionMs, history }) {
+    const duration = durationMs === null ? "too long" : formatDuration(durationMs);
+    const operation = {
+      disk: "A disk sync on",
+      heartbeat: "Sending a heartbeat from",
+      apply: "Applying an entry on",
+    }[kind];
+    const isLogged = history.members.some(({ settings }) => settings.electionMs !== null);
+    return `${operation} ${who} took ${duration}; the ${isLogged ? "" : "default "}election timeout is ${formatDuration(electionMs)}.`;
+  },
+  advise: ({ worst, wasLeader }, { who, profile, history }) => [
+    worst.kind !== "disk" &&
+      recommend("lessLoad", `Reduce the load on ${who}, or give it more CPU.`),
+    recommend("fasterDisk", `Give ${who} a dedicated disk that syncs within 10 ms.`),
+    wasLeader &&
+      history.clusterSize !== 1 &&
+      recommend(
+        "longerElectionTimeout",
+        `Until then, raise ${profile.timeoutSetting} on all members.`,
+      ),
+  ],
+});
+
+const slowRequests = defineCause({
+  kind: "none",
+  priority: "symptom",
+  detect({ serverEvents, outages, faults }) {
+    const lines = outages.length + faults.length > 0 ? [] : serverEvents("applySlow");
+    const maxMs = lines.reduce((max, { line }) => Math.max(max, line.event.tookMs ?? 0), 0);
+    return detectFromLines([], lines).map((found) => ({
+      ...found,
+      maxMs,
+      severity: "warning" as const,
+    }));
+  },
+  describe: ({ maxMs }) =>
+    `Requests took up to ${formatDuration(maxMs)}. These logs show no other problem.`,
+  advise: () => [
+    recommend("lessLoad", "If that is too slow, use faster disks, more CPU, or fewer large reads."),
+  ],
+});
+
+export const slownessCauses = [processPaused, slowMember, slowRequests];

@@ -1,0 +1,140 @@
+/** What is reported when no cause is found. The ranking drops an outage's entry if another finding explains it. */
+
+import { findEventAt } from "../../history/analysis.ts";
+import type { LogAnalysis } from "../../history/analysis.ts";
+import type { HistoryEvent } from "../../history/causal-order.ts";
+import { isOngoing, overlaps } from "../../history/intervals.ts";
+import { recommend } from "../advice.ts";
+import { defineCause, detectFromLines, detectInOutage } from "../cause.ts";
+
+const readMoreLogs = recommend(
+  "seeOtherLogs",
+  "Check the other members' logs, and a longer part of these, before you change anything.",
+);
+
+const unexplainedOutage = defineCause({
+  kind: "unknown",
+  priority: "unexplained",
+  detect: (analysis) =>
+    analysis.outages.flatMap((outage) =>
+      detectInOutage(outage, [], [findEventAt(analysis, outage.startMs)], "unknown").map(
+        (found) => ({ ...found, outage }),
+      ),
+    ),
+  describe: ({ outage: { previous } }, { formatNames }) =>
+    previous === null
+      ? "These logs do not show why no leader was known."
+      : `These logs do not show why the leader ${formatNames([previous.leader])} was lost.`,
+  advise: (found, { history }) => [
+    readMoreLogs,
+    isOngoing(found) &&
+      history.clusterSize !== 1 &&
+      recommend("fixNetwork", "Check the network between the members."),
+  ],
+});
+
+/** etcd gives a request five seconds plus two election timeouts, so failures trail their cause. */
+const requestTimeoutMs = 10_000;
+
+/** Returns the lines that no outage, fault or start accounts for. */
+function dropExplained(
+  lines: readonly HistoryEvent[],
+  { outages, faults, leaderless }: LogAnalysis,
+): HistoryEvent[] {
+  const known = [...outages, ...faults, ...leaderless.filter(({ isStart }) => isStart)];
+  return lines.filter(
+    ({ timeMs }) =>
+      !known.some((interval) =>
+        overlaps(interval, { startMs: timeMs, endMs: timeMs }, requestTimeoutMs),
+      ),
+  );
+}
+
+const unexplainedCampaigns = defineCause({
+  kind: "unknown",
+  priority: "unexplained",
+  detect(analysis) {
+    const events = analysis.electionEvents.filter(
+      (event) => event.kind === "campaign" || event.kind === "preCampaign" || "candidate" in event,
+    );
+    const isCovered = (timeMs: number): boolean =>
+      [...analysis.outages, ...analysis.faults].some((interval) =>
+        overlaps(interval, { startMs: timeMs, endMs: timeMs }, 3 * analysis.electionMs),
+      );
+    const lines = [
+      ...events.map(({ event }) => event),
+      ...(analysis.outages.length > 0 ? [] : analysis.raftEvents("lowerTerm")),
+    ];
+    return detectFromLines(
+      [],
+      lines.filter(({ timeMs }) => !isCovered(timeMs)),
+      "unknown",
+    );
+  },
+  describe: () => "A member started an election. These logs do not show why.",
+  advise: () => [readMoreLogs],
+});
+
+const failedSnapshots = defineCause({
+  kind: "unknown",
+  priority: "unexplained",
+  detect: (analysis) =>
+    detectFromLines([], dropExplained(analysis.raftEvents("snapshotFailed"), analysis), "unknown"),
+  describe: () => "The leader failed to send a snapshot to a follower. These logs do not show why.",
+  advise: () => [readMoreLogs],
+});
+
+const failedRequests = defineCause({
+  kind: "unknown",
+  priority: "unexplained",
+  detect: (analysis) =>
+    detectFromLines(
+      [],
+      dropExplained(
+        [...analysis.serverEvents("requestFailed"), ...analysis.serverEvents("transferFailed")],
+        analysis,
+      ),
+      "unknown",
+    ),
+  describe: () => "Requests failed or timed out. These logs do not show why.",
+  advise: (_, { serverEvents }) => [
+    serverEvents("applySlow").some(({ line }) => line.event.isOwn) &&
+      recommend("lessLoad", "Writes are slow to apply: check disk, CPU and memory."),
+    readMoreLogs,
+  ],
+});
+
+const noFault = defineCause({
+  detect: ({ history, order, leader }) => [
+    {
+      members: [],
+      evidence: [],
+      startMs: 0,
+      endMs: 0,
+      severity: "routine",
+      certainty: leader.state === "leads" ? "likely" : "unknown",
+      isTruncated:
+        order.all.length === 0 && history.sources.some(({ truncatedLines }) => truncatedLines > 0),
+    } as const,
+  ],
+  kind: ({ isTruncated }) => (isTruncated ? "unknown" : "none"),
+  priority: "unexplained",
+  describe: ({ isTruncated }) =>
+    isTruncated ? "The lines are truncated at the terminal's width." : "These logs show no fault.",
+  advise: ({ isTruncated }, { leader }) => [
+    isTruncated && recommend("seeOtherLogs", "Provide whole lines: journalctl -u etcd --no-pager."),
+    leader.state !== "leads" &&
+      recommend(
+        "seeOtherLogs",
+        "If something is wrong, check the later lines and the other members' logs.",
+      ),
+  ],
+});
+
+export const unexplainedCauses = [
+  unexplainedOutage,
+  unexplainedCampaigns,
+  failedSnapshots,
+  failedRequests,
+  noFault,
+];

@@ -1,0 +1,82 @@
+/** Runs all cause detectors and ranks their findings. This is the only ordering of causes. */
+
+import type { LogAnalysis } from "../history/analysis.ts";
+import { isOngoing } from "../history/intervals.ts";
+import type { Outage } from "../history/leadership.ts";
+import { causePriorities } from "./cause.ts";
+import type { CauseFinding } from "./cause.ts";
+import { electionCauses } from "./causes/election.ts";
+import { errorCauses } from "./causes/errors.ts";
+import { lifecycleCauses } from "./causes/lifecycle.ts";
+import { membershipCauses } from "./causes/membership.ts";
+import { networkCauses } from "./causes/network.ts";
+import { slownessCauses } from "./causes/slowness.ts";
+import { storageCauses } from "./causes/storage.ts";
+import { unexplainedCauses } from "./causes/unexplained.ts";
+
+const detectors = [
+  ...membershipCauses,
+  ...storageCauses,
+  ...errorCauses,
+  ...lifecycleCauses,
+  ...slownessCauses,
+  ...networkCauses,
+  ...electionCauses,
+  ...unexplainedCauses,
+];
+
+/** An unexplained leader change that is shorter than this says less than any fault does. */
+const minOutageMs = 1000;
+
+/**
+ * Returns all findings, the most important first. The list is never empty.
+ *
+ * 1. Faults that last when the logs end, root causes before their symptoms.
+ * 2. Past outages, the longest first, and for each the root cause first.
+ * 3. Faults that caused no outage, then planned operations, warnings and routine events.
+ */
+export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
+  const findings = detectors.flatMap((detect) => detect(analysis));
+  const roots = new Map<Outage, CauseFinding>();
+  for (const finding of findings.toSorted((a, b) => b.priority - a.priority))
+    for (const outage of finding.outages) roots.set(outage, finding);
+  const ranked = [];
+  for (const finding of findings) {
+    const isSymptom =
+      finding.priority >= causePriorities.indexOf("election") &&
+      finding.outages.some((outage) => roots.get(outage)!.priority < finding.priority);
+    if (!isSymptom || finding.kind !== "unknown")
+      ranked.push({ finding, key: [Number(isSymptom), ...computeSortKey(finding, analysis)] });
+  }
+  ranked.sort(
+    (a, b) =>
+      a.key.map((value, i) => value - b.key[i]!).find((difference) => difference !== 0) ?? 0,
+  );
+  return ranked.map(({ finding }) => finding);
+}
+
+/** Keys are compared element by element, and the smaller one ranks first. */
+function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] {
+  const { severity, priority, certainty, startMs } = finding;
+  const outage = findWorstOutage(finding, analysis);
+  const outageMs =
+    outage === null
+      ? 0
+      : Math.min(outage.endMs, analysis.lastMs) -
+        Math.min(outage.startMs, Math.max(0, outage.earliestStartMs));
+  const doubt = Number(certainty === "unknown");
+  if (severity !== "fault")
+    return [{ planned: 3, warning: 4, routine: 5 }[severity], priority, -outageMs, -startMs];
+  if (isOngoing(finding) || (outage !== null && isOngoing(outage)))
+    return [0, doubt, priority, -outageMs, -startMs];
+  if (outage !== null && (certainty !== "unknown" || outageMs >= minOutageMs))
+    return [1, -outageMs, priority, startMs];
+  return [2, doubt, priority, startMs - finding.endMs];
+}
+
+/** Returns the finding's ongoing outage, or else its longest, or null if it caused none. */
+export function findWorstOutage(finding: CauseFinding, { outages }: LogAnalysis): Outage | null {
+  const last = outages.at(-1);
+  if (last !== undefined && isOngoing(last) && isOngoing(finding)) return last;
+  return finding.outages.toSorted((a, b) => b.endMs - b.startMs - (a.endMs - a.startMs))[0] ?? null;
+}

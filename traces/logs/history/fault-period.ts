@@ -1,0 +1,54 @@
+/** The entries of a member's timeline. */
+
+import type { NetworkError } from "../network-errors.ts";
+import type { HistoryEvent } from "./causal-order.ts";
+import type { Interval } from "./intervals.ts";
+
+/**
+ * Why a member was down. `killed`: it exited without logging a shutdown. `restarted`: its log shows
+ * a restart, but not how the previous process ended. `refused`: only its peers' errors show that it was down.
+ */
+export type DownReason =
+  | "stopped"
+  | "killed"
+  | "rebooted"
+  | "outOfMemory"
+  | "crashed"
+  | "removed"
+  | "sealed"
+  | "restarted"
+  | "refused";
+
+export type FaultState =
+  | {
+      readonly state: "down";
+      readonly reason: DownReason;
+      /** The last line of an orderly shutdown. Until then the member was stopping. */
+      readonly exitMs?: number;
+      /** Set if nobody noticed the exit, which happened between this time and `startMs`. */
+      readonly earliestStartMs?: number;
+    }
+  | {
+      readonly state: "paused";
+      readonly reason: "disk" | "load" | "silent";
+      readonly durationMs: number | null;
+    }
+  | { readonly state: "partitioned" }
+  /** Peers could not reach it. It may have been down, paused or partitioned. */
+  | { readonly state: "unknown"; readonly reporters: readonly string[] };
+
+/** A time in which a member did not take part in the cluster. */
+export type FaultPeriod = Interval &
+  FaultState & {
+    readonly member: string;
+    readonly certainty: Certainty;
+    readonly evidence: readonly HistoryEvent[];
+    /** The most specific error of the connections that failed during the period. */
+    readonly error?: NetworkError | null;
+  };
+
+/**
+ * `confirmed`: a line states it, or the member's own log and a peer's agree. `likely`: it is the usual
+ * explanation and no line contradicts it. `unknown`: several explanations fit.
+ */
+export type Certainty = "confirmed" | "likely" | "unknown";

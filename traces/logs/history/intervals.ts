@@ -1,0 +1,55 @@
+/** Time intervals on the common clock of a history (`HistoryEvent.timeMs`). */
+
+export interface Interval {
+  /** -Infinity if it began before the logs. */
+  readonly startMs: number;
+  /** Infinity if it lasts beyond the logs. */
+  readonly endMs: number;
+}
+
+export const isOngoing = ({ endMs }: Interval): boolean => endMs === Infinity;
+
+export const byStartTime = (a: Interval, b: Interval): number => a.startMs - b.startMs;
+
+export const containsTime = ({ startMs, endMs }: Interval, timeMs: number): boolean =>
+  startMs <= timeMs && timeMs <= endMs;
+
+/** Returns true if the intervals intersect or are at most `slackMs` apart. */
+export const overlaps = (a: Interval, b: Interval, slackMs = 0): boolean =>
+  a.startMs <= b.endMs + slackMs && b.startMs <= a.endMs + slackMs;
+
+interface Timed {
+  readonly timeMs: number;
+}
+
+/** Counts the items that are not later than `timeMs`, by binary search. */
+function countUpTo(sorted: readonly Timed[], timeMs: number): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle]!.timeMs <= timeMs) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+export const firstAfter = <Item extends Timed>(
+  sorted: readonly Item[],
+  timeMs: number,
+): Item | undefined => sorted[countUpTo(sorted, timeMs)];
+
+export const lastUpTo = <Item extends Timed>(
+  sorted: readonly Item[],
+  timeMs: number,
+): Item | undefined => sorted[countUpTo(sorted, timeMs) - 1];
+
+/** Returns the items from `startMs` to `endMs`, both inclusive. */
+export function sliceByTime<Item extends Timed>(
+  sorted: readonly Item[],
+  startMs: number,
+  endMs: number,
+): Item[] {
+  let first = countUpTo(sorted, startMs);
+  while (sorted[first - 1]?.timeMs === startMs) first -= 1;
+  return sorted.slice(first, countUpTo(sorted, endMs));
+}

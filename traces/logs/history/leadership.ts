@@ -1,0 +1,381 @@
+/** Derives from the member timelines who led, when nobody did, and who leads at the end. */
+
+import { quorumOf } from "../ingest/members.ts";
+import { minEventSpacingMs } from "./causal-order.ts";
+import type { HistoryEvent } from "./causal-order.ts";
+import type { FaultPeriod } from "./fault-period.ts";
+import {
+  containsTime,
+  firstAfter,
+  isOngoing,
+  lastUpTo,
+  overlaps,
+  sliceByTime,
+} from "./intervals.ts";
+import type { Interval } from "./intervals.ts";
+import type { LeaderClaim } from "./member-summary.ts";
+import { isNewMember, ownEventsOf } from "./observations.ts";
+import type { Observations } from "./observations.ts";
+
+/** A time in which a leader could serve. It ends at the fault, not when the members notice it. */
+export interface Tenure extends Interval {
+  readonly leader: string;
+  readonly term: number | null;
+  readonly first: HistoryEvent;
+}
+
+/** A time without a stable leader. */
+export interface Outage extends Interval {
+  /** Earlier than `startMs` if no log shows when the outage began; -Infinity if there is no bound. */
+  readonly earliestStartMs: number;
+  readonly previous: Tenure | null;
+  readonly next: Tenure | null;
+  /** How many leaders were elected and lost again during the outage. */
+  readonly unstableLeaders: number;
+  /** The members that logged that they had no leader. */
+  readonly witnesses: readonly string[];
+  /** False if members whose logs are missing could have had a leader. */
+  readonly isClusterWide: boolean;
+  /** The faults that took away the leader or the quorum. */
+  readonly faults: readonly FaultPeriod[];
+}
+
+/** The state at the end of the logs. `member` is null if there is a leader that no line names. */
+export interface LeaderStatus {
+  readonly state: "leads" | "none" | "unknown";
+  readonly member: string | null;
+  readonly term: number | null;
+}
+
+/** Returns the tenures in order. They do not overlap. */
+export function findTenures(observations: Observations, faults: readonly FaultPeriod[]): Tenure[] {
+  const starts: Tenure[] = [];
+  for (const claim of observations.claims) {
+    if (!beginsTenure(claim, starts, observations)) continue;
+    const { leader, term, event, kind } = claim;
+    let startMs = event.timeMs;
+    if (kind === "initial")
+      startMs = starts.length === 0 ? -Infinity : startMs - minEventSpacingMs / 2;
+    starts.push({ leader, term, first: event, startMs, endMs: Infinity });
+  }
+  return starts.map((tenure, i) => {
+    const endMs = findTenureEnd(
+      { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity },
+      observations,
+      faults,
+    );
+    return {
+      ...tenure,
+      startMs: findServiceStart({ ...tenure, endMs }, observations),
+      endMs: Math.max(tenure.startMs, endMs),
+    };
+  });
+}
+
+/** A leader serves once its followers have accepted it. Vault must also take its HA lock. */
+function findServiceStart(
+  { leader, startMs, endMs, first }: Tenure,
+  { serverEvents, claims, electionMs }: Observations,
+): number {
+  if (startMs === -Infinity || first.member.id !== leader) return startMs;
+  const lock = sliceByTime(serverEvents("active"), startMs, endMs).find(
+    ({ member }) => member.id === leader,
+  );
+  const window = {
+    startMs,
+    endMs: Math.min(
+      endMs,
+      startMs + Math.max(electionMs / 10, (first.line.timestamp?.resolutionMs ?? 0) * 0.6),
+    ),
+  };
+  const accepted = claims.findLast(
+    (claim) =>
+      claim.leader === leader &&
+      claim.event.member.id !== leader &&
+      containsTime(window, claim.event.timeMs),
+  );
+  return (lock ?? accepted?.event)?.timeMs ?? startMs;
+}
+
+function beginsTenure(
+  { leader, term, event, kind }: LeaderClaim,
+  earlier: readonly Tenure[],
+  observations: Observations,
+): boolean {
+  const current = earlier.at(-1);
+  if (kind === "elected") {
+    // While Vault initializes, it elects itself in a temporary Raft instance.
+    const next = observations.summaries
+      .get(leader)
+      ?.leaderless.find(({ startMs }) => startMs > event.timeMs);
+    if (current === undefined && next?.isStart && next.first.line.process === event.line.process)
+      return false;
+  }
+  if (current === undefined) return true;
+  // Terms decide, not clocks. Followers of hashicorp/raft do not log theirs.
+  if (observations.profile.library === "etcd" && term !== null && current.term !== null)
+    return term > current.term && (kind !== "initial" || leader !== current.leader);
+  if (kind !== "followed") return kind === "elected";
+  // A leader's own log shows its elections, so this is late news of an earlier one.
+  if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
+    return false;
+  return leader !== current.leader || (term ?? 0) > (current.term ?? 0);
+}
+
+/** @param tenure - Extends to the next election. */
+function findTenureEnd(
+  tenure: Tenure,
+  observations: Observations,
+  faults: readonly FaultPeriod[],
+): number {
+  const { electionMs, profile, summaries } = observations;
+  const { leader } = tenure;
+  const losses = observations.leaderless.filter(
+    ({ startMs }) => startMs > tenure.startMs && startMs <= tenure.endMs,
+  );
+  const stepDown = losses.find(({ member }) => member === leader);
+  let endMs = stepDown?.startMs ?? tenure.endMs;
+  const lostMs = endMs;
+  const lostQuorum = sliceByTime(observations.electionEvents, endMs, endMs).some(
+    ({ kind }) => kind === "lostQuorum",
+  );
+  if (lostQuorum) endMs -= profile.stepDownTimeouts * electionMs;
+
+  for (const fault of faults) {
+    if (fault.member !== leader || fault.startMs < tenure.startMs) continue;
+    const isFatal =
+      fault.state === "down" ||
+      (fault.state === "paused" && lostMs <= fault.endMs + 2 * electionMs);
+    // A stopping etcd leader keeps serving while it tries to hand over.
+    const exitMs = fault.state === "down" && profile.library === "etcd" ? fault.exitMs : undefined;
+    if (isFatal) endMs = Math.min(endMs, exitMs ?? fault.startMs);
+  }
+  // A leader that a message deposed before anyone was elected was running and reachable until then.
+  if (stepDown !== undefined && !stepDown.isStart && !lostQuorum) return endMs;
+
+  // A follower's timeout dates a failure that nothing else shows, unless the follower itself was at fault.
+  const lastSignMs =
+    lastUpTo(summaries.get(leader)?.events ?? [], endMs - (stepDown?.isStart ? 1 : 0))?.timeMs ??
+    -Infinity;
+  const timeout = losses.find((loss) => {
+    if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
+      return false;
+    if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
+    return !faults.some(
+      (fault) =>
+        fault.member === loss.member &&
+        fault.state !== "unknown" &&
+        overlaps(fault, { startMs: loss.startMs - electionMs, endMs: loss.startMs }),
+    );
+  });
+  if (timeout === undefined || timeout.startMs > endMs + electionMs / 2) return endMs;
+  const isTransfer =
+    sliceByTime(
+      observations.raftEvents("startedElectionForTransfer"),
+      timeout.startMs - electionMs,
+      timeout.startMs,
+    ).length > 0;
+  const hasWaited = timeout.campaigns[0] === timeout.first && !isTransfer;
+  return Math.min(
+    endMs,
+    timeout.startMs - (hasWaited ? profile.detectionTimeouts * electionMs : 0),
+  );
+}
+
+/** Returns the gaps between stable tenures, in order. */
+export function findOutages(
+  observations: Observations,
+  faults: readonly FaultPeriod[],
+  tenures: readonly Tenure[],
+): Outage[] {
+  const { electionMs, profile } = observations;
+  const firstLoss = observations.leaderless.find(({ endedSilently }) => !endedSilently);
+  const isBootstrap =
+    firstLoss !== undefined && firstLoss.isStart && isNewMember(firstLoss.first.member);
+  const outages: Outage[] = [];
+  let previous: Tenure | null = null;
+  let unstableLeaders = 0;
+  for (const next of [...tenures, null]) {
+    const startMs: number = previous?.endMs ?? firstLoss?.startMs ?? Infinity;
+    const endMs = next?.startMs ?? Infinity;
+    const isGap =
+      startMs !== Infinity &&
+      startMs <= (previous === null && next !== null ? Math.min(endMs, next.first.timeMs) : endMs);
+    if (
+      isGap &&
+      next !== null &&
+      next.endMs - next.startMs < profile.stableTimeouts * electionMs &&
+      (previous !== null || !isBootstrap)
+    ) {
+      unstableLeaders += 1;
+      continue;
+    }
+    if (isGap)
+      outages.push(
+        describeOutage({ startMs, endMs, previous, next, unstableLeaders }, observations, faults),
+      );
+    previous = next;
+    unstableLeaders = 0;
+  }
+  return outages;
+}
+
+function describeOutage(
+  gap: Pick<Outage, "startMs" | "endMs" | "previous" | "next" | "unstableLeaders">,
+  observations: Observations,
+  allFaults: readonly FaultPeriod[],
+): Outage {
+  const { electionMs, profile, leaderless } = observations;
+  const { previous, next, startMs } = gap;
+  const witnesses = [
+    ...new Set(
+      leaderless
+        .filter((interval) => !interval.endedSilently && overlaps(interval, gap))
+        .map(({ member }) => member),
+    ),
+  ];
+  const concurrent = allFaults.filter((fault) => {
+    // A member without a log is only missed once its connections time out.
+    const isNoticedLate = fault.state === "unknown" && fault.member === previous?.leader;
+    const delayMs = isNoticedLate ? profile.reportDelayMs : electionMs;
+    // A leader that was replaced and never stepped down was already dead, however late that shows.
+    const isUnseenExit =
+      fault.state === "down" &&
+      fault.reason === "killed" &&
+      fault.member === previous?.leader &&
+      firstAfter(ownEventsOf(observations, fault.member), startMs + electionMs)?.timeMs ===
+        fault.endMs &&
+      !witnesses.includes(fault.member);
+    return (
+      (isUnseenExit || fault.startMs <= gap.endMs + delayMs) &&
+      fault.endMs >= startMs - (fault.state === "paused" ? 2 * electionMs : 0)
+    );
+  });
+  const ofLeader = concurrent.filter(({ member }) => member === previous?.leader);
+  const recent = concurrent.filter((fault) => fault.startMs >= startMs - 3 * electionMs);
+  const lostQuorum = sliceByTime(observations.electionEvents, startMs, gap.endMs).some(
+    ({ kind }) => kind === "lostQuorum",
+  );
+  let faults = ofLeader;
+  if (isOngoing(gap) || previous === null) faults = concurrent;
+  else if (ofLeader.length === 0)
+    faults =
+      lostQuorum ||
+      leavesNoQuorum(
+        concurrent.map(({ member }) => member),
+        observations,
+        allFaults,
+      )
+        ? recent
+        : [];
+
+  let earliestStartMs = previous === null ? -Infinity : startMs;
+  for (const fault of ofLeader) {
+    if (fault.state !== "down" || fault.earliestStartMs === undefined) continue;
+    // Nobody saw the leader exit. A follower that survived would have timed out soon afterwards.
+    const hasSurvivor = [...observations.summaries.keys()].some(
+      (id) => !concurrent.some(({ member }) => member === id),
+    );
+    earliestStartMs = Math.min(
+      startMs,
+      hasSurvivor ? Math.max(fault.earliestStartMs, startMs - electionMs) : fault.earliestStartMs,
+    );
+  }
+  // A member can only win with a current log, so no other leader has committed anything without it.
+  const isElectionLogged = next !== null && next.first.member.id === next.leader;
+  const out = [
+    ...witnesses,
+    ...concurrent
+      .filter(({ state, member }) => state === "down" && observations.summaries.has(member))
+      .map(({ member }) => member),
+  ];
+  return {
+    ...gap,
+    earliestStartMs,
+    witnesses,
+    faults,
+    isClusterWide: isElectionLogged || leavesNoQuorum(out, observations, allFaults),
+  };
+}
+
+/** Returns true if the voters other than `out` are too few to elect a leader. */
+function leavesNoQuorum(
+  out: readonly string[],
+  { history, summaries }: Observations,
+  faults: readonly FaultPeriod[],
+): boolean {
+  if (history.clusterSize === null) return false;
+  const removed = faults
+    .filter((fault) => fault.state === "down" && fault.reason === "removed" && isOngoing(fault))
+    .map(({ member }) => member);
+  const isVoter = (id: string): boolean =>
+    !removed.includes(id) && summaries.get(id)?.isVoter !== false;
+  const known = [...history.members, ...history.absent].filter(({ id }) => isVoter(id)).length;
+  const size =
+    removed.length > 0
+      ? Math.max(known, history.clusterSize - removed.length)
+      : history.clusterSize;
+  return size - new Set(out.filter(isVoter)).size < quorumOf(size);
+}
+
+/** A log that ends this many election timeouts before the others says nothing about the final state. */
+const staleLogTimeouts = 10;
+
+export function findFinalLeader(
+  observations: Observations,
+  faults: readonly FaultPeriod[],
+  tenures: readonly Tenure[],
+): LeaderStatus {
+  const { summaries, lastMs, electionMs, serverEvents, raftEvents } = observations;
+  const last = tenures.at(-1);
+  const out = new Set(
+    faults
+      .filter((fault) => fault.state === "down" && isOngoing(fault) && summaries.has(fault.member))
+      .map(({ member }) => member),
+  );
+  for (const { member } of observations.leaderless.filter(isOngoing))
+    if (
+      firstAfter(ownEventsOf(observations, member), lastMs - staleLogTimeouts * electionMs) !==
+      undefined
+    )
+      out.add(member);
+  const unnamed = { member: null, term: null };
+  if (last !== undefined && isOngoing(last)) {
+    // A leader that was unreachable or stalled when the logs end may have been replaced unnoticed.
+    const isInDoubt = faults.some(
+      (fault) =>
+        fault.member === last.leader &&
+        fault.startMs > last.startMs &&
+        fault.startMs > lastMs - 3 * electionMs &&
+        isOngoing(fault),
+    );
+    const hasFollower = [...summaries.keys()].some((id) => !out.has(id));
+    if (!isInDoubt && hasFollower) return { state: "leads", member: last.leader, term: last.term };
+  }
+  const waiting = new Set(serverEvents("notBootstrapped").map(({ member }) => member.id));
+  // A log that ends just after a vote may end in the middle of a successful election.
+  const vote = raftEvents("receivedVote").findLast(
+    ({ member, line }) => line.parsed.fields.from !== member.id,
+  );
+  if (vote !== undefined && vote.timeMs >= lastMs - 1 && !faults.some(isOngoing))
+    return { state: "unknown", ...unnamed };
+  if (
+    leavesNoQuorum([...out], observations, faults) ||
+    (waiting.size > 1 && waiting.size === summaries.size)
+  )
+    return { state: "none", ...unnamed };
+  if (last === undefined && !faults.some(isOngoing)) {
+    // Only a member that has a leader holds a lease or passes a health check.
+    const lease = raftEvents("leaseNotExpired").at(-1);
+    if (lease !== undefined && !out.has(lease.member.id))
+      return { state: "leads", member: null, term: lease.line.parsed.fields.term || null };
+    const healthy = serverEvents("healthy").at(-1);
+    if (
+      healthy !== undefined &&
+      !out.has(healthy.member.id) &&
+      firstAfter(serverEvents("requestFailed"), healthy.timeMs) === undefined
+    )
+      return { state: "leads", ...unnamed };
+  }
+  return { state: "unknown", ...unnamed };
+}

@@ -1,0 +1,210 @@
+/** Finds the periods in which a member's own log, or a configuration change, shows that it was down. */
+
+import { groupToMap } from "../ingest/members.ts";
+import { isRaftEvent } from "./causal-order.ts";
+import type { HistoryEvent } from "./causal-order.ts";
+import type { DownReason, FaultPeriod } from "./fault-period.ts";
+import type { ServerEvent } from "./history.ts";
+import { firstAfter, lastUpTo, sliceByTime } from "./intervals.ts";
+import type { MemberSummary, PeerReport } from "./member-summary.ts";
+import { isNewMember } from "./observations.ts";
+import type { Observations } from "./observations.ts";
+
+const exitReasons: Partial<Record<ServerEvent["kind"], DownReason>> = {
+  stopping: "stopped",
+  panic: "crashed",
+  rebooted: "rebooted",
+  outOfMemory: "outOfMemory",
+};
+
+function exitReasonOf({ line }: HistoryEvent): DownReason | undefined {
+  if (line.source === "server") return exitReasons[line.event.kind];
+  return line.parsed.kind === "commitOutOfRange" ? "crashed" : undefined;
+}
+
+function showsExistingData({ line }: HistoryEvent): boolean {
+  if (line.source === "raft")
+    return line.parsed.kind === "newRaft" && line.parsed.fields.lastIndex > 0;
+  return (
+    line.event.kind === "started" && (line.event.how === "restart" || line.event.how === "forced")
+  );
+}
+
+/** Recognizes a shutdown whose signal line is missing: etcd stops all its peers just before it exits. */
+function findShutdown(lines: readonly HistoryEvent[]): HistoryEvent | undefined {
+  const lastSecond = sliceByTime(lines, lines.at(-1)!.timeMs - 1000, Infinity);
+  const stopped = groupToMap(lastSecond, ({ line }) =>
+    line.source === "server" && line.event.kind === "peerRemoved" ? line.event.peer : null,
+  );
+  const peers = [...stopped].filter(([peer]) => peer !== null);
+  const isRemoval = lastSecond.some(
+    ({ line }) =>
+      line.source === "server" && line.event.kind === "failure" && line.event.of === "removed",
+  );
+  return peers.length > 1 && !isRemoval ? peers[0]![1][0] : undefined;
+}
+
+/** Returns one period for each exit of a member's process, up to its next start. */
+export function findExits(
+  { member, events }: MemberSummary,
+  observations: Observations,
+): FaultPeriod[] {
+  const processes = [...groupToMap(events, ({ line }) => line.process).values()];
+  const down = { member: member.id, state: "down", certainty: "confirmed" } as const;
+  const periods: FaultPeriod[] = [];
+  const [first] = events;
+  if (
+    first !== undefined &&
+    member.processes[0]?.begins &&
+    !isNewMember(member) &&
+    processes[0]!.some(showsExistingData)
+  ) {
+    const startMs =
+      findFirstReport(member.id, -Infinity, first.timeMs, observations)?.timeMs ?? first.timeMs;
+    periods.push({ ...down, reason: "restarted", startMs, endMs: first.timeMs, evidence: [first] });
+  }
+  for (const [i, lines] of processes.entries()) {
+    const last = lines.at(-1)!;
+    const restart = processes[i + 1]?.slice(0, 1) ?? [];
+    const endMs = restart[0]?.timeMs ?? Infinity;
+    const exit = lines.find((event) => exitReasonOf(event) !== undefined) ?? findShutdown(lines);
+    // An excerpt may begin within a start, and a filtered log lacks startup and shutdown lines alike.
+    const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftEvent);
+    if (isFragment && exit === undefined && !processes[1]?.some(showsExistingData)) continue;
+    const isFiltered = observations.profile.library === "etcd" && restart.some(isRaftEvent);
+    const reason = isFragment || isFiltered ? "restarted" : "killed";
+    const notice = findFirstReport(member.id, last.timeMs, endMs, observations);
+    if (exit !== undefined) {
+      // Panics and reboot markers have no timestamp of their own.
+      const startMs = (exit.ms === null ? (notice ?? exit) : exit).timeMs;
+      periods.push({
+        ...down,
+        reason: exitReasonOf(exit) ?? "stopped",
+        startMs,
+        exitMs: Math.max(startMs, last.timeMs),
+        endMs,
+        evidence: [exit, ...restart],
+      });
+    } else if (restart.length > 0 && notice !== undefined) {
+      periods.push({
+        ...down,
+        reason,
+        startMs: notice.timeMs,
+        endMs,
+        evidence: [notice.event, ...restart],
+      });
+    } else if (restart.length > 0) {
+      periods.push({
+        ...down,
+        reason,
+        earliestStartMs: last.timeMs,
+        startMs: endMs,
+        endMs,
+        evidence: [last, ...restart],
+      });
+    }
+  }
+  return periods;
+}
+
+/** Returns the first report after which no reporter heard from the member until its restart. */
+function findFirstReport(
+  member: string,
+  fromMs: number,
+  restartMs: number,
+  { reports }: Observations,
+): PeerReport | undefined {
+  const lasting = sliceByTime(reports, fromMs, restartMs).filter(
+    ({ peer, recoveredMs }) => peer === member && recoveredMs >= restartMs,
+  );
+  // Timeouts may belong to an earlier fault, or to the reporter's own.
+  return (
+    lasting.find(({ error }) => error?.reason === "closed" || error?.reason === "refused") ??
+    lasting.find(({ error }) => error !== null)
+  );
+}
+
+/** Returns the periods in which a running Vault server was sealed. A sealed server does not run Raft. */
+export function findSealedPeriods(
+  { member, events }: MemberSummary,
+  { serverEvents }: Observations,
+): FaultPeriod[] {
+  const isOwn = (event: HistoryEvent): boolean => event.member === member;
+  const unseals = events.filter(({ line }) =>
+    line.source === "raft"
+      ? line.parsed.kind === "newRaft" || line.parsed.kind === "becameLeader"
+      : line.event.kind === "unsealed",
+  );
+  const stops = serverEvents("stopping").filter(isOwn);
+  const periods: FaultPeriod[] = [];
+  for (const seal of serverEvents("sealed").filter(isOwn)) {
+    const unseal = firstAfter(unseals, seal.timeMs);
+    const endMs = unseal?.timeMs ?? Infinity;
+    const isShutdown = lastUpTo(stops, seal.timeMs)?.line.process === seal.line.process;
+    const isSetup =
+      unseal === unseals[0] &&
+      (isNewMember(member) || (seal.ms === null && seal.line.process === 0));
+    if (isShutdown || isSetup || periods.at(-1)?.endMs === endMs) continue;
+    periods.push({
+      member: member.id,
+      state: "down",
+      reason: "sealed",
+      certainty: "confirmed",
+      startMs: seal.timeMs,
+      endMs,
+      evidence: [seal],
+    });
+  }
+  return periods;
+}
+
+/**
+ * Returns a period for each member that was removed from the configuration.
+ *
+ * Counter-evidence: Autopilot removes servers that have already failed, so such a removal is an effect
+ * and not a fault of its own. A member that is elected or replicated to later is a member again.
+ */
+export function findRemovals(observations: Observations): FaultPeriod[] {
+  const { serverEvents, profile, reports, claims, electionMs } = observations;
+  const notices = serverEvents("failure").filter(({ line }) => line.event.of === "removed");
+  const periods: FaultPeriod[] = [];
+  for (const [member, all] of groupToMap(
+    notices,
+    (notice) => notice.line.event.member ?? notice.member.id,
+  )) {
+    const isCleanup = (notice: HistoryEvent): boolean =>
+      profile.library === "hashicorp" &&
+      notice.member.id !== member &&
+      reports.some(
+        (report) =>
+          report.peer === member &&
+          report.reporter === notice.member.id &&
+          report.timeMs < notice.timeMs &&
+          report.recoveredMs > notice.timeMs,
+      );
+    const evidence = all.filter((notice) => !isCleanup(notice));
+    if (evidence[0] === undefined) continue;
+    const startMs = evidence[0].timeMs;
+    const returns = claims
+      .filter(({ leader, kind }) => leader === member && kind !== "initial")
+      .map(({ event }) => event);
+    // etcd never reuses a member ID.
+    if (profile.library === "hashicorp")
+      returns.push(...serverEvents("peerActive").filter(({ line }) => line.event.peer === member));
+    const endMs =
+      firstAfter(
+        returns.sort((a, b) => a.timeMs - b.timeMs),
+        evidence.at(-1)!.timeMs + electionMs,
+      )?.timeMs ?? Infinity;
+    periods.push({
+      member,
+      state: "down",
+      reason: "removed",
+      certainty: "confirmed",
+      startMs,
+      endMs,
+      evidence,
+    });
+  }
+  return periods;
+}

@@ -1,0 +1,372 @@
+/**
+ * Builds one timeline per member: when it was down, paused, partitioned or unreachable.
+ *
+ * Evidence is used from the strongest to the weakest. Each period explains the connection errors that
+ * it caused, so the later steps only see what is still unexplained:
+ *
+ * 1. What a member logs about itself: exits, starts, removals and stalls.
+ * 2. Closed and refused connections to a member that logs nothing: it is down.
+ * 3. Campaigns while the others have a leader: it is partitioned.
+ * 4. Other errors: it is paused if its log is silent, and otherwise in an unknown state.
+ */
+
+import { groupToMap, quorumOf } from "../ingest/members.ts";
+import { pickMostSpecificError } from "../network-errors.ts";
+import type { HistoryEvent } from "./causal-order.ts";
+import type { FaultPeriod } from "./fault-period.ts";
+import {
+  byStartTime,
+  containsTime,
+  firstAfter,
+  isOngoing,
+  lastUpTo,
+  overlaps,
+  sliceByTime,
+} from "./intervals.ts";
+import type { Interval } from "./intervals.ts";
+import { findExits, findRemovals, findSealedPeriods } from "./lifecycle.ts";
+import type { PeerReport } from "./member-summary.ts";
+import { isNewMember, ownEventsOf } from "./observations.ts";
+import type { Observations } from "./observations.ts";
+import { findPartitions } from "./partitions.ts";
+import { findLateStepDowns, findMeasuredStalls, pauseThresholdTimeouts } from "./stalls.ts";
+
+/** Returns the fault periods of all members, sorted by start time. */
+export function findFaultPeriods(observations: Observations): FaultPeriod[] {
+  const removals = findRemovals(observations);
+  const periods = [...removals];
+  for (const summary of observations.summaries.values()) {
+    const stalls = findMeasuredStalls(summary, observations);
+    const lateStepDowns = findLateStepDowns(summary, observations).filter(
+      (period) => !stalls.some((stall) => overlaps(stall, period)),
+    );
+    periods.push(
+      ...findExits(summary, observations),
+      ...findSealedPeriods(summary, observations),
+      ...stalls,
+      ...lateStepDowns,
+    );
+  }
+  const listUnexplained = (reports: readonly PeerReport[]): PeerReport[] =>
+    reports.filter((report) => !isExplained(report, periods, observations));
+  const reports = dropHarmlessReports(observations);
+  for (const run of groupIntoRuns(listUnexplained(reports), observations))
+    periods.push(...inferDown(run, observations));
+  periods.push(...findPartitions(observations, periods));
+  for (const run of groupIntoRuns(listUnexplained(reports), observations))
+    periods.push(...inferPause(listUnexplained(run), observations));
+  for (const run of groupIntoRuns(listUnexplained(reports), observations))
+    periods.push(...inferUnreachable(run, observations));
+
+  return periods
+    .flatMap((period) => clipAtRemoval(period, removals, observations))
+    .map((period) => {
+      const about = sliceByTime(reports, period.startMs, period.endMs).filter(
+        ({ peer }) => peer === period.member,
+      );
+      return {
+        ...period,
+        error: period.error ?? pickMostSpecificError(about.map(({ error }) => error)),
+      };
+    })
+    .sort(byStartTime);
+}
+
+/** A removed member is expected to stop, and is no longer missed. */
+function clipAtRemoval(
+  period: FaultPeriod,
+  removals: readonly FaultPeriod[],
+  { electionMs }: Observations,
+): FaultPeriod[] {
+  const removal = removals.find(
+    (candidate) =>
+      candidate !== period && candidate.member === period.member && overlaps(candidate, period),
+  );
+  if (removal === undefined) return [period];
+  return period.startMs > removal.startMs - electionMs
+    ? []
+    : [{ ...period, endMs: removal.startMs }];
+}
+
+/** A connection that is open again within this time was merely replaced. */
+const reconnectMs = 500;
+
+function dropHarmlessReports({
+  reports,
+  summaries,
+  profile,
+  serverEvents,
+}: Observations): PeerReport[] {
+  const newMembers = new Set(
+    [...summaries.values()]
+      .filter(({ member }) => isNewMember(member))
+      .map(({ member }) => member.id),
+  );
+  return reports.filter(({ reporter, peer, timeMs, lastContactMs, recoveredMs, error, event }) => {
+    if (error?.reason === "canceled" || peer === reporter) return false;
+    if (recoveredMs - timeMs < reconnectMs && error?.reason !== "timeout") return false;
+
+    // New members refuse connections until they have started.
+    if (lastContactMs === -Infinity)
+      return recoveredMs === Infinity || !(newMembers.has(reporter) || newMembers.has(peer));
+    if (timeMs - lastContactMs > profile.reportDelayMs) return true;
+    // A request that times out now was sent before the last contact.
+    if (profile.library === "hashicorp")
+      return error?.reason !== "timeout" && (error?.reason !== "noRoute" || error.isLocal);
+    // etcd's prober reports its latest result, which may predate a reconnection.
+    const isReconnection =
+      lastUpTo(summaries.get(reporter)!.contacts.get(peer) ?? [], timeMs)?.line.source ===
+        "server" ||
+      sliceByTime(serverEvents("peerActive"), timeMs - profile.reportDelayMs, timeMs).length > 0;
+    return (
+      event.line.event.kind !== "peerUnhealthy" ||
+      !isReconnection ||
+      sliceByTime(reports, lastContactMs, timeMs).some(
+        (earlier) => earlier.peer === peer && earlier.error?.reason === "closed",
+      )
+    );
+  });
+}
+
+/** Returns true if a known fault of the peer, or of the reporter itself, accounts for the report. */
+function isExplained(
+  { reporter, peer, timeMs, error, event }: PeerReport,
+  periods: readonly FaultPeriod[],
+  { electionMs, profile }: Observations,
+): boolean {
+  const isPrompt =
+    error?.reason === "closed" ||
+    error?.reason === "refused" ||
+    event.line.event.kind === "heartbeatUnanswered";
+  return periods.some((period) => {
+    if (period.member !== peer && period.member !== reporter) return false;
+    if (
+      period.state === "down" &&
+      period.reason !== "removed" &&
+      !containsTime(period, timeMs) &&
+      (period.member === reporter || error?.reason === "certificate")
+    )
+      return false;
+    const graceMs = isPrompt ? 2 * electionMs : profile.reportDelayMs;
+    return timeMs >= period.startMs - 2 * electionMs && timeMs <= period.endMs + graceMs;
+  });
+}
+
+/** Splits reports into runs about one peer, during which no reporter heard from it. */
+function groupIntoRuns(
+  reports: readonly PeerReport[],
+  { electionMs }: Observations,
+): PeerReport[][] {
+  const runs: PeerReport[][] = [];
+  const latest = new Map<string, PeerReport[]>();
+  for (const report of reports) {
+    const run = latest.get(report.peer) ?? [];
+    const previous = run.at(-1);
+    const logged = report.event.line.event;
+    const heardMs =
+      logged.kind === "heartbeatUnanswered"
+        ? report.timeMs - logged.silenceMs - electionMs
+        : -Infinity;
+    if (
+      previous !== undefined &&
+      previous.recoveredMs > report.timeMs &&
+      (previous.timeMs > heardMs || previous.reporter !== report.reporter)
+    ) {
+      run.push(report);
+    } else {
+      runs.push([report]);
+      latest.set(report.peer, runs.at(-1)!);
+    }
+  }
+  return runs;
+}
+
+function describeRun(run: readonly PeerReport[]) {
+  const last = run.at(-1)!;
+  return {
+    member: last.peer,
+    startMs: run[0]!.timeMs,
+    endMs: run.reduce(
+      (end, { recoveredMs }) => (recoveredMs > last.timeMs ? Math.min(end, recoveredMs) : end),
+      Infinity,
+    ),
+    evidence: run.map(({ event }): HistoryEvent => event),
+    error: pickMostSpecificError(run.map(({ error }) => error)),
+  };
+}
+
+/** When a process exits, its kernel closes its connections and refuses new ones. A broken link times out. */
+function inferDown(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
+  const own = ownEventsOf(observations, run[0]!.peer);
+  // Counter-evidence: a member that logs anything afterwards was running. Restarts are already known.
+  const lastLineMs = own.at(-1)?.timeMs ?? -Infinity;
+  const first = run.findIndex(({ error, timeMs, event }) => {
+    // hashicorp/raft pools connections, and may find one closed long after a restart.
+    const isStreamClosed =
+      error?.reason === "closed" &&
+      observations.profile.library === "etcd" &&
+      event.line.event.kind !== "peerUnhealthy";
+    return (error?.reason === "refused" || isStreamClosed) && timeMs > lastLineMs - reconnectMs;
+  });
+  if (first === -1) return [];
+  const period = describeRun(run.slice(first));
+  if (period.error?.reason === "certificate") return [];
+  const isRefused = run.some(({ error }) => error?.reason === "refused");
+  const startMs =
+    run.find(
+      ({ timeMs }) =>
+        timeMs > Math.max(lastLineMs, period.startMs - observations.profile.reportDelayMs),
+    )?.timeMs ?? period.startMs;
+  const reason = own.length > 0 && isOngoing(period) ? "killed" : "refused";
+  return [
+    {
+      ...period,
+      startMs,
+      state: "down",
+      reason,
+      certainty: reason === "killed" && isRefused ? "confirmed" : "likely",
+    },
+  ];
+}
+
+/** A voter that neither answers nor campaigns is not running. */
+function inferPause(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
+  const { electionMs, profile, summaries } = observations;
+  const first = run.findIndex(
+    ({ error, event }) =>
+      error?.reason === "timeout" || event.line.event.kind === "heartbeatUnanswered",
+  );
+  if (first === -1) return [];
+  const period = describeRun(run.slice(first));
+  const own = ownEventsOf(observations, period.member);
+  const logged = run[first]!.event.line.event;
+  const startMs =
+    period.startMs -
+    (logged.kind === "heartbeatUnanswered" ? logged.silenceMs : 0.7 * profile.reportDelayMs);
+  const before = lastUpTo(own, startMs + electionMs);
+  const resume = firstAfter(own, startMs + electionMs);
+  const lastMissMs =
+    run.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered")?.timeMs ??
+    period.startMs;
+  if (
+    before === undefined ||
+    (resume !== undefined &&
+      resume.timeMs < Math.max(lastMissMs, startMs + pauseThresholdTimeouts * electionMs))
+  )
+    return [];
+  if (period.error !== null && period.error.reason !== "timeout") return [];
+  const paused = { ...period, startMs, state: "paused", reason: "silent" } as const;
+  if (resume !== undefined && Math.abs(resume.timeMs - period.endMs) < 2 * electionMs)
+    return [
+      {
+        ...paused,
+        certainty: "confirmed",
+        durationMs: resume.timeMs - startMs,
+        evidence: [...period.evidence, resume],
+      },
+    ];
+  // An etcd member always logs its broken streams when it resumes.
+  if (
+    profile.library === "etcd" ||
+    !summaries.get(period.member)?.isVoter ||
+    !hasReporterWithLeader(run, observations)
+  )
+    return [];
+  if (!isOngoing(period)) return [{ ...paused, certainty: "likely", durationMs: null }];
+  // hashicorp/raft logs nothing when a follower answers again before a request has timed out.
+  if (resume === undefined && period.error !== null) return [];
+  const endMs = Math.min(
+    resume?.timeMs ?? Infinity,
+    Math.max(run.at(-1)!.timeMs, startMs + profile.reportDelayMs),
+  );
+  return [{ ...paused, endMs, certainty: "likely", durationMs: null }];
+}
+
+function inferUnreachable(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
+  const period = describeRun(run);
+  const isStale = ({ error, event }: PeerReport): boolean =>
+    event.line.event.kind !== "peerUnhealthy" &&
+    (error === null || error.reason === "closed" || error.reason === "reset");
+  // Old connections break when they are next used. The peer's own log would show a real fault.
+  if (
+    (ownEventsOf(observations, period.member)[0]?.timeMs ?? Infinity) < period.startMs &&
+    run.every(isStale) &&
+    !run.some(({ event }) => event.line.event.kind === "heartbeatUnanswered")
+  )
+    return [];
+  const reason = period.error?.reason;
+  const wasReached =
+    reason === "certificate" ||
+    reason === "noSuchHost" ||
+    reason === "closed" ||
+    reason === "refused";
+  const certainty = wasReached || hasReporterWithLeader(run, observations) ? "likely" : "unknown";
+  return [
+    {
+      ...period,
+      state: "unknown",
+      certainty,
+      reporters: [...new Set(run.map(({ reporter }) => reporter))],
+    },
+  ];
+}
+
+/** Returns true if a reporter was on the majority side. Otherwise the fault may be the reporter's own. */
+function hasReporterWithLeader(
+  run: readonly PeerReport[],
+  { summaries, electionMs, profile, reports, history }: Observations,
+): boolean {
+  return [...groupToMap(run, ({ reporter }) => reporter)].some(([reporter, own]) => {
+    const { leaderless, claims } = summaries.get(reporter)!;
+    const { peer, timeMs, recoveredMs } = own.at(-1)!;
+    const window = { startMs: timeMs - profile.reportDelayMs, endMs: timeMs + 2 * electionMs };
+    const missed = new Set(
+      sliceByTime(reports, timeMs - electionMs, timeMs + electionMs)
+        .filter((report) => report.reporter === reporter)
+        .map((report) => report.peer),
+    );
+    const size = history.clusterSize ?? Math.max(3, history.members.length + history.absent.length);
+    if (size - missed.size < quorumOf(size) || recoveredMs - own[0]!.timeMs < reconnectMs)
+      return false;
+    const interval = leaderless.findLast((candidate) => overlaps(candidate, window));
+    if (interval === undefined) return claims.length > 0 || own.length < run.length;
+    return (
+      interval.next !== null &&
+      interval.next.leader !== peer &&
+      interval.endMs < recoveredMs - electionMs
+    );
+  });
+}
+
+export type MemberStateName = "running" | "stopping" | FaultPeriod["state"];
+
+/** Returns a member's consecutive states. Outside its faults, a member is running once its log has begun. */
+export function buildMemberTimeline(
+  member: string,
+  faults: readonly FaultPeriod[],
+  observations: Observations,
+): { state: MemberStateName; startMs: number }[] {
+  const spans: (Interval & { state: MemberStateName })[] = [];
+  for (const period of faults.filter((fault) => fault.member === member)) {
+    if (period.state === "down" && period.reason === "stopped")
+      spans.push({ state: "stopping", startMs: period.startMs, endMs: period.exitMs! });
+    if (period.state === "down" && period.earliestStartMs !== undefined)
+      spans.push({ state: "unknown", startMs: period.earliestStartMs, endMs: period.startMs });
+    spans.push(period);
+  }
+  spans.push({
+    state: "running",
+    startMs: ownEventsOf(observations, member)[0]?.timeMs ?? Infinity,
+    endMs: Infinity,
+  });
+  const timeline: { state: MemberStateName; startMs: number }[] = [];
+  for (const startMs of spans
+    .flatMap((span) => [span.startMs, span.endMs])
+    .filter((ms) => ms <= observations.lastMs)
+    .sort((a, b) => a - b)) {
+    const state =
+      spans.find((span) => span.startMs <= startMs && startMs < span.endMs)?.state ?? "unknown";
+    if (timeline.at(-1)?.state !== state) timeline.push({ state, startMs });
+  }
+  return timeline;
+}

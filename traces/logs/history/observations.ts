@@ -1,0 +1,153 @@
+/** Indexes what the logs state directly. Timelines, outages and causes are inferred from this. */
+
+import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
+import { groupToMap } from "../ingest/members.ts";
+import { productProfiles } from "../products.ts";
+import type { ProductProfile } from "../products.ts";
+import { computeCausalOrder } from "./causal-order.ts";
+import type { CausalOrder, HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
+import type { History, MemberHistory, RaftLine, ServerEvent } from "./history.ts";
+import { byStartTime, firstAfter, lastUpTo } from "./intervals.ts";
+import { MemberSummarizer } from "./member-summary.ts";
+import type {
+  LeaderClaim,
+  LeaderlessInterval,
+  LineInterpretations,
+  LoggedElectionEvent,
+  MemberSummary,
+  PeerReport,
+} from "./member-summary.ts";
+import type { ElectionEvent } from "./raft-events.ts";
+
+export interface Observations {
+  readonly history: History;
+  readonly profile: ProductProfile;
+  /** The election timeout from the logs, or the product's default. */
+  readonly electionMs: number;
+  readonly order: CausalOrder;
+  /** The time of the last line. */
+  readonly lastMs: number;
+  /** By member ID, for members with a log. */
+  readonly summaries: ReadonlyMap<string, MemberSummary>;
+  readonly interpretations: LineInterpretations;
+  /** These lists cover all members and are sorted by time. */
+  readonly electionEvents: readonly LoggedElectionEvent[];
+  readonly leaderless: readonly LeaderlessInterval[];
+  readonly claims: readonly LeaderClaim[];
+  readonly reports: readonly PeerReport[];
+  readonly serverEvents: <Kind extends ServerEvent["kind"]>(
+    kind: Kind,
+  ) => readonly ServerHistoryEvent<Kind>[];
+  readonly raftEvents: <Kind extends ParsedRaftLine["kind"]>(
+    kind: Kind,
+  ) => readonly RaftEventOfKind<Kind>[];
+}
+
+type RaftEventOfKind<Kind> = HistoryEvent & {
+  readonly line: RaftLine & { readonly parsed: { readonly kind: Kind } };
+};
+
+export function collectObservations(history: History): Observations {
+  const order = computeCausalOrder(history);
+  const index = groupToMap(order.all, ({ line }) =>
+    line.source === "raft" ? `raft ${line.parsed.kind}` : line.event.kind,
+  );
+  const serverEvents = ((kind) => index.get(kind) ?? []) as Observations["serverEvents"];
+  const raftEvents = ((kind) => index.get(`raft ${kind}`) ?? []) as Observations["raftEvents"];
+  const wonTerms = new Set(
+    raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
+  );
+  const interpretations: LineInterpretations = new Map();
+  const profile = productProfiles[history.product];
+  const electionMs =
+    history.members.map(({ settings }) => settings.electionMs).find((ms) => ms !== null) ??
+    profile.defaultElectionMs;
+  const lastMs = order.all.at(-1)?.timeMs ?? 0;
+  const summaries = history.members.map((member) =>
+    new MemberSummarizer(member, {
+      wonTerms,
+      interpretations,
+      profile,
+      electionMs,
+      lastMs,
+    }).summarize(order.own.get(member.id) ?? []),
+  );
+
+  for (const summary of summaries) dateReports(summary, summaries, profile);
+  return {
+    history,
+    profile,
+    order,
+    interpretations,
+    serverEvents,
+    raftEvents,
+    electionMs,
+    lastMs,
+    summaries: new Map(summaries.map((summary) => [summary.member.id, summary])),
+    electionEvents: dropRepeatedElections(
+      summaries.flatMap(({ electionEvents }) => electionEvents).sort((a, b) => a.timeMs - b.timeMs),
+    ),
+    leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(byStartTime),
+    claims: summaries
+      .flatMap(({ claims }) => claims)
+      .sort((a, b) => a.event.timeMs - b.event.timeMs),
+    reports: summaries.flatMap(({ reports }) => reports).sort((a, b) => a.timeMs - b.timeMs),
+  };
+}
+
+/** Sets the times of the contacts before and after each of a member's reports. */
+function dateReports(
+  { member, reports, contacts }: MemberSummary,
+  summaries: readonly MemberSummary[],
+  profile: ProductProfile,
+): void {
+  for (const [peer, own] of groupToMap(reports, (report) => report.peer)) {
+    // In hashicorp/raft only the leader logs that a connection works, so the peer's log counts too.
+    const reverse =
+      profile.library === "hashicorp"
+        ? summaries.find((summary) => summary.member.id === peer)?.contacts.get(member.id)
+        : [];
+    const all = [
+      ...(contacts.get(peer) ?? []),
+      ...(reverse ?? []).filter(({ line }) => line.source === "server"),
+    ].sort((a, b) => a.timeMs - b.timeMs);
+    for (const report of own) {
+      report.lastContactMs = lastUpTo(all, report.timeMs)?.timeMs ?? -Infinity;
+      report.recoveredMs = firstAfter(all, report.timeMs)?.timeMs ?? Infinity;
+    }
+  }
+}
+
+/** Every follower reports the election of a leader that has no log. The first report is kept. */
+function dropRepeatedElections(events: readonly LoggedElectionEvent[]): LoggedElectionEvent[] {
+  const seen = new Set<string>();
+  return events.filter((event) => {
+    if (event.kind !== "elected") return true;
+    const key = `${event.member} ${event.term}`;
+    return !seen.has(key) && seen.add(key);
+  });
+}
+
+export const filterByKind = <Kind extends ElectionEvent["kind"]>(
+  kind: Kind,
+  events: readonly LoggedElectionEvent[],
+) =>
+  events.filter(
+    (event): event is LoggedElectionEvent & { readonly kind: Kind } => event.kind === kind,
+  );
+
+/** Returns the lines that a member wrote. The list is empty if its log is missing. */
+export const ownEventsOf = ({ summaries }: Observations, member: string): readonly HistoryEvent[] =>
+  summaries.get(member)?.events ?? [];
+
+/** Returns true if the member's log begins with its very first start, without Raft state. */
+export function isNewMember({ raft, server }: MemberHistory): boolean {
+  const start = raft.find(
+    ({ parsed, process }) => process === raft[0]?.process && parsed.kind === "newRaft",
+  )?.parsed;
+  if (start?.kind === "newRaft" && start.fields.term === 0 && start.fields.lastIndex === 0)
+    return true;
+  return server.some(
+    ({ event, process }) => process === 0 && event.kind === "started" && event.how === "new",
+  );
+}

@@ -1,0 +1,234 @@
+/**
+ * Finds members that were partitioned from a working majority.
+ *
+ * Both sides of a partition report each other as unreachable, so connection errors cannot tell which
+ * side was cut off. Leadership can: the side that kept or elected a leader had the quorum.
+ */
+
+import { pickMostSpecificError } from "../network-errors.ts";
+import type { NetworkReason } from "../network-errors.ts";
+import type { HistoryEvent } from "./causal-order.ts";
+import type { FaultPeriod } from "./fault-period.ts";
+import { containsTime, firstAfter, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
+import type { Interval } from "./intervals.ts";
+import type { LeaderlessInterval, MemberSummary, PeerReport } from "./member-summary.ts";
+import { ownEventsOf } from "./observations.ts";
+import type { Observations } from "./observations.ts";
+import { pauseThresholdTimeouts } from "./stalls.ts";
+
+/** @param known - The periods in which members were down or paused. */
+export function findPartitions(
+  observations: Observations,
+  known: readonly FaultPeriod[],
+): FaultPeriod[] {
+  const { summaries, electionMs, profile } = observations;
+  const periods: FaultPeriod[] = [];
+  for (const interval of observations.leaderless) {
+    const { member, campaigns, startMs, endMs } = interval;
+    const summary = summaries.get(member)!;
+    const isQuorumLoss = sliceByTime(summary.electionEvents, startMs, startMs).some(
+      ({ kind }) => kind === "lostQuorum",
+    );
+    if (campaigns.length === 0 && !isQuorumLoss) continue;
+    const ownFaults = known.filter((period) => period.member === member);
+    if (
+      ownFaults.some(
+        (period) =>
+          period.state === "down" &&
+          period.startMs < startMs &&
+          period.endMs > startMs + electionMs,
+      )
+    )
+      continue;
+    const errors = sliceByTime(summary.reports, startMs - 2 * electionMs, endMs).filter(
+      (report) =>
+        !known.some(
+          (period) =>
+            period.member === report.peer &&
+            overlaps(period, { startMs: report.timeMs, endMs: report.timeMs }, electionMs),
+        ),
+    );
+    // A member that has just started or resumed campaigns until the leader reconnects to it.
+    const isReturning =
+      interval.isStart ||
+      wasSilentlyAway(interval, observations) ||
+      ownFaults.some(
+        (period) =>
+          period.startMs < startMs && overlaps(period, { startMs, endMs: startMs }, 2 * electionMs),
+      );
+    const lastingErrors = errors.filter(
+      (report) => report.error !== null && report.recoveredMs - report.timeMs > electionMs,
+    );
+    if (isReturning && !lastingErrors.some(({ error }) => blockedReasons.has(error?.reason)))
+      continue;
+
+    let witness: HistoryEvent | undefined;
+    for (const other of summaries.values())
+      if (other !== summary) witness ??= findLeaderWitness(other, interval, observations, known);
+    witness ??= findOwnNetworkFault(summary, interval, observations);
+    if (witness === undefined && !rejoinedExistingLeader(interval, summary, errors, observations))
+      continue;
+
+    const delayMs =
+      (isQuorumLoss ? profile.stepDownTimeouts : profile.detectionTimeouts) * electionMs;
+    const healedMs = lastingErrors.at(-1)?.recoveredMs ?? Infinity;
+    periods.push({
+      member,
+      state: "partitioned",
+      certainty: witness === undefined ? "likely" : "confirmed",
+      startMs: isReturning ? startMs : startMs - delayMs,
+      endMs: Math.min(endMs, healedMs),
+      evidence: [
+        interval.first,
+        witness ?? interval.next!.event,
+        ...errors.map(({ event }) => event),
+      ],
+      error: pickMostSpecificError(errors.map(({ error }) => error)),
+    });
+  }
+  return periods;
+}
+
+const blockedReasons: ReadonlySet<NetworkReason | null | undefined> = new Set([
+  "timeout",
+  "noRoute",
+  "noSuchHost",
+  "certificate",
+] as const);
+
+/**
+ * Where no side has a quorum, a member is still identified if its host has no route at all, or if it
+ * gets no answer from a host that refuses another member's connections at the same time.
+ */
+function findOwnNetworkFault(
+  { reports }: MemberSummary,
+  { startMs, endMs }: Interval,
+  observations: Observations,
+): HistoryEvent | undefined {
+  const { electionMs, profile } = observations;
+  return sliceByTime(reports, startMs - electionMs, endMs).find(
+    ({ reporter, peer, error, timeMs }) => {
+      if (error?.reason === "noRoute" && error.isLocal) return true;
+      if (error?.reason !== "noRoute" && error?.reason !== "timeout") return false;
+      const refusals = sliceByTime(
+        observations.reports,
+        timeMs - profile.reportDelayMs / 2,
+        timeMs + electionMs,
+      ).filter((other) => other.peer === peer && other.error?.reason === "refused");
+      return refusals.length > 0 && refusals.every((other) => other.reporter !== reporter);
+    },
+  )?.event;
+}
+
+/** Returns true if peers had missed the member for so long before its campaign that it cannot have been running. */
+function wasSilentlyAway(
+  { member, startMs }: LeaderlessInterval,
+  observations: Observations,
+): boolean {
+  const { electionMs, reports, profile } = observations;
+  const silentSinceMs = lastUpTo(ownEventsOf(observations, member), startMs - electionMs)?.timeMs;
+  if (silentSinceMs === undefined) return false;
+  const missed = sliceByTime(reports, silentSinceMs, startMs).filter(
+    ({ peer, recoveredMs }) => peer === member && recoveredMs > startMs - electionMs,
+  );
+  // A timeout is logged long after the peer's last message. A missed heartbeat states how long ago that was.
+  const latest =
+    missed.findLast(({ event }) => event.line.event.kind === "heartbeatUnanswered") ??
+    missed.find(({ error }) => error?.reason === "timeout");
+  if (latest === undefined) return false;
+  const logged = latest.event.line.event;
+  const lastHeardMs =
+    latest.timeMs -
+    (logged.kind === "heartbeatUnanswered" ? logged.silenceMs : profile.reportDelayMs / 2);
+  return (
+    startMs - Math.max(lastHeardMs, silentSinceMs) > (pauseThresholdTimeouts + 0.2) * electionMs
+  );
+}
+
+/** Returns a line that shows that `other` had a working leader while the interval's member had none. */
+function findLeaderWitness(
+  other: MemberSummary,
+  interval: LeaderlessInterval,
+  observations: Observations,
+  known: readonly FaultPeriod[],
+): HistoryEvent | undefined {
+  const { electionMs, profile, summaries } = observations;
+  const { member, startMs } = interval;
+  const endMs = lastUpTo(ownEventsOf(observations, member), interval.endMs)?.timeMs ?? startMs;
+  const interruptions = [
+    ...other.leaderless,
+    ...known.filter((period) => period.member === other.member.id),
+  ];
+  const isLed = (span: Interval): boolean =>
+    !interruptions.some(
+      (interruption) => interruption.startMs < span.endMs && interruption.endMs > span.startMs,
+    );
+
+  // Either a leader was elected without the member, and did not reach it for a whole timeout.
+  for (const { event, leader, kind } of other.claims) {
+    const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
+    // A follower of hashicorp/raft names its leader at arbitrary times, not when it is elected.
+    const isElection = kind === "elected" || (kind === "followed" && profile.library === "etcd");
+    if (
+      isElection &&
+      leader !== member &&
+      span.startMs > startMs - 2 * electionMs &&
+      span.endMs <= endMs &&
+      (span.startMs > startMs || interval.lostLeader === member) &&
+      isLed(span)
+    )
+      return event;
+  }
+
+  // Or `other` kept its leader for longer than it would have needed to notice a failure.
+  const leader = other.claims.findLast(
+    ({ event, kind }) => kind === "initial" || event.timeMs < startMs,
+  )?.leader;
+  const noticeMs = startMs + (leader === other.member.id ? 1.5 : 2.5) * electionMs;
+  const report = sliceByTime(
+    other.reports,
+    startMs - pauseThresholdTimeouts * electionMs,
+    endMs,
+  ).find(({ peer }) => peer === member);
+  if (
+    leader === member ||
+    (leader === undefined && report === undefined) ||
+    (endMs < noticeMs && interval.next !== null && interval.next.leader !== interval.lostLeader)
+  )
+    return undefined;
+  if (profile.library === "hashicorp" && report === undefined) return undefined;
+  if (
+    leader !== undefined &&
+    leader !== other.member.id &&
+    summaries.get(leader)?.leaderless.some((loss) => containsTime(loss, startMs))
+  )
+    return undefined;
+  const proof =
+    firstAfter(other.events, noticeMs) ?? (endMs > noticeMs ? report?.event : undefined);
+  if (
+    proof === undefined ||
+    other.leaderless.some(({ isStart, first }) => isStart && first === proof)
+  )
+    return undefined;
+  return isLed({ startMs, endMs: Math.max(noticeMs, proof.timeMs) }) ? proof : undefined;
+}
+
+/** Returns true if the member's own log shows that the others had a leader that it could not reach. */
+function rejoinedExistingLeader(
+  interval: LeaderlessInterval,
+  summary: MemberSummary,
+  errors: readonly PeerReport[],
+  { profile }: Observations,
+): boolean {
+  const { next, member, lostLeader, termBefore, startMs, endMs } = interval;
+  if (next === null || next.leader === member) return false;
+  if (profile.library === "etcd" && next.leader === lostLeader && next.term === termBefore)
+    return true;
+  const hasVoted = sliceByTime(summary.electionEvents, startMs, endMs).some(
+    ({ kind }) => kind === "granted",
+  );
+  const unreached = new Set(
+    errors.filter(({ error }) => blockedReasons.has(error?.reason)).map(({ peer }) => peer),
+  );
+  return !hasVoted && unreached.size > 1 && unreached.has(next.leader);
+}

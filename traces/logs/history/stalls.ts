@@ -1,0 +1,130 @@
+/** Finds the periods in which a member's own log shows that it made no progress. */
+
+import type { HistoryEvent } from "./causal-order.ts";
+import type { FaultPeriod } from "./fault-period.ts";
+import { containsTime, lastUpTo, sliceByTime } from "./intervals.ts";
+import type { MemberSummary } from "./member-summary.ts";
+import type { Observations } from "./observations.ts";
+
+/**
+ * A running voter that hears no leader campaigns within two election timeouts (etcd) or three
+ * (hashicorp/raft). A member that stays silent for longer was paused and not partitioned.
+ */
+export const pauseThresholdTimeouts = 3;
+
+/** A disk sync, heartbeat or apply that took too long. The server logs it when it is over. */
+export interface SlowOperation {
+  readonly kind: "disk" | "heartbeat" | "apply";
+  readonly durationMs: number | null;
+  readonly event: HistoryEvent;
+}
+
+/** etcd warns after 100 ms, which is too short to affect elections. */
+const slowApplyMs = 1000;
+
+export function listSlowOperations({ events }: MemberSummary): SlowOperation[] {
+  const operations: SlowOperation[] = [];
+  for (const event of events) {
+    if (event.line.source !== "server") continue;
+    const logged = event.line.event;
+    if (logged.kind === "diskSlow")
+      operations.push({ kind: "disk", durationMs: logged.tookMs, event });
+    if (logged.kind === "heartbeatLate")
+      operations.push({ kind: "heartbeat", durationMs: logged.byMs, event });
+    if (logged.kind === "applySlow" && logged.isOwn && (logged.tookMs ?? 0) >= slowApplyMs)
+      operations.push({ kind: "apply", durationMs: logged.tookMs, event });
+  }
+  return operations;
+}
+
+/** Returns the stalls that the member measured itself and that were long enough to cause an election. */
+export function findMeasuredStalls(
+  summary: MemberSummary,
+  { electionMs }: Observations,
+): FaultPeriod[] {
+  const groups: SlowOperation[][] = [];
+  for (const operation of listSlowOperations(summary)) {
+    if (operation.durationMs === null || operation.durationMs < electionMs / 2) continue;
+    const group = groups.at(-1);
+    if (group !== undefined && operation.event.timeMs - group[0]!.event.timeMs < electionMs)
+      group.push(operation);
+    else groups.push([operation]);
+  }
+  return groups.map((group) => {
+    const syncs = group.filter(({ kind }) => kind === "disk");
+    const durationMs = Math.max(
+      ...(syncs.length > 0 ? syncs : group).map((operation) => operation.durationMs!),
+    );
+    const endMs = group[0]!.event.timeMs;
+    const startMs = endMs - durationMs;
+    // A pause also stretches any sync in progress. A process that only waits for its disk keeps logging.
+    const isSilent =
+      durationMs > pauseThresholdTimeouts * electionMs &&
+      summary.events[0]!.timeMs < startMs &&
+      sliceByTime(summary.events, startMs + electionMs, endMs - electionMs).length === 0;
+    const lostConnections =
+      sliceByTime(summary.reports, endMs - electionMs, endMs + electionMs).length > 0;
+    let reason: "disk" | "load" | "silent" = syncs.length > 0 ? "disk" : "load";
+    if (isSilent && (syncs.length === 0 || lostConnections)) reason = "silent";
+    return {
+      member: summary.member.id,
+      state: "paused",
+      reason,
+      durationMs,
+      startMs,
+      endMs,
+      certainty: "confirmed",
+      evidence: group.map(({ event }) => event),
+    };
+  });
+}
+
+/**
+ * Finds leaders that logged nothing while they were replaced, and stepped down late. A partitioned
+ * leader would have noticed the loss of its quorum by the time that a successor was elected.
+ */
+export function findLateStepDowns(
+  { member, leaderless, events }: MemberSummary,
+  observations: Observations,
+): FaultPeriod[] {
+  const { electionMs, profile } = observations;
+  const periods: FaultPeriod[] = [];
+  for (const { lostLeader, isStart, first: stepDown } of leaderless) {
+    if (lostLeader !== member.id || isStart) continue;
+    const silentSinceMs = lastUpTo(events, stepDown.timeMs - electionMs)?.timeMs ?? -Infinity;
+    const meanwhile = sliceByTime(
+      observations.electionEvents,
+      silentSinceMs,
+      stepDown.timeMs - 2 * electionMs,
+    );
+    const successor = meanwhile.find(
+      (event) =>
+        event.kind === "elected" &&
+        event.member !== member.id &&
+        event.term > (observations.interpretations.get(stepDown.line)?.was.term ?? 0),
+    );
+    if (successor === undefined || events[0]!.timeMs > successor.timeMs) continue;
+    const noticed = observations.leaderless.findLast(
+      (interval) =>
+        interval.lostLeader === member.id &&
+        interval.campaigns.length > 0 &&
+        containsTime(interval, successor.timeMs),
+    );
+    const startMs = Math.max(
+      silentSinceMs,
+      (noticed?.startMs ?? successor.timeMs) - profile.detectionTimeouts * electionMs,
+    );
+    const endMs = stepDown.timeMs;
+    periods.push({
+      member: member.id,
+      state: "paused",
+      reason: "silent",
+      durationMs: endMs - startMs,
+      startMs,
+      endMs,
+      certainty: "confirmed",
+      evidence: [successor.event, stepDown],
+    });
+  }
+  return periods;
+}

@@ -1,0 +1,73 @@
+/** Classifies the connection errors of Go's `net` and `crypto/tls` packages. */
+
+/** Most specific first. When a peer fails in several ways, the first match describes it. */
+const reasonPatterns = [
+  [
+    "certificate",
+    /x509|certificate|any of DNSNames|TLS handshake$|oversized record|to HTTPS client|malformed HTTP/i,
+  ],
+  ["noSuchHost", /\blookup |name resolution/],
+  ["noRoute", /no route to host|(?:network|host) is unreachable|host is down/],
+  ["refused", /connection refused|actively refused/],
+  [
+    "timeout",
+    /timeout|timed out|deadline exceeded|did not properly respond|^Get .*request canceled/i,
+  ],
+  // A stopping etcd forgets its peers before it closes its port, and answers that it cannot find them.
+  ["closed", /EOF|failed to find local node/],
+  ["reset", /reset by peer|broken pipe|connection aborted/],
+  ["canceled", /(?:context|request) canceled|transport shutdown/],
+] as const;
+
+const tlsPatterns = [
+  ["rejectedByPeer", /remote error: tls: .*certificate/],
+  ["schemeMismatch", /TLS handshake$|oversized record|to HTTPS client|malformed HTTP/],
+  ["notYetValid", /is before/],
+  ["expired", /is after|has exp/],
+  ["keyUsage", /key usage/],
+  // Only peer connections are checked against the DNS names in the caller's certificate.
+  ["wrongPeerName", /any of DNSNames/],
+  ["wrongName", /match any|valid for|doesn't contain/],
+] as const;
+
+export type NetworkReason = (typeof reasonPatterns)[number][0];
+export type TlsProblem = (typeof tlsPatterns)[number][0] | "untrusted";
+
+/** A classified error. `text` is for display only. */
+export type NetworkError = { readonly text: string } & (
+  | { readonly reason: "certificate"; readonly problem: TlsProblem }
+  | {
+      readonly reason: Exclude<NetworkReason, "certificate"> | null;
+      /** True if the host that logged the error has no route at all, so the fault is its own. */
+      readonly isLocal: boolean;
+    }
+);
+
+/** Classifies an error message. The reason is null if the message is not recognized. */
+export function classifyNetworkError(text: string): NetworkError {
+  const reason = reasonPatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null;
+  if (reason !== "certificate")
+    return { reason, text, isLocal: text.includes("network is unreachable") };
+  const problem = tlsPatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? "untrusted";
+  return {
+    reason,
+    problem,
+    text: text.replace(/^.*(?:x509|tls): (?!x509|.* x509)| \(possibly .*/g, ""),
+  };
+}
+
+/** Returns the latest error with the most specific reason, or null if there is none. */
+export function pickMostSpecificError(
+  errors: readonly (NetworkError | null)[],
+): NetworkError | null {
+  // The side that rejects a certificate knows why; the other side only sees "bad certificate".
+  const rejection = errors.findLast(
+    (error) => error?.reason === "certificate" && error.problem !== "rejectedByPeer",
+  );
+  if (rejection != null) return rejection;
+  for (const [reason] of reasonPatterns) {
+    const match = errors.findLast((error) => error?.reason === reason);
+    if (match != null) return match;
+  }
+  return errors.findLast((error) => error !== null) ?? null;
+}

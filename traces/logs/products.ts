@@ -1,0 +1,85 @@
+/** What differs between the supported servers: timing, and the commands that advice refers to. */
+
+export interface ProductProfile {
+  readonly name: Product;
+  readonly library: "etcd" | "hashicorp";
+  /** True if the diagnosis has not met the accuracy bar on real servers (see the README). */
+  readonly experimental: boolean;
+  readonly defaultElectionMs: number;
+  /** Typical time from a leader's failure to the first campaign, in election timeouts. */
+  readonly detectionTimeouts: number;
+  /** Typical time from losing its quorum to a leader's step-down, in election timeouts. */
+  readonly stepDownTimeouts: number;
+  /** A leader that is lost again within this many election timeouts does not end an outage. */
+  readonly stableTimeouts: number;
+  /** How long after a connection fails the error may be logged: the transport's timeout plus a margin. */
+  readonly reportDelayMs: number;
+  readonly listMembers: string;
+  readonly transferLeadership: string;
+  readonly timeoutSetting: string;
+  readonly advertiseSetting: string;
+}
+
+const hashicorp = {
+  library: "hashicorp",
+  experimental: true,
+  detectionTimeouts: 1.5,
+  stepDownTimeouts: 0.5,
+  stableTimeouts: 1,
+  reportDelayMs: 11_000,
+} as const;
+
+export const productProfiles: Readonly<Record<Product, ProductProfile>> = {
+  etcd: {
+    name: "etcd",
+    library: "etcd",
+    experimental: false,
+    defaultElectionMs: 1000,
+    detectionTimeouts: 1,
+    stepDownTimeouts: 1.5,
+    stableTimeouts: 2,
+    reportDelayMs: 6000,
+    listMembers: "etcdctl member list",
+    transferLeadership: "etcdctl move-leader",
+    timeoutSetting: "--election-timeout",
+    advertiseSetting: "--initial-advertise-peer-urls",
+  },
+  Consul: {
+    ...hashicorp,
+    name: "Consul",
+    defaultElectionMs: 5000,
+    listMembers: "consul operator raft list-peers",
+    transferLeadership: "consul operator raft transfer-leader, since 1.14",
+    timeoutSetting: "performance.raft_multiplier",
+    advertiseSetting: "advertise_addr",
+  },
+  Nomad: {
+    ...hashicorp,
+    name: "Nomad",
+    defaultElectionMs: 1000,
+    listMembers: "nomad operator raft list-peers",
+    transferLeadership: "nomad operator raft transfer-leadership, since 1.7",
+    timeoutSetting: "server.raft_multiplier",
+    advertiseSetting: "advertise.rpc",
+  },
+  Vault: {
+    ...hashicorp,
+    name: "Vault",
+    defaultElectionMs: 5000,
+    listMembers: "vault operator raft list-peers",
+    transferLeadership: "vault operator step-down",
+    timeoutSetting: "performance_multiplier",
+    advertiseSetting: "cluster_addr",
+  },
+  "hashicorp/raft": {
+    ...hashicorp,
+    name: "hashicorp/raft",
+    defaultElectionMs: 1000,
+    listMembers: "the Raft configuration",
+    transferLeadership: "LeadershipTransfer",
+    timeoutSetting: "HeartbeatTimeout and ElectionTimeout",
+    advertiseSetting: "the advertised address",
+  },
+};
+
+export type Product = "etcd" | "Consul" | "Nomad" | "Vault" | "hashicorp/raft";

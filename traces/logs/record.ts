@@ -1,0 +1,39 @@
+/** A parsed log line, before its member and process are known. */
+
+import type { ParsedRaftLine } from "./etcd/raft-lines.ts";
+import type { HashicorpLine } from "./hashicorp/lines.ts";
+import type { FileParseReport, ServerEvent, SourceLocation, Timestamp } from "./history/history.ts";
+
+export interface LogRecord {
+  readonly place: SourceLocation;
+  readonly timestamp: Timestamp | null;
+  /** The outer timestamp, if the line has two. */
+  readonly outer: Timestamp | null;
+  readonly text: string;
+  readonly parsed: ParsedRaftLine | null;
+  readonly event: ServerEvent | null;
+  /** null: the line is etcd's. */
+  readonly hashicorp: HashicorpLine | null;
+  readonly pid: number | null;
+  /** The pod, container or host, if one is named. */
+  readonly origin: string | null;
+  /** The member that the line names as its writer. */
+  readonly owner: string | null;
+  /** Some databases run many raft groups in one process. */
+  readonly group: string | null;
+  /** Which stage of a start the line belongs to; null: none. */
+  readonly stage: number | null;
+  /** The versions that log in this format, if it shows that. */
+  readonly family: string | null;
+  /** See `HistoryLine.inferred`. */
+  readonly inferred?: boolean;
+}
+
+export interface ParsedLogFile {
+  readonly records: readonly LogRecord[];
+  readonly report: FileParseReport;
+  /** Lines in etcd's own format, whatever they say. */
+  readonly etcds: number;
+  /** Other programs that may have written these lines, with how many lines there are. */
+  readonly foreign: ReadonlyMap<string, number>;
+}
