@@ -31,7 +31,7 @@ import { omitsRealExecutions, omittedExecutionsNote } from "./fidelity.ts";
 import { evaluateProgress } from "./progress.ts";
 import type { ResultWithTrace, FinishedSearch } from "./progress.ts";
 import { pickDecidingAnalysis, runProgressAnalyses } from "./progress-search.ts";
-import { startSearchClock, remainingLimits, allocateTimeShare } from "./search-context.ts";
+import { mapWithTimeShares, remainingLimits } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import {
   planSearches,
@@ -50,49 +50,57 @@ export interface SearchEvaluation extends FinishedSearch {
   readonly evaluated: readonly ResultWithTrace[];
 }
 
-/** Evaluates all properties asked of a setup. Traces of one search are written before the next one starts. */
+/** What one planned search found, as plain data. */
+export interface SearchOutcome {
+  readonly evaluated: readonly ResultWithTrace[];
+  readonly explorations: readonly SearchStatistics[];
+}
+
+export type SearchRunner = typeof runPlannedSearch;
+
+/**
+ * Checks properties with the exact search. Each search's traces are written as soon as it ends.
+ *
+ * @param pool - Runs the searches in parallel. Without it they run in this thread, one after another.
+ */
 export async function evaluateProperties(
   setup: ModelSetup,
   asked: RequestedProperties,
   given: SearchContext,
   write: TraceWriter | null = null,
+  pool?: SearchRunner,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
-  const all = startSearchClock(given);
-  const results: PropertyResult[] = [];
-  const explorations: SearchStatistics[] = [];
   const searches = planSearches(asked, setup.regime);
-  for (const [at, { properties, progress, regime }] of searches.entries()) {
-    const own = { ...setup, regime };
-    const run = allocateTimeShare(searches.length - at, all);
-    const found =
-      progress.length === 0 ? await evaluateInvariants(own, properties, false, run) : null;
-    const analyses =
-      found === null
-        ? await runProgressAnalyses(
-            own,
-            run,
-            progress.map(({ finding }) => finding),
-          )
-        : [];
-    run.progress.done();
-    explorations.push(
-      ...[found ?? [], ...analyses]
-        .flat()
-        .map((search) => explorationOf(search.setup, search.explored)),
-    );
-    const evaluated = [
-      ...(found?.evaluated ?? []),
-      ...progress.map((one) => {
-        const analysis = pickDecidingAnalysis(one.finding, analyses);
-        return evaluateProgress(one, analysis.progress, analysis, regime);
-      }),
-    ];
-    for (const { result, trace } of evaluated) {
+  const runSearch = pool ?? runPlannedSearch;
+  const reports = await mapWithTimeShares(searches, pool ? searches.length : 1, given, async (search, context) => {
+    const { evaluated, explorations } = await runSearch({ ...setup, regime: search.regime }, search, context);
+    context.progress.done();
+    const results = evaluated.map(({ result, trace }) => {
       const file = trace === null || write === null ? null : write(trace, result.verdict);
-      results.push(file === null ? result : { ...result, trace: file });
-    }
+      return file === null ? result : { ...result, trace: file };
+    });
+    return { results, explorations };
+  });
+  return {
+    results: reports.flatMap(({ results }) => results),
+    explorations: reports.flatMap(({ explorations }) => explorations),
+  };
+}
+
+/** Runs one search of a plan, which has either invariants or progress properties, in this thread. */
+export async function runPlannedSearch(setup: ModelSetup, { properties, progress }: RequestedProperties, context: SearchContext): Promise<SearchOutcome> {
+  if (progress.length === 0) {
+    const { evaluated, exploration } = await evaluateInvariants(setup, properties, false, context);
+    return { evaluated, explorations: [exploration] };
   }
-  return { results, explorations };
+  const analyses = await runProgressAnalyses(setup, context, progress.map(({ finding }) => finding));
+  return {
+    evaluated: progress.map((property) => {
+      const analysis = pickDecidingAnalysis(property.finding, analyses);
+      return evaluateProgress(property, analysis.progress, analysis, setup.regime);
+    }),
+    explorations: analyses.map((analysis) => explorationOf(analysis.setup, analysis.explored)),
+  };
 }
 
 /** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */

@@ -116,8 +116,12 @@ async function searchAndAnalyze(
       if (states < checkpoint) return false;
       checkpoint = nextCheckpoint(states);
       const progress = analyze(snapshot());
+      const refuted = findings.filter((name) => isRefuted(name, progress));
+      const isDecided = refuted.length === findings.length;
+      const news = refuted.filter((name) => latest === undefined || !isRefuted(name, latest));
+      if (!isDecided && news.length > 0) context.progress.say(`${label}: found a counterexample for ${news.join(", ")}. Still searching; Ctrl-C prints the report.`);
       latest = progress;
-      return findings.every((name) => isRefuted(name, progress));
+      return isDecided;
     },
   });
   if (explored.isDecided && latest !== undefined)

@@ -7,6 +7,7 @@ import { UsageError } from "../usage-error.ts";
 import { evaluateAbsentMember } from "./evaluate-absent-member.ts";
 import { createAsyncSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
 import { evaluateProperties } from "./evaluate.ts";
+import type { SearchRunner } from "./evaluate.ts";
 import type { RequestedProperties } from "./plan.ts";
 import { resolveCheck } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
@@ -83,6 +84,7 @@ export async function runCheck(
   { setup, asked, asyncSafety }: PlannedCheck,
   given: SearchContext,
   write: TraceWriter,
+  pool?: SearchRunner,
 ): Promise<CheckSection[]> {
   const context = startSearchClock(given);
   const sections: CheckSection[] = [];
@@ -124,10 +126,13 @@ export async function runCheck(
 
   if (remaining.properties.length + remaining.progress.length > 0) {
     const counterexamples: Trace[] = [];
-    const found = await evaluateProperties(setup, remaining, context, (trace, verdict) => {
+    const keep: TraceWriter = (trace, verdict) => {
       if (verdict === "violated") counterexamples.push(trace);
-      return write(trace, verdict);
-    });
+      return write(trace, verdict); };
+ const found = await evaluateProperties(setup, remaining, context, keep, pool);
+ // Parallel searches end in any order.
+ const order = found.results.map(({ property }) => property);
+ counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));
     sections.push({
       ...found,
       summary: buildCheckSummary(setup, remaining, found.explorations),

@@ -3,6 +3,8 @@
 import { totalmem } from "node:os";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
+import type { ResourceLimits } from "node:worker_threads";
 
 import type { Trace, Verdict } from "../../traces/schema/documents.ts";
 import { traceFileName, writeDocument } from "../../traces/schema/write.ts";
@@ -39,10 +41,20 @@ export const resolveLimits = ({ maxStates, maxSeconds }: LimitOptions): SearchLi
   maxSeconds: maxSeconds ?? Infinity,
   maxBytes: memory() * memoryShare,
   isHeapFull,
+  isMachineFull: () => process.memoryUsage.rss() > memory() * memoryShare,
+});
+
+/**
+ * Lifts Node's default heap limit of at most 4 GB for a worker thread. The larger young generation suits a
+ * search, which creates many short-lived objects.
+ */
+export const workerResourceLimits = (): ResourceLimits => ({
+  maxOldGenerationSizeMb: Math.floor(memory() * memoryShare / 2 ** 20),
+  maxYoungGenerationSizeMb: 192,
 });
 
 /** Of the heap's limit, new objects have this much for themselves. */
-const youngBytes = 48 * 2 ** 20;
+const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
 
 /**
  * V8 collects garbage before the heap reaches the middle between what was left last time and the limit. So a
@@ -97,6 +109,25 @@ export const allocateTimeShare = (count: number, run: SearchContext): SearchCont
   startMs: run.nowMs(),
   limits: remainingLimits(run, count),
 });
+
+/** Maps items with up to `lanes` tasks at once. A task gets an equal share of the time that is left when it starts. */
+export async function mapWithTimeShares<Item, Result>(
+  items: readonly Item[],
+  lanes: number,
+  given: SearchContext,
+  task: (item: Item, context: SearchContext) => Promise<Result>,
+): Promise<Result[]> {
+  const context = startSearchClock(given);
+  const results: Result[] = [];
+  const waiting = items.entries();
+  const runLane = async (): Promise<void> => {
+    for (const [i, item] of waiting) {
+      results[i] = await task(item, allocateTimeShare(Math.ceil((items.length - i) / lanes), context));
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(lanes, items.length) }, runLane));
+  return results;
+}
 
 /** Without progress or interrupts. */
 export const createSilentContext = (limits: SearchLimits): SearchContext => ({

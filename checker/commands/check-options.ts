@@ -30,7 +30,8 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
       "log length up to which safety is checked on any network; default: 2",
       integerParser(1),
     )
-    .addOption(createExpectOption());
+    .addOption(createExpectOption())
+.option("--jobs <n>", "number of searches to run in parallel; default: one per core, or 1 for a small model", integerParser(1));
   addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup("Output:"))
     .option(
       "--out <dir>",

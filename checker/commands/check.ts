@@ -1,12 +1,16 @@
 /** `quorate check`: explores variants, evaluates properties, reports. */
 
+import { availableParallelism } from "node:os";
+
 import type { CheckReport, PropertyResult } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { planCheck, runCheck } from "../check/run-check.ts";
 import type { PlannedCheck } from "../check/run-check.ts";
+import type { SearchRunner } from "../check/evaluate.ts";
+import { createSearchPool, isSmallModel } from "../check/search-pool.ts";
 import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
-import { startSearchClock, allocateTimeShare, runWithProgress } from "../check/search-context.ts";
+import { mapWithTimeShares, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
 import type { RequestedProperties } from "../check/plan.ts";
 import { formatCheckReport } from "../report/check.ts";
@@ -19,6 +23,7 @@ import { TraceFiles } from "../report/trace-files.ts";
 export interface CheckCommandOptions extends ModelOptions, LimitOptions {
   readonly property: readonly string[];
   readonly maxEntries?: number;
+  readonly jobs?: number;
   readonly expect: readonly string[];
   /** The directory for traces; false saves none. */
   readonly out?: string | false;
@@ -44,21 +49,12 @@ export async function runCheckCommand(
   );
   const files = new TraceFiles(options.out);
   const startMs = performance.now();
-  const sections: CheckSection[] = [];
-  await runWithProgress(options, async (given) => {
-    const all = startSearchClock(given);
-    for (const [i, question] of questions.entries()) {
-      const checked = await checkVariant(
-        question,
-        options,
-        allocateTimeShare(questions.length - i, all),
-        files,
-      );
-      for (const section of checked) {
-        sections.push({ ...section, results: applyExpectations(section.results, expectations) });
-      }
-    }
+  const checked = await runWithProgress(options, (context, signal) => {
+    const workers = countWorkers(questions, options);
+    const pool = workers === 0 ? undefined : createSearchPool(workers, signal);
+    return mapWithTimeShares(questions, Math.max(1, workers), context, (question, share) => checkVariant(question, options, share, files, pool));
   });
+  const sections = checked.flat().map((section) => ({ ...section, results: applyExpectations(section.results, expectations) }));
   const { directory } = files;
   const report = buildReport(sections, directory, Math.round(performance.now() - startMs));
   const formatters = {
@@ -72,18 +68,26 @@ export async function runCheckCommand(
   return exitCodeOf(report.results);
 }
 
+/** Returns the number of worker threads to use; with 0, all searches run in the main thread. */
+function countWorkers(checks: readonly PlannedCheck[], { jobs, maxStates = Infinity }: CheckCommandOptions): number {
+  if (jobs !== undefined) return jobs === 1 ? 0 : jobs;
+  const isSmall = maxStates <= 10_000 || (checks.length === 1 && checks.every(({ setup }) => isSmallModel(setup)));
+  return isSmall ? 0 : availableParallelism();
+}
+
 /** Checks one variant and saves its counterexamples. An explicit `--out` also saves worst-case executions. */
 async function checkVariant(
   check: PlannedCheck,
   options: CheckCommandOptions,
   run: SearchContext,
   files: TraceFiles,
+ pool: SearchRunner | undefined,
 ): Promise<CheckSection[]> {
   const save: TraceWriter = (trace, verdict) =>
     verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;
   const onViolation = violationReporter(check.setup.variant.name, check.asked, run);
   const sections: CheckSection[] = [];
-  for (const section of await runCheck(check, { ...run, onViolation }, save)) {
+  for (const section of await runCheck(check, { ...run, onViolation }, save, pool)) {
     const results: PropertyResult[] = [];
     for (const result of section.results) {
       const trace = section.counterexamples.find(({ property }) => property === result.property);

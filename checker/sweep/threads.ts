@@ -4,6 +4,7 @@ import { Worker } from "node:worker_threads";
 
 import type { JobResult } from "../../traces/schema/sweep.ts";
 import { resolveWorkerUrl } from "./worker-entry.ts";
+import { workerResourceLimits } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { runJob } from "./jobs.ts";
 import type { RunJobOptions, Job } from "./jobs.ts";
@@ -66,9 +67,6 @@ export const createThreadPoolExecutor =
     }
   };
 
-/** A search makes many objects that soon go: with more room for new ones they are collected less often. */
-const resourceLimits = { maxYoungGenerationSizeMb: 192 };
-
 export interface JobThread {
   /**
    * One job at a time. Fails if the thread dies, for example of too little memory; the next job gets a new
@@ -95,7 +93,7 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
       new Promise((resolve) => {
         const own = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
           workerData,
-          resourceLimits,
+          resourceLimits: workerResourceLimits(),
         }));
         const settle = (outcome: JobOutcome): void => {
           for (const event of ["message", "error", "exit"]) own.removeAllListeners(event);

@@ -10,6 +10,7 @@ import { check, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../checker/report/counterexample.ts";
 import { unwrap } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
+import { slowTest } from "../../support/suite.ts";
 import { quorate } from "./in-process.ts";
 
 test("finds the livelock by default, prints its cycle and saves JSON and HTML", async (context) => {
@@ -93,4 +94,11 @@ test("prints the report even if the traces cannot be saved", async () => {
   assert.equal(code, 2);
   assert.match(out, /Counterexample for ElectionRounds:0/);
   assert.match(err, /cannot be written/);
+});
+
+slowTest("worker threads produce the same report as the main thread", async () => {
+  const args = ["check", "etcd-3.4", "etcd-3.5", "--scenario", "rejoin", "--election-tick", "3", "--verbose", "--quiet"];
+  const parallel = await quorate(...args, "--jobs", "2");
+  assert.equal(parallel.code, 1);
+  assert.deepEqual(parallel, await quorate(...args, "--jobs", "1"));
 });

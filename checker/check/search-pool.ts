@@ -1,0 +1,99 @@
+/**
+ * Runs the exact searches of one command on worker threads. Besides using several cores, a worker can have a
+ * larger heap than Node gives the main thread, and it notices Ctrl-C even during a synchronous analysis.
+ */
+
+import { Worker } from "node:worker_threads";
+
+import { Semaphore } from "es-toolkit";
+
+import { resolveWorkerUrl } from "../sweep/worker-entry.ts";
+import { UsageError } from "../usage-error.ts";
+import { runPlannedSearch } from "./evaluate.ts";
+import type { SearchOutcome, SearchRunner } from "./evaluate.ts";
+import { allocateTimeShare, remainingLimits, workerResourceLimits } from "./search-context.ts";
+import type { SearchContext } from "./search-context.ts";
+import type { ModelSetup } from "./setup.ts";
+
+/** The input of search-worker.ts. */
+export interface SearchTask {
+  readonly setup: ModelSetup;
+  readonly propertyNames: readonly string[];
+  readonly maxStates: number;
+  /** Milliseconds since the epoch, so that starting the worker counts against the limit. */
+  readonly deadlineMs: number;
+  /** A shared flag, set to 1 to stop the search. */
+  readonly interrupted: Int32Array;
+}
+
+export type SearchMessage =
+  | { readonly kind: "progress" | "notice" | "usageError"; readonly text: string }
+  | { readonly kind: "violation"; readonly property: string; readonly depth: number }
+  | { readonly kind: "done"; readonly outcome: SearchOutcome };
+
+/** Creates a runner for up to `size` searches at once. All stop when `signal` is aborted or one of them fails. */
+export function createSearchPool(size: number, signal: AbortSignal): SearchRunner {
+  const slots = new Semaphore(size);
+  const interrupted = new Int32Array(new SharedArrayBuffer(4));
+  const interrupt = (): void => void Atomics.store(interrupted, 0, 1);
+  signal.addEventListener("abort", interrupt, { once: true });
+  let unfinished = 0;
+
+  return async (setup, asked, given) => {
+    unfinished += 1;
+    await slots.acquire();
+    try {
+      const context = {
+        ...allocateTimeShare(Math.ceil(unfinished / size), given),
+        isInterrupted: () => Atomics.load(interrupted, 0) === 1,
+      };
+      const { maxStates, maxSeconds } = remainingLimits(context);
+      // A user's property is a function, which cannot be sent to a worker.
+      const hasUserCode = asked.properties.some(({ kind }) => kind === "user");
+      if (hasUserCode || maxSeconds === 0 || context.isInterrupted()) return await runPlannedSearch(setup, asked, context);
+      const propertyNames = [...asked.properties, ...asked.progress].map(({ name }) => name);
+      const deadlineMs = Date.now() + 1000 * maxSeconds;
+      return await runInWorker({ setup, propertyNames, maxStates, deadlineMs, interrupted }, context);
+    } catch (error) {
+      interrupt();
+      throw error;
+    } finally {
+      unfinished -= 1;
+      slots.release();
+    }
+  };
+}
+
+/** Each search gets a new worker, so that its memory is released as soon as it ends. */
+async function runInWorker(workerData: SearchTask, { progress, onViolation }: SearchContext): Promise<SearchOutcome> {
+  const worker = new Worker(resolveWorkerUrl("check/search-worker"), { workerData, resourceLimits: workerResourceLimits() });
+  try {
+    return await new Promise((resolve, reject) => {
+      worker.on("error", reject);
+      worker.on("exit", () => reject(new Error("a search thread exited without a result")));
+      worker.on("message", (message: SearchMessage) => {
+        switch (message.kind) {
+          case "progress":
+            return progress.note(message.text);
+          case "notice":
+            return progress.say(message.text);
+          case "violation":
+            return onViolation?.(message.property, message.depth);
+          case "usageError":
+            return reject(new UsageError(message.text));
+          case "done":
+            return resolve(message.outcome);
+        }
+      });
+    });
+  } finally {
+    await worker.terminate();
+  }
+}
+
+/** Estimates whether a model's searches take only a second or two, about as long as starting a worker. */
+export function isSmallModel({ scenario, regime: { network } }: ModelSetup): boolean {
+  const { members, electionTick, budgets, broken, flappingLinks } = scenario;
+  const hasFaults = [network.loss, network.dup, broken?.length, flappingLinks?.length].some(Boolean) || Object.values(budgets).some(Boolean);
+  return network.delay === "sync" && network.skew === 1 && members <= 3 && electionTick <= 5 && !hasFaults;
+}
