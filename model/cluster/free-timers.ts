@@ -31,17 +31,25 @@ export interface TimerExpiry {
 
 export function listTimerExpiries(
   member: Member,
-  { checkQuorum, electionTick }: Rules,
+  rules: Rules,
 ): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
-  const progress = node.progress.map((peer) => ({ ...peer, recentActive: false }));
-  const unheard = { ...member, node: { ...node, progress, electionElapsed: electionTick - 1 } };
+  const unheard = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
   return [
     { member, fires: false, spends: "heartbeats" },
-    ...(checkQuorum ? [{ member: unheard, fires: true, spends: "expiries" } as const] : []),
+    ...(rules.checkQuorum ? [{ member: unheard, fires: true, spends: "expiries" } as const] : []),
   ];
 }
+
+/** Returns a leader that has heard from nobody and checks its quorum at the next tick. */
+const beforeFailedQuorumCheck = memoizeByObject(({ electionTick }: Rules) =>
+  memoizeByObject((node: NodeState): NodeState => ({
+    ...node,
+    progress: node.progress.map((peer) => ({ ...peer, recentActive: false })),
+    electionElapsed: electionTick - 1,
+  })),
+);
 
 /** Returns a function that gives a node the one timer state that represents all others. */
 export function createFreeTimerNormalizer(

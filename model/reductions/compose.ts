@@ -7,7 +7,6 @@ import type { Member } from "../cluster/member.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Cluster } from "../cluster/system.ts";
-import { memoizeByObject } from "../memoize.ts";
 import type { Rules } from "../raft/rules.ts";
 import { createDeadMessageFilter } from "./dead-messages.ts";
 import { findAmpleTransition } from "./partial-order.ts";
@@ -100,12 +99,12 @@ function withTimersFree(
 ): Cluster {
   const normalizeTimers = createFreeTimerNormalizer(whole.bySlot);
   const dropDeadMessages = createDeadMessageFilter(whole, scenario, regime, normalizeTimers);
-  const rested = memoizeByObject((member: Member): Member => {
+  const rested = (member: Member): Member => {
     if (!member.up) return member;
     const node = normalizeTimers(member.node);
     const normalized = node === member.node ? member : { ...member, node };
     return dropsMessages ? dropDeadMessages(normalized) : normalized;
-  });
+  };
   const atRest = (_slot: number, member: Member): Member => rested(member);
   const [{ parts, shared }] = whole.initial;
   const initial = [{ parts: parts.map((part) => rested(part)), shared }] as const;
