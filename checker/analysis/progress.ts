@@ -66,6 +66,16 @@ export interface ProgressFindings {
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
+/** What a counterexample to each liveness property claims. A replay accepts no other text. */
+export const livenessReasons: Readonly<Record<LivenessName, string>> = {
+  EventuallyStableLeader: "livelock: no leader becomes stable",
+  StableLeaderReachable: "no stable leader can be reached any more",
+  EventuallyFollowed: "a member never follows the leader",
+  EventuallyCaughtUp: "a member never gets the leader's log",
+};
+
+export const deadlockReason = "time cannot pass, because no member can tick within the bounds";
+
 export type FindingName = WorstCaseMetric | LivenessName;
 
 /** All findings except those about every member, which must unpack each state. */
@@ -221,21 +231,19 @@ function worstFinding(
 interface AboutEveryone {
   readonly name: LivenessName;
   readonly isTrue: (members: readonly Member[]) => boolean;
-  readonly never: string;
 }
 
 /** What all members that can reach the leader do, again and again. */
 export const allMemberLivenessGoals: readonly AboutEveryone[] = [
-  { name: "EventuallyFollowed", isTrue: isLeaderFollowedByAll, never: "somebody never follows" },
+  { name: "EventuallyFollowed", isTrue: isLeaderFollowedByAll },
   {
     name: "EventuallyCaughtUp",
     isTrue: isLogReplicatedToAll,
-    never: "somebody never has the leader's log",
   },
 ];
 
 function afOfEveryone(
-  { name, isTrue, never }: AboutEveryone,
+  { name, isTrue }: AboutEveryone,
   { stateAt }: ClusterSearchResult,
   graph: StateGraph,
   isWhole: boolean,
@@ -244,12 +252,11 @@ function afOfEveryone(
     if ((at & 0xffff) === 0) graph.throwIfAborted?.();
     return isTrue(stateAt(at).parts) ? 1 : 0;
   });
-  return afOf(name, graph, good, { isWhole, never });
+  return afOf(name, graph, good, { isWhole });
 }
 
 interface AfOptions {
   readonly isWhole: boolean;
-  readonly never?: string;
   readonly isTelling?: (state: number) => boolean;
 }
 
@@ -257,7 +264,7 @@ function afOf(
   name: LivenessName,
   graph: StateGraph,
   good: Uint8Array,
-  { isWhole, never = "livelock: no leader becomes stable", isTelling }: AfOptions,
+  { isWhole, isTelling }: AfOptions,
 ): LivenessFinding {
   const found = checkAlwaysEventually(graph, good, {
     time: edgeLabelBits.time,
@@ -273,13 +280,17 @@ function afOf(
       return {
         name,
         verdict: "violated",
-        reason: never,
+        reason: livenessReasons[name],
         shown: { kind: "lasso", lasso: found.lasso },
       };
     }
     case "stuck": {
-      const reason = `from ${found.states} states time cannot pass, as the environment's budgets are spent`;
-      return { name, verdict: "unknown", reason, shown: { kind: "witness", path: found.path } };
+      return {
+        name,
+        verdict: "unknown",
+        reason: deadlockReason,
+        shown: { kind: "witness", path: found.path },
+      };
     }
   }
 }
@@ -295,7 +306,7 @@ function stableLeaderReachable(
   if (found.kind === "holds") {
     return { name, verdict: isWhole ? "holds" : "unknown", reason: null, shown: null };
   }
-  const reason = `no stable leader is reachable from ${found.path.edges.length === 0 ? "the initial state" : "some states"}`;
+  const reason = livenessReasons[name];
   // Unexplored states count as a way out, but a step that a bound excluded might have been one too.
   const verdict = isBoundHit ? "unknown" : "violated";
   // The path to such a state may be empty and does not show what goes wrong, so the trace continues into a

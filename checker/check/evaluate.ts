@@ -72,15 +72,24 @@ export async function evaluateProperties(
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
   const searches = planSearches(asked, setup.regime);
   const runSearch = pool ?? runPlannedSearch;
-  const reports = await mapWithTimeShares(searches, pool ? searches.length : 1, given, async (search, context) => {
-    const { evaluated, explorations } = await runSearch({ ...setup, regime: search.regime }, search, context);
-    context.progress.done();
-    const results = evaluated.map(({ result, trace }) => {
-      const file = trace === null || write === null ? null : write(trace, result.verdict);
-      return file === null ? result : { ...result, trace: file };
-    });
-    return { results, explorations };
-  });
+  const reports = await mapWithTimeShares(
+    searches,
+    pool ? searches.length : 1,
+    given,
+    async (search, context) => {
+      const { evaluated, explorations } = await runSearch(
+        { ...setup, regime: search.regime },
+        search,
+        context,
+      );
+      context.progress.done();
+      const results = evaluated.map(({ result, trace }) => {
+        const file = trace === null || write === null ? null : write(trace, result.verdict);
+        return file === null ? result : { ...result, trace: file };
+      });
+      return { results, explorations };
+    },
+  );
   return {
     results: reports.flatMap(({ results }) => results),
     explorations: reports.flatMap(({ explorations }) => explorations),
@@ -88,12 +97,20 @@ export async function evaluateProperties(
 }
 
 /** Runs one search of a plan, which has either invariants or progress properties, in this thread. */
-export async function runPlannedSearch(setup: ModelSetup, { properties, progress }: RequestedProperties, context: SearchContext): Promise<SearchOutcome> {
+export async function runPlannedSearch(
+  setup: ModelSetup,
+  { properties, progress }: RequestedProperties,
+  context: SearchContext,
+): Promise<SearchOutcome> {
   if (progress.length === 0) {
     const { evaluated, exploration } = await evaluateInvariants(setup, properties, false, context);
     return { evaluated, explorations: [exploration] };
   }
-  const analyses = await runProgressAnalyses(setup, context, progress.map(({ finding }) => finding));
+  const analyses = await runProgressAnalyses(
+    setup,
+    context,
+    progress.map(({ finding }) => finding),
+  );
   return {
     evaluated: progress.map((property) => {
       const analysis = pickDecidingAnalysis(property.finding, analyses);

@@ -119,7 +119,10 @@ async function searchAndAnalyze(
       const refuted = findings.filter((name) => isRefuted(name, progress));
       const isDecided = refuted.length === findings.length;
       const news = refuted.filter((name) => latest === undefined || !isRefuted(name, latest));
-      if (!isDecided && news.length > 0) context.progress.say(`${label}: found a counterexample for ${news.join(", ")}. Still searching; Ctrl-C prints the report.`);
+      if (!isDecided && news.length > 0)
+        context.progress.say(
+          `${label}: found a counterexample for ${news.join(", ")}. Still searching; Ctrl-C prints the report.`,
+        );
       latest = progress;
       return isDecided;
     },

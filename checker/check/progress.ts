@@ -8,7 +8,7 @@ import { recordTrace } from "../../traces/trace/record.ts";
 import type { GraphPath } from "../analysis/paths.ts";
 import type { ClusterSearchResult, ProgressFindings, WitnessPath } from "../analysis/progress.ts";
 import { metricUnitNames } from "../properties/properties.ts";
-import type { ProgressProperty } from "../properties/properties.ts";
+import type { ProgressProperty, WorstCaseMetric } from "../properties/properties.ts";
 import { createStateMachine, concretizeGraphPath } from "./concretize.ts";
 import type { PathEdge } from "./concretize.ts";
 import { omitsRealExecutions, omittedExecutionsNote, withholdUpperBounds } from "./fidelity.ts";
@@ -65,6 +65,9 @@ export function evaluateProgress(
   };
 }
 
+export const describeUnbounded = (metric: WorstCaseMetric): string =>
+  `the number of ${metricUnitNames[metric]}s is unbounded`;
+
 interface Finding {
   readonly verdict: Verdict;
   readonly worst: number | "unbounded" | null;
@@ -84,7 +87,7 @@ function findingFor(
   const noun = metricUnitNames[found.name];
   const counted = (count: number): string => `${count} ${noun}${count === 1 ? "" : "s"}`;
   if (worst === "unbounded") {
-    return { verdict: "violated", worst, reason: `the number of ${noun}s is unbounded`, shown };
+    return { verdict: "violated", worst, reason: describeUnbounded(found.name), shown };
   }
   const seen = worst ?? atLeast ?? 0;
   if (max !== null && seen > max) {

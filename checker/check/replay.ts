@@ -6,7 +6,7 @@ import type { Trace } from "../../traces/schema/documents.ts";
 import { isJsonEqual } from "../../traces/schema/parse-json.ts";
 import { replaySteps } from "../../traces/trace/record.ts";
 import type { MachineState, StepReplayResult } from "../../traces/trace/record.ts";
-import { allMemberLivenessGoals } from "../analysis/progress.ts";
+import { allMemberLivenessGoals, deadlockReason, livenessReasons } from "../analysis/progress.ts";
 import { canonicalize, stateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
@@ -20,6 +20,7 @@ import {
   listEnabledSteps,
   checkStepViolation,
 } from "./concretize.ts";
+import { describeUnbounded } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
 
 /**
@@ -38,7 +39,7 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
       ? withFullStateObservation(made, trace.members)
       : made;
   const found = replaySteps(trace, createStateMachine(system));
-  if (!found.ok || (property === null && trace.propertyFrom !== undefined)) return found;
+  if (!found.ok) return found;
   // A walk claims only to be an execution.
   if (trace.kind === "walk") return found;
   const name = trace.property;
@@ -47,6 +48,7 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
     return why === null ? found : { ok: false, step: -1, why: `every step replays, but ${why}.` };
   }
   if (property === null) {
+    if (trace.propertyFrom !== undefined && findProgressProperty(name) === null) return found;
     return {
       ok: false,
       step: -1,
@@ -84,6 +86,15 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
   const property = findProgressProperty(name);
   if (property === null) return `"${name}" is no known property of progress`;
   const taken = marksAlong(trace, cluster, states);
+  if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
+  const { finding } = property;
+  const claim = isLiveness(finding) ? livenessReasons[finding] : describeUnbounded(finding);
+  if (kind === "witness" && isLiveness(finding)) {
+    if (keepsTicking(cluster, states.at(-1) ?? cluster.initial[0]))
+      return `it has neither a cycle nor a deadlock, so it shows nothing about ${name}`;
+    const expected = finding === "StableLeaderReachable" ? claim : deadlockReason;
+    return reason === expected ? null : `its reason should be "${expected}"`;
+  }
   if (kind === "witness") {
     const why = unseenIn(property, reason, countIn(property.finding, taken, states));
     if (why === null || property.finding !== "TimeToStableLeader") return why;
@@ -100,7 +111,28 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
     // A leader may also stay for any time, and still lose its place in the end.
     (aboutStability.includes(property.finding) &&
       mayEnd(cluster, states[loop] ?? cluster.initial[0]));
-  return isShown ? null : `nothing in its cycle breaks ${name}`;
+  if (!isShown) return `nothing in its cycle breaks ${name}`;
+  return reason === claim ? null : `its reason should be "${claim}"`;
+}
+
+const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessName =>
+  Object.hasOwn(livenessReasons, finding);
+
+/** Follows one fault-free execution that delivers messages first, and tests whether time keeps passing on it. */
+function keepsTicking(cluster: Cluster, from: MachineState): boolean {
+  const maxSteps = 1000;
+  let state = from;
+  let lastTick = 0;
+  for (let i = 0; i < maxSteps; i += 1) {
+    const steps = listEnabledSteps(cluster, state).filter(
+      ({ marks }) => (marks & edgeLabelBits.fault) === 0,
+    );
+    const next = steps.find(({ step }) => step.action.kind === "deliver") ?? steps[0];
+    if (next === undefined) return false;
+    if ((next.marks & edgeLabelBits.time) !== 0) lastTick = i;
+    state = next.step.after;
+  }
+  return lastTick > maxSteps / 2;
 }
 
 /** Time does not count while a leader would stay if nothing more failed, which takes a search to see. */

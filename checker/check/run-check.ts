@@ -128,11 +128,12 @@ export async function runCheck(
     const counterexamples: Trace[] = [];
     const keep: TraceWriter = (trace, verdict) => {
       if (verdict === "violated") counterexamples.push(trace);
-      return write(trace, verdict); };
- const found = await evaluateProperties(setup, remaining, context, keep, pool);
- // Parallel searches end in any order.
- const order = found.results.map(({ property }) => property);
- counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));
+      return write(trace, verdict);
+    };
+    const found = await evaluateProperties(setup, remaining, context, keep, pool);
+    // Parallel searches end in any order.
+    const order = found.results.map(({ property }) => property);
+    counterexamples.sort((a, b) => order.indexOf(a.property) - order.indexOf(b.property));
     sections.push({
       ...found,
       summary: buildCheckSummary(setup, remaining, found.explorations),

@@ -49,7 +49,7 @@ export const resolveLimits = ({ maxStates, maxSeconds }: LimitOptions): SearchLi
  * search, which creates many short-lived objects.
  */
 export const workerResourceLimits = (): ResourceLimits => ({
-  maxOldGenerationSizeMb: Math.floor(memory() * memoryShare / 2 ** 20),
+  maxOldGenerationSizeMb: Math.floor((memory() * memoryShare) / 2 ** 20),
   maxYoungGenerationSizeMb: 192,
 });
 
@@ -122,7 +122,10 @@ export async function mapWithTimeShares<Item, Result>(
   const waiting = items.entries();
   const runLane = async (): Promise<void> => {
     for (const [i, item] of waiting) {
-      results[i] = await task(item, allocateTimeShare(Math.ceil((items.length - i) / lanes), context));
+      results[i] = await task(
+        item,
+        allocateTimeShare(Math.ceil((items.length - i) / lanes), context),
+      );
     }
   };
   await Promise.all(Array.from({ length: Math.min(lanes, items.length) }, runLane));

@@ -50,10 +50,14 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
       const { maxStates, maxSeconds } = remainingLimits(context);
       // A user's property is a function, which cannot be sent to a worker.
       const hasUserCode = asked.properties.some(({ kind }) => kind === "user");
-      if (hasUserCode || maxSeconds === 0 || context.isInterrupted()) return await runPlannedSearch(setup, asked, context);
+      if (hasUserCode || maxSeconds === 0 || context.isInterrupted())
+        return await runPlannedSearch(setup, asked, context);
       const propertyNames = [...asked.properties, ...asked.progress].map(({ name }) => name);
       const deadlineMs = Date.now() + 1000 * maxSeconds;
-      return await runInWorker({ setup, propertyNames, maxStates, deadlineMs, interrupted }, context);
+      return await runInWorker(
+        { setup, propertyNames, maxStates, deadlineMs, interrupted },
+        context,
+      );
     } catch (error) {
       interrupt();
       throw error;
@@ -65,8 +69,14 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
 }
 
 /** Each search gets a new worker, so that its memory is released as soon as it ends. */
-async function runInWorker(workerData: SearchTask, { progress, onViolation }: SearchContext): Promise<SearchOutcome> {
-  const worker = new Worker(resolveWorkerUrl("check/search-worker"), { workerData, resourceLimits: workerResourceLimits() });
+async function runInWorker(
+  workerData: SearchTask,
+  { progress, onViolation }: SearchContext,
+): Promise<SearchOutcome> {
+  const worker = new Worker(resolveWorkerUrl("check/search-worker"), {
+    workerData,
+    resourceLimits: workerResourceLimits(),
+  });
   try {
     return await new Promise((resolve, reject) => {
       worker.on("error", reject);
@@ -94,6 +104,14 @@ async function runInWorker(workerData: SearchTask, { progress, onViolation }: Se
 /** Estimates whether a model's searches take only a second or two, about as long as starting a worker. */
 export function isSmallModel({ scenario, regime: { network } }: ModelSetup): boolean {
   const { members, electionTick, budgets, broken, flappingLinks } = scenario;
-  const hasFaults = [network.loss, network.dup, broken?.length, flappingLinks?.length].some(Boolean) || Object.values(budgets).some(Boolean);
-  return network.delay === "sync" && network.skew === 1 && members <= 3 && electionTick <= 5 && !hasFaults;
+  const hasFaults =
+    [network.loss, network.dup, broken?.length, flappingLinks?.length].some(Boolean) ||
+    Object.values(budgets).some(Boolean);
+  return (
+    network.delay === "sync" &&
+    network.skew === 1 &&
+    members <= 3 &&
+    electionTick <= 5 &&
+    !hasFaults
+  );
 }

@@ -31,7 +31,11 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
       integerParser(1),
     )
     .addOption(createExpectOption())
-.option("--jobs <n>", "number of searches to run in parallel; default: one per core, or 1 for a small model", integerParser(1));
+    .option(
+      "--jobs <n>",
+      "number of searches to run in parallel; default: one per core, or 1 for a small model",
+      integerParser(1),
+    );
   addQuietOption(addLimitOptions(addSetupOptions(check)).optionsGroup("Output:"))
     .option(
       "--out <dir>",

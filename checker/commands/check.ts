@@ -52,9 +52,13 @@ export async function runCheckCommand(
   const checked = await runWithProgress(options, (context, signal) => {
     const workers = countWorkers(questions, options);
     const pool = workers === 0 ? undefined : createSearchPool(workers, signal);
-    return mapWithTimeShares(questions, Math.max(1, workers), context, (question, share) => checkVariant(question, options, share, files, pool));
+    return mapWithTimeShares(questions, Math.max(1, workers), context, (question, share) =>
+      checkVariant(question, options, share, files, pool),
+    );
   });
-  const sections = checked.flat().map((section) => ({ ...section, results: applyExpectations(section.results, expectations) }));
+  const sections = checked
+    .flat()
+    .map((section) => ({ ...section, results: applyExpectations(section.results, expectations) }));
   const { directory } = files;
   const report = buildReport(sections, directory, Math.round(performance.now() - startMs));
   const formatters = {
@@ -69,9 +73,14 @@ export async function runCheckCommand(
 }
 
 /** Returns the number of worker threads to use; with 0, all searches run in the main thread. */
-function countWorkers(checks: readonly PlannedCheck[], { jobs, maxStates = Infinity }: CheckCommandOptions): number {
+function countWorkers(
+  checks: readonly PlannedCheck[],
+  { jobs, maxStates = Infinity }: CheckCommandOptions,
+): number {
   if (jobs !== undefined) return jobs === 1 ? 0 : jobs;
-  const isSmall = maxStates <= 10_000 || (checks.length === 1 && checks.every(({ setup }) => isSmallModel(setup)));
+  const isSmall =
+    maxStates <= 10_000 ||
+    (checks.length === 1 && checks.every(({ setup }) => isSmallModel(setup)));
   return isSmall ? 0 : availableParallelism();
 }
 
@@ -81,7 +90,7 @@ async function checkVariant(
   options: CheckCommandOptions,
   run: SearchContext,
   files: TraceFiles,
- pool: SearchRunner | undefined,
+  pool: SearchRunner | undefined,
 ): Promise<CheckSection[]> {
   const save: TraceWriter = (trace, verdict) =>
     verdict === "violated" || options.out !== undefined ? files.saveJson(trace) : null;

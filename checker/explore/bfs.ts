@@ -172,7 +172,8 @@ export class BreadthFirstSearch<
     } catch (error) {
       if (error instanceof IdOverflowError) return error;
       // V8 limits a Map to 2^24 entries, however large the heap is.
- if (error instanceof RangeError && error.message.startsWith("Map maximum size")) return new IdOverflowError("rules");
+      if (error instanceof RangeError && error.message.startsWith("Map maximum size"))
+        return new IdOverflowError("rules");
       throw error;
     }
   }

@@ -91,7 +91,7 @@ export type WorstCaseMetric = (typeof worstCaseMetrics)[number];
 
 /** What one of them is called, in the singular. */
 export const metricUnitNames: Readonly<Record<WorstCaseMetric, string>> = {
-  ElectionRounds: "campaign",
+  ElectionRounds: "election round",
   Elections: "election",
   StepDowns: "step-down",
   TimeToStableLeader: "tick",

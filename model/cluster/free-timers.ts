@@ -29,10 +29,7 @@ export interface TimerExpiry {
   readonly spends: BudgetKind;
 }
 
-export function listTimerExpiries(
-  member: Member,
-  rules: Rules,
-): readonly TimerExpiry[] {
+export function listTimerExpiries(member: Member, rules: Rules): readonly TimerExpiry[] {
   const { node } = member;
   if (node.role !== "leader") return [{ member, fires: true, spends: "expiries" }];
   const unheard = { ...member, node: beforeFailedQuorumCheck(rules)(node) };

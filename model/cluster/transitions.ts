@@ -335,7 +335,8 @@ function faults(
   const mayConnect = member.owedTicks > 0 && !member.cut;
   const mayCut = mayBreak && !member.cut && isAllowed("partitions");
   const mayHeal = mayBreak && member.cut && isAllowed("heals");
-  if (!mayConnect && !mayCut && !mayHeal && !isAllowed("crashes")) return linkFaults(slot, member, context);
+  if (!mayConnect && !mayCut && !mayHeal && !isAllowed("crashes"))
+    return linkFaults(slot, member, context);
   const waiting = member.inbox.length;
   const stops: SharedEffect = { ...spendBudgetEffect(slot, "crashes", waiting), clock: "stops" };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };

@@ -1,12 +1,12 @@
 /** The report of `check`: its defaults, its header, the counterexample table and the saved files. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import test from "node:test";
 
-import { check, replay } from "../../../checker/api.ts";
+import { check, parseTrace, replay } from "../../../checker/api.ts";
 import { formatCounterexample } from "../../../checker/report/counterexample.ts";
 import { unwrap } from "../../../checker/usage-error.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
@@ -97,8 +97,35 @@ test("prints the report even if the traces cannot be saved", async () => {
 });
 
 slowTest("worker threads produce the same report as the main thread", async () => {
-  const args = ["check", "etcd-3.4", "etcd-3.5", "--scenario", "rejoin", "--election-tick", "3", "--verbose", "--quiet"];
+  const args = [
+    "check",
+    "etcd-3.4",
+    "etcd-3.5",
+    "--scenario",
+    "rejoin",
+    "--election-tick",
+    "3",
+    "--verbose",
+    "--quiet",
+  ];
   const parallel = await quorate(...args, "--jobs", "2");
   assert.equal(parallel.code, 1);
   assert.deepEqual(parallel, await quorate(...args, "--jobs", "1"));
+});
+
+test("replay rejects forged claims about liveness", () => {
+  const read = (name: string) =>
+    parseTrace(
+      readFileSync(new URL(`../../../traces/examples/${name}.trace.json`, import.meta.url), "utf8"),
+    );
+  const lasso = read("livelock");
+  assert.ok(replay(lasso).ok);
+  for (const forged of [
+    { ...lasso, reason: "data is lost" },
+    { ...lasso, violatedAt: 3 },
+    { ...lasso, property: "Mine", propertyFrom: "mine.js" },
+    { ...read("prevote"), property: "EventuallyStableLeader", reason: "PreVote livelocks" },
+  ]) {
+    assert.equal(replay(forged).ok, false);
+  }
 });

@@ -15,9 +15,9 @@ export async function quorate(...args: readonly string[]): Promise<Said> {
   // Tests must not write traces into the working directory.
   const savesByDefault = ["check", "simulate"].includes(args[0] ?? "") && !args.includes("--out");
   const defaults = savesByDefault ? ["--no-out"] : [];
-// Starting a worker takes longer than most searches in tests.
-if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
-const code = await main([...args, ...defaults], {
+  // Starting a worker takes longer than most searches in tests.
+  if (args[0] === "check" && !args.includes("--jobs")) defaults.push("--jobs", "1");
+  const code = await main([...args, ...defaults], {
     out: (line) => (said.out += `${line}\n`),
     err: (text) => (said.err += text),
   });
