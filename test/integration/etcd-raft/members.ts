@@ -9,11 +9,12 @@ import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/
 import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import type { Lowered } from "./lowered.ts";
 import { copyName, mayForget, rendered, sentName, startName } from "./schedule.ts";
-import type { Move } from "./schedule.ts";
+import type { Move, Start } from "./schedule.ts";
 
-export interface MembersWalk extends Lowered {
+export interface MembersWalk {
+  readonly start: Start;
+  readonly moves: readonly Move[];
   readonly rules: Rules;
 }
 

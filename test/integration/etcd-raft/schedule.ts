@@ -14,13 +14,13 @@ import {
   toRecordedMessage,
   toRecordedState,
 } from "../../../checker/conformance/replay.ts";
-import type { RaftEventKind } from "../../../model/raft/events.ts";
 import type { ConfChange, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
+import { toDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
 
 /** `name` is unique in its schedule; `draws`: the random timeouts, as many as are needed. */
 export type Move = { readonly name: string; readonly hold?: boolean } & (
@@ -83,8 +83,6 @@ export interface Rendered {
   readonly after: readonly (NodeState | null)[];
   /** What the last of them sent. */
   readonly sent: readonly Message[];
-  /** The kinds of log lines that they printed. */
-  readonly printed: ReadonlySet<RaftEventKind>;
 }
 
 interface Sent {
@@ -103,11 +101,10 @@ export function rendered(start: Start, moves: readonly Move[], rules: Rules): Re
     return last;
   };
   for (const [at, message] of start.inFlight.entries()) put(startName(at), message);
-  const lines: [RecordingHeader, ...JsonObject[]] = [headerOf(start, rules)];
+  const lines: [RecordingHeader, ...JsonObject[]] = [{ ...toDriverHeader(start.nodes, start.inFlight, rules), trace: start.name }];
   const taken: Move[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
-  const printed = new Set<RaftEventKind>();
   for (const move of moves) {
     const found = "message" in move ? bag.get(move.message) : null;
     if (found === undefined) continue;
@@ -135,13 +132,12 @@ export function rendered(start: Start, moves: readonly Move[], rules: Rules): Re
     const made = step(node, { ...input, draws }, rules, move.hold);
     nodes.set(id, made.node);
     sent = made.sent;
-    for (const { kind } of made.events) printed.add(kind);
     for (const [at, message] of made.sent.entries()) put(sentName(move.name, at), message);
     lines.push({ action: nodeAction(move, found?.id ?? 0, id, draws) });
     after.push(made.panic === null ? made.node : null);
     if (made.panic !== null) break;
   }
-  return { lines, moves: taken, after, sent, printed };
+  return { lines, moves: taken, after, sent };
 }
 
 function nodeIn(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
@@ -237,29 +233,3 @@ function heldAction(
   }
 }
 
-function headerOf({ name, nodes, inFlight }: Start, rules: Rules): RecordingHeader {
-  return {
-    raft: "3.4.23",
-    trace: name,
-    config: {
-      ids: rules.members,
-      electionTick: rules.electionTick,
-      heartbeatTick: rules.heartbeatTick,
-      checkQuorum: rules.checkQuorum,
-      preVote: rules.preVote,
-      maxInflight: rules.maxInflight,
-      maxSizePerMsg: rules.oneEntryPerAppend ? 0 : null,
-      ...(rules.readOnly && { readOnly: rules.readOnly }),
-    },
-    initial: nodes.map((node) => ({
-      ...(toRecordedState(node, "3.4.23", rules) as RecordedState),
-      id: node.id,
-    })),
-    inFlight: inFlight.map(
-      (message, at) =>
-        toRecordedMessage(message, at + 1, rules) as NonNullable<
-          RecordingHeader["inFlight"]
-        >[number],
-    ),
-  };
-}

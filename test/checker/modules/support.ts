@@ -1,0 +1,20 @@
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+
+import type { CheckReport, PropertyResult } from "../../../traces/schema/documents.ts";
+import { quorate } from "../commands/in-process.ts";
+
+/** Returns the path of a file among the example variants. */
+export function example(name: string): string {
+  return fileURLToPath(new URL(`../../../checker/examples/variants/${name}`, import.meta.url));
+}
+
+/** Runs `quorate check`. `options` is split at spaces; `paths` follow it unchanged. */
+export async function checkVariant(variant: string, options: string, ...paths: string[]) {
+  const { code, out, err } = await quorate("check", variant, "--json", "--quiet", ...options.split(" "), ...paths);
+  assert.notEqual(code, 2, err);
+  const report = JSON.parse(out) as CheckReport;
+  const result = (name: string): PropertyResult =>
+    report.results.find(({ property }) => property === name) ?? assert.fail(`no result for ${name}`);
+  return { code, report, result };
+}

@@ -1,0 +1,102 @@
+/** Model checks etcd's real raft library, unchanged and with one-line edits in a temporary copy. */
+
+import assert from "node:assert/strict";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test from "node:test";
+import type { TestContext } from "node:test";
+
+import { packagedLibraryFolder } from "../../../checker/modules/etcd-library/build.ts";
+import { quorate } from "../../checker/commands/in-process.ts";
+import { checkVariant, example } from "../../checker/modules/support.ts";
+
+type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
+
+/** Returns the name of the variant that runs an edited copy of the library. */
+function patchLibrary(context: TestContext, ...edits: readonly Edit[]): string {
+  const folder = mkdtempSync(join(tmpdir(), "raft-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  cpSync(packagedLibraryFolder, folder, { recursive: true });
+  for (const [pattern, replacement, file = "raft.go"] of edits) {
+    const source = readFileSync(join(folder, file), "utf8");
+    assert.ok(pattern.test(source), `${file} does not contain ${String(pattern)}`);
+    writeFileSync(join(folder, file), source.replace(pattern, replacement));
+  }
+  return `etcd-library:${folder}`;
+}
+
+// The unchanged library is compared with the model on every transition; a difference exits with 2.
+
+test("the library livelocks after the reboot without PreVote, and the trace replays", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  const { code, result } = await checkVariant("etcd-library", "--scenario rejoin --out", folder);
+  assert.equal(code, 1);
+  assert.equal(result("ElectionSafety").verdict, "holds");
+  assert.equal(result("ElectionRounds").worst, "unbounded");
+  const trace = join(folder, result("EventuallyStableLeader").trace!);
+  assert.equal((await quorate("replay", trace, "--variant", "etcd-library")).code, 0);
+});
+
+for (const [scenario, rounds] of [["rejoin", 1], ["partition", 0]] as const) {
+  test(`with PreVote the library is safe and live from ${scenario}; election rounds: ${rounds}`, async () => {
+    const { code, result } = await checkVariant("etcd-library+prevote", `--scenario ${scenario}`);
+    assert.equal(code, 0);
+    assert.equal(result("EventuallyStableLeader").verdict, "holds");
+    assert.equal(result("ElectionRounds").worst, rounds);
+  });
+}
+
+const bugs: readonly (readonly [name: string, edit: Edit, property: string, options: string])[] = [
+  ["votes ignore the log", [/(if canVote) && .*\{/, "$1 {"], "LeaderCompleteness", "--scenario rejoin"],
+  ["a vote is not recorded", [/r\.Vote = m\.From/, ""], "ElectionSafety", "--scenario bootstrap --delay 0"],
+  ["heartbeats carry the full commit index", [/commit := min\(.*/, "commit := r.raftLog.committed"], "NoPanic", "--scenario rejoin --delay 0"],
+  ["a pre-candidate raises its term", [/r\.state = StatePreCandidate/, "$&; r.Term++"], "StepDowns:0", "--scenario partition --pre-vote"],
+  ["a pre-vote request resets the timer", [/case m\.Type == pb\.MsgPreVote:/, "$& r.electionElapsed = 0"], "EventuallyStableLeader", "--pre-vote"],
+  ["a heartbeat does not reset the timer", [/(case pb\.MsgHeartbeat:\s*)r\.electionElapsed = 0/, "$1"], "EventuallyStableLeader", "--pre-vote --max-states 200000"],
+];
+
+for (const [name, edit, property, options] of bugs) {
+  test(`finds a bug in the library: ${name}`, async (context) => {
+    const library = patchLibrary(context, edit);
+    const { result } = await checkVariant(library, `${options} --election-tick 3 --property ${property}`);
+    assert.equal(result(property).verdict, "violated");
+  });
+}
+
+test("a patch that adds a counter has the same odds as the equivalent module", async (context) => {
+  const library = patchLibrary(
+    context,
+    [/type raft struct \{/, "$&\nlosses int"],
+    [/case quorum\.VoteLost:[^}]*None\)/, "$&; if r.losses < 2 { r.losses++ }; r.randomizedElectionTimeout += r.losses * r.electionTimeout"],
+    [/\) (handleHeartbeat|becomeLeader)\(.*\{/g, "$& r.losses = 0"],
+    // Election rounds are counted from states, not from log lines.
+    [/became candidate/, "campaigns"],
+  );
+  const summaries: string[][] = [];
+  for (const variant of [library, example("backoff.variant.ts")]) {
+    const { out } = await quorate("odds", variant, "--election-tick", "3", "--format", "json");
+    const { meanTicks, expectedCampaigns } = JSON.parse(out) as Record<string, number>;
+    summaries.push([meanTicks!.toFixed(9), expectedCampaigns!.toFixed(9)]);
+  }
+  assert.deepEqual(summaries[0], summaries[1]);
+});
+
+const stopTimerAfterThreeTicks = (counter: string): Edit => [/\) tickElection\(\) \{/, `$& if ${counter} >= 3 { return }; ${counter}++`];
+
+const refusals: readonly (readonly [name: string, message: RegExp, ...edits: Edit[]])[] = [
+  ["a nested struct", /unknown field "hidden struct.* in raft\.raft;/, [/type raft struct \{/, "$&\nhidden struct{ ticks int }"], stopTimerAfterThreeTicks("r.hidden.ticks")],
+  ["a new field of Progress", /unknown field "Misses int" in tracker\.Progress/, [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"]],
+  ["a package variable", /unknown package variable "ticks"/, [/type raft struct/, "var ticks int\n$&"]],
+  ["state in a field that is not saved", /a restored node differs from a live one/, stopTimerAfterThreeTicks("r.uncommittedSize")],
+  ["a compile error", /does not compile.*raft\.go:\d+.*undefined: typo/, [/r\.Vote = m\.From/, "r.Vote = typo"]],
+];
+
+for (const [name, message, ...edits] of refusals) {
+  test(`refuses a library with ${name}`, async (context) => {
+    const { code, err } = await quorate("check", patchLibrary(context, ...edits), "--quiet");
+    assert.match(err, message);
+    assert.equal(code, 2);
+  });
+}

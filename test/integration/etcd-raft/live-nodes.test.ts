@@ -1,0 +1,73 @@
+/**
+ * Compares the model with live nodes of etcd's library on schedules that the explorer does not
+ * produce: compaction, delayed application of entries, and arbitrary membership changes.
+ */
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import test from "node:test";
+import { gunzipSync, gzipSync } from "node:zlib";
+
+import type { RecordedAction, RecordingHeader } from "../../../checker/conformance/recording.ts";
+import { createRecordingReplayer } from "../../../checker/conformance/replay.ts";
+import { buildDriver } from "../../../checker/modules/etcd-library/build.ts";
+import { connectToDriver } from "../../../checker/modules/etcd-library/connection.ts";
+import type { DriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
+import { chosen } from "./chosen.ts";
+import { membersWalk } from "./members.ts";
+import type { MembersWalk } from "./members.ts";
+import { rendered } from "./schedule.ts";
+
+const recordings = new URL("../../checker/conformance/", import.meta.url);
+
+function runOnLibrary(requests: readonly object[]): DriverResponse[] {
+  const driver = connectToDriver(buildDriver().binary);
+  try {
+    return requests.map(driver.request);
+  } finally {
+    driver.close();
+  }
+}
+
+/** Asserts that model and library agree on every step, and returns the library's recording. */
+function assertAgreement(walks: readonly MembersWalk[]): DriverResponse[] {
+  const requests = walks.map(({ start, moves, rules }) => rendered(start, moves, rules).lines);
+  const recording = runOnLibrary(requests.flat());
+  assert.equal(recording.find((line) => "refused" in line), undefined);
+  const remaining = [...recording];
+  for (const [i, { start, rules }] of walks.entries()) {
+    const [header, ...actions] = remaining.splice(0, requests[i]!.length);
+    const replayer = createRecordingReplayer(header as RecordingHeader, rules);
+    assert.equal(replayer.initial, null, start.name);
+    for (const action of actions as RecordedAction[]) {
+      const mismatch = replayer.replay(action);
+      assert.equal(mismatch, null, `${start.name}, step ${action.step}: ${JSON.stringify(mismatch)}`);
+    }
+  }
+  return recording;
+}
+
+test("the driver reproduces a recording that an independent program made", () => {
+  const lines = gunzipSync(readFileSync(new URL("recordings/3.1-3.4/directed/incident-3.4.23-cq1-pv0.jsonl.gz", recordings)));
+  const recorded = String(lines).trim().split("\n").map((line) => {
+    const { mark, seed, ...fields } = JSON.parse(line) as Record<string, unknown>;
+    return fields;
+  });
+  assert.deepEqual(runOnLibrary(recorded), recorded);
+});
+
+test("model and library agree on the hand-written schedules", () => {
+  const recording = assertAgreement(chosen);
+  if (process.env["UPDATE"] === undefined) return;
+  const text = recording.map((line) => `${JSON.stringify(line)}\n`).join("");
+  writeFileSync(new URL("chosen.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
+});
+
+test("model and library agree on random walks with membership changes, snapshots and reads", () => {
+  assertAgreement(Array.from({ length: 60 }, (_, seed) => membersWalk(seed, 150, seed % 2 === 0)));
+});
+
+test("the comparison fails if the model has another rule", () => {
+  const walks = chosen.map((walk) => ({ ...walk, rules: { ...walk.rules, newLeader: "3.1" as const } }));
+  assert.throws(() => assertAgreement(walks), /step \d+: .*"field"/);
+});
