@@ -22,12 +22,16 @@ import {
 } from "./concretize.ts";
 import { describeUnbounded } from "./progress.ts";
 import { variantsAndMutants } from "./setup.ts";
+import type { Variant } from "../../model/cluster/variants.ts";
+import { requireModule } from "../modules/load.ts";
+import { UsageError } from "../usage-error.ts";
 
 /**
  * Are a trace's rules those of its variant, does every step fit, and does it show what it claims? `property`:
  * what a counterexample violates; null: none of the known ones. A user's own that is not given is not judged.
  */
 export function verifyTrace(trace: Trace, property: ClusterProperty | null): StepReplayResult {
+  requireModule({ name: trace.variant, rules: trace.rules });
   const known = variantsAndMutants.find(({ name }) => name === trace.variant);
   if (known !== undefined && !isJsonEqual(known.rules, trace.rules)) {
     const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
@@ -266,4 +270,17 @@ function unseenIn(
   return isSaid
     ? null
     : `it has ${count} ${one}${count === 1 ? "" : "s"}, not what its reason says`;
+}
+
+/** @throws UsageError unless `variant` is the module with which the trace was recorded. */
+export function assertRecordedWith(trace: Trace, { name, rules }: Variant): void {
+  const expected = trace.rules.module;
+  if (expected === undefined) {
+    throw new UsageError(`--variant ${name}: the trace contains its rules and needs no module.`);
+  }
+  if (rules.module === expected) return;
+  const actual = rules.module === undefined ? "is not a module" : `has hash ${rules.module}`;
+  throw new UsageError(
+    `--variant: ${name} ${actual}; expected the module that recorded the trace, ${trace.variant} with hash ${expected}.`,
+  );
 }

@@ -7,6 +7,8 @@ import type { ReplayOptions } from "./export.ts";
 import { traceExporters } from "./exporters.ts";
 import type { CommandContext } from "./options.ts";
 
+const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
+
 export function addExportCommand(program: Command, { out }: CommandContext): void {
   const to = new Option(
     "--to, --format <format>",
@@ -17,9 +19,10 @@ export function addExportCommand(program: Command, { out }: CommandContext): voi
     .description("convert a trace to HTML, Markdown, logs or JSON")
     .argument("<trace>", "a trace's JSON file")
     .addOption(to.choices(traceExporters.map(({ name }) => name)).makeOptionMandatory())
-    .action(async (path: string, { format }: { readonly format: string }) => {
+    .option("--variant <file>", variantHelp)
+    .action(async (path: string, { format, variant }: { format: string; variant?: string }) => {
       const { exportTrace, readTraceFile } = await import("./export.ts");
-      out((await exportTrace(readTraceFile(path), format, path)).replace(/\n$/, ""));
+      out((await exportTrace(readTraceFile(path, variant), format, path)).replace(/\n$/, ""));
     });
 }
 
@@ -28,6 +31,7 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
     .command("replay")
     .description("verify a trace against the model")
     .argument("<trace>", "a trace's JSON file")
+    .option("--variant <file>", variantHelp)
     .option("--property <file>", "your own property, if the trace is about one")
     .action(async (path: string, options: ReplayOptions) => {
       const { runReplayCommand } = await import("./export.ts");

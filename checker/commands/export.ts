@@ -3,13 +3,14 @@
 import type { Trace } from "../../traces/schema/documents.ts";
 import { formatUnknownName } from "../../traces/schema/parse-json.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
-import { verifyTrace } from "../check/replay.ts";
+import { assertRecordedWith, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { findInvariant } from "../properties/properties.ts";
 import { adaptUserProperty } from "../properties/user-property.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
+import { resolveVariant } from "../check/setup.ts";
 
 /** The trace as a text in another format (`exportFormats`). One that does not fit the model is refused. */
 export async function exportTrace(
@@ -34,15 +35,17 @@ export async function exportTrace(
 export interface ReplayOptions {
   /** The file of the user's own property, if the trace is about one. */
   readonly property?: string;
+  /** The variant module with which the trace was recorded. */
+  readonly variant?: string;
 }
 
 /** Replays a trace in the model and evaluates its property again. 0: it fits; 1: it does not. */
 export async function runReplayCommand(
   path: string,
   out: (text: string) => void,
-  { property: file }: ReplayOptions = {},
+  { property: file, variant }: ReplayOptions = {},
 ): Promise<number> {
-  const trace = readTraceFile(path);
+  const trace = readTraceFile(path, variant);
   const property =
     file === undefined ? findInvariant(trace.property) : await userProperty(trace, file);
   const found = verifyTrace(trace, property);
@@ -75,5 +78,9 @@ async function userProperty({ property: name }: Trace, file: string): Promise<Cl
   );
 }
 
-export const readTraceFile = (path: string): Trace =>
-  unwrap(parseDocument("quorate-trace", readTextFile(path)), path);
+/** Reads a trace, and loads its variant module if the user has named one. */
+export function readTraceFile(path: string, variant?: string): Trace {
+  const trace = unwrap(parseDocument("quorate-trace", readTextFile(path)), path);
+  if (variant !== undefined) assertRecordedWith(trace, resolveVariant(variant));
+  return trace;
+}

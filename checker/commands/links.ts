@@ -22,6 +22,7 @@ import type { ModelSetup } from "../check/setup.ts";
 import { parseLink } from "../check/user-files.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
 import { formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
+import { rejectModule } from "../modules/load.ts";
 
 export interface LinksOptions {
   readonly members: number;
@@ -91,7 +92,7 @@ export async function runLinksCommand(
 
 /** The argument about timers (timer-abstraction.ts, link-failures.ts) is for etcd's rules, with check-quorum. */
 function variantAsked(name: string, broken: string, electionTick: number): Variant {
-  const variant = resolveVariant(name);
+  const variant = rejectModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
     throw new UsageError(
       `${variant.name} has no check-quorum. Give variants that have it, as etcd does.`,

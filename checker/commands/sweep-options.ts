@@ -5,7 +5,7 @@ import { Option } from "commander";
 
 import { createFormatOption, createJobsOption, addQuietOption } from "./options.ts";
 import type { CommandContext } from "./options.ts";
-import type { SweepOptions } from "./sweep.ts";
+import type { SweepOptions, WorkerOptions } from "./sweep.ts";
 
 const createQueueOption = (): Option =>
   new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE");
@@ -30,7 +30,8 @@ export function addWorkerCommand(program: Command): void {
     .description("run sweep jobs from a Redis queue")
     .addOption(createQueueOption().makeOptionMandatory())
     .addOption(createJobsOption())
-    .action(async (options: { readonly queue: string; readonly jobs: number }) => {
+    .option("--variant <file...>", "variant modules that jobs may use; a job never supplies code")
+    .action(async (options: WorkerOptions) => {
       const { runWorkerCommand } = await import("./sweep.ts");
       await runWorkerCommand(options);
     });

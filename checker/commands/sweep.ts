@@ -18,6 +18,8 @@ import {
   formatTerminalTable,
 } from "../report/table.ts";
 import type { Table } from "../report/table.ts";
+import { resolveVariant } from "../check/setup.ts";
+import { UsageError } from "../usage-error.ts";
 
 export interface SweepOptions {
   readonly jobs: number;
@@ -30,15 +32,22 @@ export interface SweepOptions {
 
 const say = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
 
-/** `quorate worker`: answers questions of sweeps until it is stopped. */
-export const runWorkerCommand = async ({
-  queue: url,
-  jobs,
-}: {
+export interface WorkerOptions {
   readonly queue: string;
   readonly jobs: number;
-}): Promise<void> =>
+  /** The variant modules to load. A job that needs any other module fails. */
+  readonly variant?: readonly string[];
+}
+
+/** `quorate worker`: runs the jobs of sweeps until it is stopped. */
+export async function runWorkerCommand({ queue: url, jobs, variant = [] }: WorkerOptions): Promise<void> {
+  for (const name of variant) {
+    if (resolveVariant(name).rules.module === undefined) {
+      throw new UsageError(`--variant ${name}: expected a variant module; jobs contain all other rules.`);
+    }
+  }
   await runQueueWorker({ url, rules: getSourceVersion(), say }, jobs, signalled());
+}
 
 /** Aborted by the first Ctrl-C or SIGTERM; a second one ends the process as usual. */
 function signalled(): AbortSignal {

@@ -19,6 +19,7 @@ import type { LogEpisode } from "../validate/episodes.ts";
 import { formatNote, formatReproduction, formatValidation } from "../validate/report.ts";
 import { defaultMatchStates, reproduceEpisode } from "../validate/reproduce.ts";
 import type { TimerSettings } from "../validate/reproduce.ts";
+import { rejectModule } from "../modules/load.ts";
 
 export interface ValidateCommandOptions {
   readonly variant: string;
@@ -195,7 +196,7 @@ export function validateAgainstVariants(
   const ask = (name: string): Answer =>
     validateHistory(
       history,
-      { variant: resolveVariant(name), electionTick: ticks },
+      { variant: rejectModule(resolveVariant(name), "validate"), electionTick: ticks },
       step,
       isTimeUp,
     );

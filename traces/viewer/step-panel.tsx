@@ -279,13 +279,14 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   const fileName = `${trace.variant}.${trace.property}.trace.json`.replaceAll(/^\W|[^\w.+-]/g, "_");
   const path = jsonPath ?? fileName;
   const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  const option = trace.rules.module === undefined ? "" : " --variant MODULE";
   const save = (): void =>
     download(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
   return (
     <>
       <h3>Replay</h3>
       <ToolbarButton onClick={save}>Download JSON</ToolbarButton>
-      <code class="command">{escapeInvisibleCharacters(`quorate replay ${argument}`)}</code>
+      <code class="command">{escapeInvisibleCharacters(`quorate replay ${argument}${option}`)}</code>
     </>
   );
 }

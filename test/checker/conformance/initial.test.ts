@@ -13,18 +13,25 @@ import type {
   RecordedInitialState,
   RecordedMessage,
 } from "../../../checker/conformance/recording.ts";
-import { resolveVariant } from "../../../checker/check/setup.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
-import { closed } from "../../integration/etcd-raft/lowered.ts";
-import { walkOf } from "../../integration/etcd-raft/walks.ts";
+import { createStateMachine } from "../../../checker/check/concretize.ts";
+import { createSeededRandom } from "../../../checker/check/simulate.ts";
 
 test("states and messages of random walks come back from their recorded form", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
-    const { execution, rules } = walkOf(resolveVariant("etcd-3.4+prevote"), seed, 80);
-    for (const { after, sent } of execution.steps) {
+    const cluster = createCluster(resolveSetup("etcd-3.4+prevote", { scenario: "bootstrap" }));
+    const { rules } = cluster;
+    const machine = createStateMachine(cluster);
+    const random = createSeededRandom(seed);
+    let state = machine.initial;
+    for (let i = 0; i < 120; i++) {
+      const successors = machine.successors(state);
+      const { after, sent } = successors[random.below(successors.length)]!;
+      state = after;
       for (const { node } of after.parts) {
-        const whole = closed(node, node.timeout);
+        const whole = { ...node, timeoutOpen: false };
         const recorded = {
           ...toRecordedState(whole, "3.4.23", rules),
           id: node.id,

@@ -60,8 +60,10 @@ const bugs: readonly (readonly [name: string, edit: Edit, property: string, opti
 for (const [name, edit, property, options] of bugs) {
   test(`finds a bug in the library: ${name}`, async (context) => {
     const library = patchLibrary(context, edit);
-    const { result } = await checkVariant(library, `${options} --election-tick 3 --property ${property}`);
-    assert.equal(result(property).verdict, "violated");
+    const question = `${options} --election-tick 3 --property ${property}`;
+    assert.equal((await checkVariant(library, question)).result(property).verdict, "violated");
+    // A short election timeout alone could break liveness, so the model serves as a control.
+    if (options.includes("--pre-vote")) assert.equal((await checkVariant("etcd-3.4", question)).code, 0);
   });
 }
 

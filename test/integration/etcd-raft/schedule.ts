@@ -4,16 +4,8 @@
  * is passed over.
  */
 
-import type {
-  RecordingHeader,
-  JsonObject,
-  RecordedState,
-} from "../../../checker/conformance/recording.ts";
-import {
-  toRecordedChange,
-  toRecordedMessage,
-  toRecordedState,
-} from "../../../checker/conformance/replay.ts";
+import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
+import { toRecordedChange } from "../../../checker/conformance/replay.ts";
 import type { ConfChange, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
