@@ -4,7 +4,15 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -105,7 +113,9 @@ export async function buildPackage(): Promise<void> {
     stdio: "inherit",
   });
   // The etcd-library variant compiles these sources on the user's machine.
-  cpSync(join(root, "checker/modules/etcd-library/driver"), join(dist, "driver"), { recursive: true });
+  cpSync(join(root, "checker/modules/etcd-library/driver"), join(dist, "driver"), {
+    recursive: true,
+  });
   mkdirSync(join(dist, "schema"));
   for (const schema of Object.values(schemasByFormat)) {
     const { $id } = schema as { readonly $id: string };

@@ -31,7 +31,7 @@ import { readHistory } from "../traces/logs/ingest/read-files.ts";
 import type { LogSource } from "../traces/logs/ingest/read-files.ts";
 import type { MachineState } from "../traces/trace/record.ts";
 import { planCheck, runCheck } from "./check/run-check.ts";
-import { verifyTrace } from "./check/replay.ts";
+import { assertRecordedWith, verifyTrace } from "./check/replay.ts";
 import { computeOdds } from "./check/odds.ts";
 import { resolveModel } from "./check/resolve.ts";
 import { validateUserProperty, loadProperties, parseVariant } from "./check/user-files.ts";
@@ -43,7 +43,7 @@ import {
   startSearchClock,
 } from "./check/search-context.ts";
 import type { SearchContext } from "./check/search-context.ts";
-import { variantsAndMutants } from "./check/setup.ts";
+import { resolveVariant, variantsAndMutants } from "./check/setup.ts";
 import { createOptionsValidator } from "./check/validate-options.ts";
 import { explainWithModel } from "./commands/explain.ts";
 import { exportTrace as renderTrace } from "./commands/export.ts";
@@ -88,6 +88,8 @@ export type {
   VariantResult,
   VariantRules,
 } from "./modules/types.ts";
+import { loadModuleObject } from "./modules/load.ts";
+import type { VariantModule } from "./modules/types.ts";
 export { UsageError } from "./usage-error.ts";
 
 /** A built-in variant, scenario, property or export format. */
@@ -112,10 +114,10 @@ export const exportFormats: readonly CatalogEntry[] = traceExporters.map(toCatal
 
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {
-  /** A name from {@link variants}, the path of a variant file, or the contents of a JSON one. */
-  readonly variant: string | VariantFile;
   /** Without a `scenario`, safety is also checked on any network, up to this log length. Default: 2. */
   readonly maxEntries?: number;
+  /** A name from {@link variants}, the path of a module or JSON file, or the contents of either. */
+  readonly variant: string | VariantFile | VariantModule;
 }
 
 /** Limits on a search. When one is reached, undecided properties get the verdict "unknown". */
@@ -207,8 +209,19 @@ export async function check(config: ModelConfig, options: CheckOptions = {}): Pr
 }
 
 /** Validates an inline variant like a file, even if it lacks the `format` field. */
-const toVariant = (variant: ModelConfig["variant"]) =>
-  typeof variant === "string" ? variant : parseVariant(variant, "variant");
+function toVariant(variant: ModelConfig["variant"]) {
+  if (typeof variant === "string") return resolveVariant(variant);
+  if ("step" in Object(variant))
+    return loadModuleObject(variant as VariantModule, (base) => resolveVariant(base).rules);
+  return parseVariant(variant as VariantFile, "variant");
+}
+
+/** Validates a trace, and loads its variant module if one is given. */
+function prepareTrace(given: Trace, variant: string | VariantModule | undefined): Trace {
+  const trace = parseTrace(JSON.stringify(given));
+  if (variant !== undefined) assertRecordedWith(trace, toVariant(variant));
+  return trace;
+}
 
 function createContext({ signal, onProgress, ...limits }: SearchOptions): SearchContext {
   if (onProgress !== undefined && typeof onProgress !== "function") {
@@ -412,6 +425,7 @@ export function parseTrace(text: string): Trace {
  *
  * @param trace - A trace from {@link check} or {@link parseTrace}.
  * @param format - A name from {@link exportFormats}.
+ * @param variant - The module that recorded the trace, unless this process has already loaded it.
  * @returns The contents of the exported file.
  * @throws {@link UsageError} if the format is unknown or the trace is invalid.
  * @example
@@ -419,8 +433,12 @@ export function parseTrace(text: string): Trace {
  * writeFileSync("trace.html", await exportTrace(trace, "html"));
  * ```
  */
-export async function exportTrace(trace: Trace, format: string): Promise<string> {
-  return await renderTrace(parseTrace(JSON.stringify(trace)), format);
+export async function exportTrace(
+  trace: Trace,
+  format: string,
+  variant?: string | VariantModule,
+): Promise<string> {
+  return await renderTrace(prepareTrace(trace, variant), format);
 }
 
 export type ReplayResult =
@@ -435,6 +453,7 @@ export type ReplayResult =
  *
  * @param trace - A trace from {@link check} or {@link parseTrace}.
  * @param property - Your own property, if the trace is about one. Without it, only the steps are verified.
+ * @param variant - The module that recorded the trace, unless this process has already loaded it.
  * @returns The states of the execution, or the first mismatch.
  * @throws {@link UsageError} if the trace or the property is malformed.
  * @example
@@ -443,15 +462,16 @@ export type ReplayResult =
  * if (result.ok) console.log(result.states.at(-1).members.map(({ role }) => role));
  * ```
  */
-export function replay(trace: Trace, property: UserProperty | null = null): ReplayResult {
+export function replay(
+  trace: Trace,
+  property: UserProperty | null = null,
+  variant?: string | VariantModule,
+): ReplayResult {
   const own =
     property === null
       ? null
       : adaptUserProperty(validateUserProperty(property, "the property"), property.name);
-  const found = verifyTrace(
-    parseTrace(JSON.stringify(trace)),
-    own ?? findInvariant(trace.property),
-  );
+  const found = verifyTrace(prepareTrace(trace, variant), own ?? findInvariant(trace.property));
   if (!found.ok) return found;
   return { ok: true, states: found.states.map((state) => toStateView(state, trace.members)) };
 }

@@ -25,6 +25,7 @@ import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { withProgressReductions } from "./plan.ts";
 import type { RequestedProperties } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
+import { withModuleSafeguards } from "./module-safeguards.ts";
 
 /** `write`: for the traces that show each finding; null: without traces. */
 export async function computeComparisonRow(
@@ -32,9 +33,10 @@ export async function computeComparisonRow(
   run: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<ComparisonRow> {
-  const all = startSearchClock(run);
-  const row = await computeProgressRow(setup, allocateTimeShare(2, all), write);
-  return withSafetyVerdict(row, await evaluateProperties(setup, safetyAsked, all, write));
+  return await withModuleSafeguards(setup, startSearchClock(run), async (model, all) => {
+    const row = await computeProgressRow(model, allocateTimeShare(2, all), write);
+    return withSafetyVerdict(row, await evaluateProperties(model, safetyAsked, all, write));
+  });
 }
 
 const safetyAsked: RequestedProperties = { properties: safetyProperties, progress: [] };
@@ -53,7 +55,9 @@ export async function computeProgressRow(
   );
   const [{ progress, explored: one }] = analyses;
   note("odds");
-  const odds = computeExactOdds(setup) ?? noOdds;
+  // The Markov chain needs term normalization, which a module may have ruled out.
+  const canNormalize = variant.rules.module === undefined || regime.reductions.termNormalization;
+  const odds = (canNormalize ? computeExactOdds(setup) : null) ?? noOdds;
   run.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
     pickDecidingAnalysis(name, analyses).progress.worst.find((found) => found.name === name);

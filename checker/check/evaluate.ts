@@ -43,6 +43,7 @@ import type { RequestedProperties } from "./plan.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { describeTimerBounds, findInvariantVacuity } from "./vacuity.ts";
+import { withModuleSafeguards } from "./module-safeguards.ts";
 
 /** One search, and its result for each property, in order. */
 export interface SearchEvaluation extends FinishedSearch {
@@ -68,6 +69,24 @@ export async function evaluateProperties(
   asked: RequestedProperties,
   given: SearchContext,
   write: TraceWriter | null = null,
+  pool?: SearchRunner,
+): Promise<Pick<CheckReport, "results" | "explorations">> {
+  if (setup.variant.rules.module === undefined)
+    return await runPlan(setup, asked, given, write, pool);
+  // The searches of a module stay on this thread, where they share its audited transitions.
+  return await withModuleSafeguards(setup, given, async (model, context, note) => {
+    const found = await runPlan(model, asked, context, write);
+    const [first, ...others] = found.results;
+    if (note === undefined || first === undefined) return found;
+    return { ...found, results: [{ ...first, notes: [note, ...(first.notes ?? [])] }, ...others] };
+  });
+}
+
+async function runPlan(
+  setup: ModelSetup,
+  asked: RequestedProperties,
+  given: SearchContext,
+  write: TraceWriter | null,
   pool?: SearchRunner,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
   const searches = planSearches(asked, setup.regime);

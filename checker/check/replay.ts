@@ -33,7 +33,11 @@ import { UsageError } from "../usage-error.ts";
 export function verifyTrace(trace: Trace, property: ClusterProperty | null): StepReplayResult {
   requireModule({ name: trace.variant, rules: trace.rules });
   const known = variantsAndMutants.find(({ name }) => name === trace.variant);
-  if (known !== undefined && !isJsonEqual(known.rules, trace.rules)) {
+  if (
+    known !== undefined &&
+    trace.rules.module === undefined &&
+    !isJsonEqual(known.rules, trace.rules)
+  ) {
     const why = `its rules are not those of ${trace.variant}; change its variant name, or its rules.`;
     return { ok: false, step: -1, why };
   }

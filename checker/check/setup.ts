@@ -104,6 +104,11 @@ export function resolveSetup(
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
     options.targets?.map((name) => parseMember(name, names, "--targets")) ?? scenario.targets;
+  if (variant.rules.module !== undefined && regime.network.timers === "free") {
+    throw new UsageError(
+      `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
+    );
+  }
   // As hashicorp/raft has it, whose reads have other rules.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
@@ -179,7 +184,9 @@ export function resolveVariant(name: string): Variant {
     name,
     variantsAndMutants.map((variant) => variant.name),
   );
-  throw new UsageError(`${unknown} List them: quorate list variants. Your own is a .json file.`);
+  throw new UsageError(
+    `${unknown} List them: quorate list variants. Your own is a .json file or a .ts or .mjs module.`,
+  );
 }
 
 function scenarioNamed(name: string): Scenario {

@@ -18,7 +18,9 @@ export function addCheckCommand(program: Command, { out, setExitCode }: CommandC
   const check = program
     .command("check")
     .description("check safety, liveness and election rounds")
-    .argument("[variant...]", "names (quorate list variants) or .json files", ["etcd-3.1.4"])
+    .argument("[variant...]", "names (quorate list variants), .json files or .ts/.mjs modules", [
+      "etcd-3.1.4",
+    ])
     .option(
       "--property <names>",
       "comma-separated names (quorate list properties) or a .ts or .js file; default: safety, EventuallyStableLeader, ElectionRounds",

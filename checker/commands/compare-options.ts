@@ -22,11 +22,15 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
     .description("compare variants side by side")
     .argument(
       "[variant...]",
-      "names or .json files; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
+      "names, .json files or modules; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
     )
     .option(
       "--property <name>",
       "LinearizableReads: only which way to read is safe in which network",
+    )
+    .addHelpText(
+      "after",
+      "\n--scenario also takes a comma-separated list, and prints one table for each.",
     )
     .action(async (names: string[], options: CompareOptions) => {
       const { runCompareCommand } = await import("./compare.ts");

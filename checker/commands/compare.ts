@@ -87,11 +87,12 @@ export function createComparisonJobs(
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;
   const name = names.length === 0 ? defaultVariants : names;
+  const scenario = typeof options.scenario === "string" ? options.scenario.split(",") : undefined;
   const isReplaced = scenarios.some(
-    (one) => one.name === options.scenario && one.steps !== undefined,
+    (one) => scenario?.includes(one.name) === true && one.steps !== undefined,
   );
   const changes = isReplaced && options.changes === undefined ? ordersOfChanges : undefined;
-  const swept = Object.entries({ delay, order, loss, name, electionTick, changes });
+  const swept = Object.entries({ scenario, delay, order, loss, name, electionTick, changes });
   const values = swept.flatMap(([field, all]) =>
     all === undefined ? [] : [[field, all] as const],
   );
@@ -164,20 +165,20 @@ async function askForRows(
   signal: AbortSignal,
 ): Promise<void> {
   const searches = new Map(
-    jobs.flatMap((job) =>
-      ["progress", "safety"].map((part) => [{ ...job, ask: part }, job] as const),
-    ),
+    jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, ask: part }, job] as const)),
   );
   const known = new Map<Job, readonly Answered[]>();
   const cut: Cut[] = [];
   const onOutcome: Parameters<JobExecutor>[1] = (search, { answer, failed }, elapsedMs) => {
     const job = searches.get(search);
     if (job === undefined || answer === null)
-      throw new UsageError(`${search.command}: ${failed ?? "gave no row"}`);
+      throw new UsageError(
+        `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "gave no row"}`,
+      );
     if (wasCut(answer)) cut.push({ search, answer });
     const both = [...(known.get(job) ?? []), { answer, elapsedMs }];
     known.set(job, both);
-    if (both.length === 2) onRow(rowFrom(job, both));
+    if (both.length === partsOf(job).length) onRow(rowFrom(job, both));
   };
   function* worthwhile(): Iterable<Job> {
     for (const search of searches.keys()) {
@@ -190,8 +191,13 @@ async function askForRows(
   }
   await ask(worthwhile(), onOutcome, signal);
   // After an interrupt, the safety of a row may not have been searched for.
-  for (const [job, answered] of known) if (answered.length === 1) onRow(rowFrom(job, answered));
+  for (const [job, answered] of known)
+    if (answered.length < partsOf(job).length) onRow(rowFrom(job, answered));
 }
+
+/** The searches of a module stay on one thread, where they share its audited transitions. */
+const partsOf = ({ setup }: Job): readonly string[] =>
+  setup.variant.rules.module === undefined ? ["progress", "safety"] : ["compare"];
 
 interface Answered {
   readonly answer: JobResult;
@@ -233,6 +239,7 @@ function cutToo(answer: JobResult, { setup: { regime } }: Job): JobResult {
     return {
       ...row,
       ...regime,
+      safety: row.safety === "violated" ? "violated" : "unknown",
       stableLeaderReachable: "unknown",
       stopReason: `${row.stopReason} on a stricter network`,
     };
@@ -297,6 +304,11 @@ function summaryOf(
         `    ${formatCommandHint(safetyOf(job))}`,
       ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
+    ...found.flatMap(({ job, row }) =>
+      job.setup.regime.reductions.termNormalization && !row.reductions.termNormalization
+        ? [`${row.variant}: term normalization is unsound for this module and was not used.`]
+        : [],
+    ),
     "Mean, p99 and probability assume a synchronous network.",
     ...(folder === null
       ? []

@@ -17,7 +17,14 @@ const combinations = variants.filter(({ name }) => name.includes("+"));
 const switches = ["termNormalization", "por", "symmetry", "abstraction"];
 
 const topics = {
-  variants: [...variants.filter((variant) => !combinations.includes(variant)), ...nonEtcdVariants],
+  variants: [
+    ...variants.filter((variant) => !combinations.includes(variant)),
+    ...nonEtcdVariants,
+    {
+      name: "etcd-library",
+      description: "etcd's real raft library 3.4 (needs Go). etcd-library:DIR runs a patched copy.",
+    },
+  ],
   combinations,
   mutants: mutants.map(({ name, description, caughtBy, scenario }) => ({
     name,

@@ -19,7 +19,7 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
   const odds = program
     .command("odds")
     .description("compute the distribution of recovery times")
-    .argument("<variant>", "a name (quorate list variants) or a .json file")
+    .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option(
       "--at-least <time>",
       "how likely it takes so long or longer; default: 13s, as the incident; may be repeated",

@@ -24,7 +24,7 @@ export function addSimulateCommand(program: Command, { out, setExitCode }: Comma
   const simulate = program
     .command("simulate")
     .description("test safety on random executions")
-    .argument("<variant>", "a name (quorate list variants) or a .json file")
+    .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option("--seed <n>", "seed of the first walk; each further walk adds 1", integerParser(0), 1)
     .option("--walks <n>", "number of walks", integerParser(1), 200)
     .option("--steps <n>", "maximum steps per walk", integerParser(1), 400)

@@ -40,10 +40,16 @@ export interface WorkerOptions {
 }
 
 /** `quorate worker`: runs the jobs of sweeps until it is stopped. */
-export async function runWorkerCommand({ queue: url, jobs, variant = [] }: WorkerOptions): Promise<void> {
+export async function runWorkerCommand({
+  queue: url,
+  jobs,
+  variant = [],
+}: WorkerOptions): Promise<void> {
   for (const name of variant) {
     if (resolveVariant(name).rules.module === undefined) {
-      throw new UsageError(`--variant ${name}: expected a variant module; jobs contain all other rules.`);
+      throw new UsageError(
+        `--variant ${name}: expected a variant module; jobs contain all other rules.`,
+      );
     }
   }
   await runQueueWorker({ url, rules: getSourceVersion(), say }, jobs, signalled());
@@ -62,7 +68,7 @@ export async function runSweepCommand(
   options: SweepOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const found = await answered(path, options);
+  const { found, hasUsageError } = await answered(path, options);
   const table = buildSweepTable(found);
   const texts = {
     json: () => JSON.stringify(found, null, 1),
@@ -71,6 +77,7 @@ export async function runSweepCommand(
     text: () => [formatTerminalTable(table), ...remarksOn(found)].join("\n"),
   };
   out(texts[options.format]());
+  if (hasUsageError) return 2;
   const answers = found.cells.map(({ answer }) => answer);
   if (answers.some((answer) => answer !== null && isViolated(answer))) return 1;
   return answers.some((answer) => answer === null || stopReasonOf(answer) !== null) ? 3 : 0;
@@ -79,7 +86,7 @@ export async function runSweepCommand(
 async function answered(
   path: string,
   { jobs, queue, store: folder, quiet }: SweepOptions,
-): Promise<SweepReport> {
+): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
   const rules = getSourceVersion();
   const store = openResultCache(folder, rules);
@@ -95,14 +102,16 @@ async function answered(
     queue === undefined
       ? createThreadPoolExecutor(jobs)
       : createQueueExecutor({ url: queue, rules, say: quiet ? () => undefined : say });
-  const onOutcome: Parameters<typeof ask>[1] = ({ id }, outcome) => {
+  let hasUsageError = false;
+  const onOutcome: Parameters<typeof ask>[1] = ({ id }, { isUsageError = false, ...outcome }) => {
+    hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
     if (outcome.answer !== null) store.put(id, outcome.answer);
     progress.note(`${outcomes.size} of ${cells.length} questions answered`);
   };
   if (missing.length > 0) await ask(missing, onOutcome, signalled());
   progress.done();
-  return {
+  const found: SweepReport = {
     format: "quorate-sweep",
     version: 2,
     name: plan.name,
@@ -117,6 +126,7 @@ async function answered(
     })),
     run: { asked: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
   };
+  return { found, hasUsageError };
 }
 
 function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {

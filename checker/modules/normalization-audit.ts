@@ -96,7 +96,8 @@ export function auditNormalization(
       value < minLiveTerm ? 2 * oldTerms.indexOf(value) : mapLiveTerm(value);
     const renumber = <T>(value: T) =>
       mapFields(mapFields(value, indexFields, mapIndex), termFields, mapTerm);
-    const split = splitOldTerms(firstLive, mapIndex(indexes[(seed + i) % indexes.length]!));
+    const boundary = mapIndex(indexes[(seed + i) % indexes.length]!) - (i % 2);
+    const split = splitOldTerms(firstLive, boundary);
 
     const probe = {
       node: split.node(renumber(node)),

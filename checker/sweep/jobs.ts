@@ -28,6 +28,7 @@ import { summarizeNetwork } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
+import { isModuleFile } from "../modules/load.ts";
 
 /** Plain data, with the variant's rules in full, so that any machine can answer it. */
 export interface Job {
@@ -181,7 +182,7 @@ export function readSweepPlan(path: string): {
 export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
   const found = (name: string): string =>
-    name.endsWith(".json") && !isAbsolute(name) ? join(folder, name) : name;
+    (name.endsWith(".json") || isModuleFile(name)) && !isAbsolute(name) ? join(folder, name) : name;
   const cells = fieldsOf(plan).map((fields): SweepJob => {
     const { variant = "", ask = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };

@@ -13,6 +13,8 @@ import type { RunJobOptions, Job } from "./jobs.ts";
 export interface JobOutcome {
   readonly answer: JobResult | null;
   readonly failed?: string;
+  /** Set if the job failed because of the user's input, such as a variant module that throws. */
+  readonly isUsageError?: boolean;
 }
 
 /** Answers jobs in some way. Ends when each has its outcome, or soon after `signal` is aborted. */
@@ -104,7 +106,13 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
           if (typeof said === "string") note?.(said);
           else settle({ answer: said });
         });
-        own.on("error", (error) => settle({ answer: null, failed: String(error.message) }));
+        own.on("error", (error) =>
+          settle({
+            answer: null,
+            failed: String(error.message),
+            isUsageError: error.name === "UsageError",
+          }),
+        );
         own.on("exit", () => settle({ answer: null, failed: "its thread was ended" }));
         own.postMessage(job);
       }),

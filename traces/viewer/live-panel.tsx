@@ -41,7 +41,9 @@ interface LiveProps {
 export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
   const { state, send, end } = live;
   if (trace.rules.module !== undefined) {
-    return <p>This trace was recorded with a variant module, whose code is not part of the page.</p>;
+    return (
+      <p>This trace was recorded with a variant module, whose code is not part of the page.</p>
+    );
   }
   if (state === null) return <BranchControls live={live} trace={trace} selected={selected} />;
   const { request, taken, choices, refused } = state;

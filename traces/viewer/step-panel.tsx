@@ -286,7 +286,9 @@ function Replay({ trace, jsonPath }: ReplayProps) {
     <>
       <h3>Replay</h3>
       <ToolbarButton onClick={save}>Download JSON</ToolbarButton>
-      <code class="command">{escapeInvisibleCharacters(`quorate replay ${argument}${option}`)}</code>
+      <code class="command">
+        {escapeInvisibleCharacters(`quorate replay ${argument}${option}`)}
+      </code>
     </>
   );
 }

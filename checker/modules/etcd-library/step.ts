@@ -4,7 +4,9 @@ import type { RaftEvent } from "../../../model/raft/events.ts";
 import type { ReadState, Step } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { Rules } from "../../../model/raft/rules.ts";
+import { etcd34Rules } from "../../../model/cluster/variants.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
+import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
 import { step as modelStep } from "../../../model/raft/step.ts";
 import {
   formatRaftEvent,
@@ -29,6 +31,7 @@ import { findResultProblem } from "../result-schema.ts";
 import { ModuleError, describeDifference } from "../transition.ts";
 import type { ConcreteInput, ConcreteStep } from "../transition.ts";
 import type { DriverConnection } from "./connection.ts";
+import { UsageError } from "../../usage-error.ts";
 
 const libraryVersion = "3.4.23";
 
@@ -41,7 +44,10 @@ const shortenedGap = 5;
 
 /** @param name - Names the library in error messages. */
 export function createLibraryStep(name: string, driver: DriverConnection): ConcreteStep {
+  const checkedRules = new WeakSet<Rules>();
   return (node, input, rules) => {
+    if (!checkedRules.has(rules)) rejectOtherRules(name, rules);
+    checkedRules.add(rules);
     const call = { node, input };
     const indexes = collectFields(call, indexFields);
     const shortIndexes = resizeGaps(indexes, 0, (gap) => (gap > maxExactGap ? shortenedGap : gap));
@@ -68,6 +74,20 @@ export function createLibraryStep(name: string, driver: DriverConnection): Concr
     );
     return { ...result, panic: panic ?? null };
   };
+}
+
+/** The rules that are options of the library or behavior of its server. */
+const configurableRules = ["checkQuorum", "preVote", "readOnly", "restartTicks", "repeatedRead"];
+
+/** A scenario can give a member the rules of another version, which the library would ignore. */
+function rejectOtherRules(name: string, rules: Rules): void {
+  for (const rule of Object.keys({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
+    const key = rule as keyof VersionRules;
+    if (configurableRules.includes(key) || rules[key] === etcd34Rules[key]) continue;
+    throw new UsageError(
+      `${name}: the rule ${rule} is fixed by the library; expected one of ${configurableRules.join(", ")}.`,
+    );
+  }
 }
 
 /** Matches the indexes in the panics of log.go, such as "tocommit(9) is out of range". */

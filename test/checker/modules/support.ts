@@ -11,10 +11,18 @@ export function example(name: string): string {
 
 /** Runs `quorate check`. `options` is split at spaces; `paths` follow it unchanged. */
 export async function checkVariant(variant: string, options: string, ...paths: string[]) {
-  const { code, out, err } = await quorate("check", variant, "--json", "--quiet", ...options.split(" "), ...paths);
+  const { code, out, err } = await quorate(
+    "check",
+    variant,
+    "--json",
+    "--quiet",
+    ...options.split(" "),
+    ...paths,
+  );
   assert.notEqual(code, 2, err);
   const report = JSON.parse(out) as CheckReport;
   const result = (name: string): PropertyResult =>
-    report.results.find(({ property }) => property === name) ?? assert.fail(`no result for ${name}`);
+    report.results.find(({ property }) => property === name) ??
+    assert.fail(`no result for ${name}`);
   return { code, report, result };
 }

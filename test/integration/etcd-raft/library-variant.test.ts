@@ -39,7 +39,10 @@ test("the library livelocks after the reboot without PreVote, and the trace repl
   assert.equal((await quorate("replay", trace, "--variant", "etcd-library")).code, 0);
 });
 
-for (const [scenario, rounds] of [["rejoin", 1], ["partition", 0]] as const) {
+for (const [scenario, rounds] of [
+  ["rejoin", 1],
+  ["partition", 0],
+] as const) {
   test(`with PreVote the library is safe and live from ${scenario}; election rounds: ${rounds}`, async () => {
     const { code, result } = await checkVariant("etcd-library+prevote", `--scenario ${scenario}`);
     assert.equal(code, 0);
@@ -49,12 +52,42 @@ for (const [scenario, rounds] of [["rejoin", 1], ["partition", 0]] as const) {
 }
 
 const bugs: readonly (readonly [name: string, edit: Edit, property: string, options: string])[] = [
-  ["votes ignore the log", [/(if canVote) && .*\{/, "$1 {"], "LeaderCompleteness", "--scenario rejoin"],
-  ["a vote is not recorded", [/r\.Vote = m\.From/, ""], "ElectionSafety", "--scenario bootstrap --delay 0"],
-  ["heartbeats carry the full commit index", [/commit := min\(.*/, "commit := r.raftLog.committed"], "NoPanic", "--scenario rejoin --delay 0"],
-  ["a pre-candidate raises its term", [/r\.state = StatePreCandidate/, "$&; r.Term++"], "StepDowns:0", "--scenario partition --pre-vote"],
-  ["a pre-vote request resets the timer", [/case m\.Type == pb\.MsgPreVote:/, "$& r.electionElapsed = 0"], "EventuallyStableLeader", "--pre-vote"],
-  ["a heartbeat does not reset the timer", [/(case pb\.MsgHeartbeat:\s*)r\.electionElapsed = 0/, "$1"], "EventuallyStableLeader", "--pre-vote --max-states 200000"],
+  [
+    "votes ignore the log",
+    [/(if canVote) && .*\{/, "$1 {"],
+    "LeaderCompleteness",
+    "--scenario rejoin",
+  ],
+  [
+    "a vote is not recorded",
+    [/r\.Vote = m\.From/, ""],
+    "ElectionSafety",
+    "--scenario bootstrap --delay 0",
+  ],
+  [
+    "heartbeats carry the full commit index",
+    [/commit := min\(.*/, "commit := r.raftLog.committed"],
+    "NoPanic",
+    "--scenario rejoin --delay 0",
+  ],
+  [
+    "a pre-candidate raises its term",
+    [/r\.state = StatePreCandidate/, "$&; r.Term++"],
+    "StepDowns:0",
+    "--scenario partition --pre-vote",
+  ],
+  [
+    "a pre-vote request resets the timer",
+    [/case m\.Type == pb\.MsgPreVote:/, "$& r.electionElapsed = 0"],
+    "EventuallyStableLeader",
+    "--pre-vote",
+  ],
+  [
+    "a heartbeat does not reset the timer",
+    [/(case pb\.MsgHeartbeat:\s*)r\.electionElapsed = 0/, "$1"],
+    "EventuallyStableLeader",
+    "--pre-vote --max-states 200000",
+  ],
 ];
 
 for (const [name, edit, property, options] of bugs) {
@@ -63,7 +96,8 @@ for (const [name, edit, property, options] of bugs) {
     const question = `${options} --election-tick 3 --property ${property}`;
     assert.equal((await checkVariant(library, question)).result(property).verdict, "violated");
     // A short election timeout alone could break liveness, so the model serves as a control.
-    if (options.includes("--pre-vote")) assert.equal((await checkVariant("etcd-3.4", question)).code, 0);
+    if (options.includes("--pre-vote"))
+      assert.equal((await checkVariant("etcd-3.4", question)).code, 0);
   });
 }
 
@@ -71,7 +105,10 @@ test("a patch that adds a counter has the same odds as the equivalent module", a
   const library = patchLibrary(
     context,
     [/type raft struct \{/, "$&\nlosses int"],
-    [/case quorum\.VoteLost:[^}]*None\)/, "$&; if r.losses < 2 { r.losses++ }; r.randomizedElectionTimeout += r.losses * r.electionTimeout"],
+    [
+      /case quorum\.VoteLost:[^}]*None\)/,
+      "$&; if r.losses < 2 { r.losses++ }; r.randomizedElectionTimeout += r.losses * r.electionTimeout",
+    ],
     [/\) (handleHeartbeat|becomeLeader)\(.*\{/g, "$& r.losses = 0"],
     // Election rounds are counted from states, not from log lines.
     [/became candidate/, "campaigns"],
@@ -85,14 +122,38 @@ test("a patch that adds a counter has the same odds as the equivalent module", a
   assert.deepEqual(summaries[0], summaries[1]);
 });
 
-const stopTimerAfterThreeTicks = (counter: string): Edit => [/\) tickElection\(\) \{/, `$& if ${counter} >= 3 { return }; ${counter}++`];
+const stopTimerAfterThreeTicks = (counter: string): Edit => [
+  /\) tickElection\(\) \{/,
+  `$& if ${counter} >= 3 { return }; ${counter}++`,
+];
 
 const refusals: readonly (readonly [name: string, message: RegExp, ...edits: Edit[]])[] = [
-  ["a nested struct", /unknown field "hidden struct.* in raft\.raft;/, [/type raft struct \{/, "$&\nhidden struct{ ticks int }"], stopTimerAfterThreeTicks("r.hidden.ticks")],
-  ["a new field of Progress", /unknown field "Misses int" in tracker\.Progress/, [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"]],
-  ["a package variable", /unknown package variable "ticks"/, [/type raft struct/, "var ticks int\n$&"]],
-  ["state in a field that is not saved", /a restored node differs from a live one/, stopTimerAfterThreeTicks("r.uncommittedSize")],
-  ["a compile error", /does not compile.*raft\.go:\d+.*undefined: typo/, [/r\.Vote = m\.From/, "r.Vote = typo"]],
+  [
+    "a nested struct",
+    /unknown field "hidden struct.* in raft\.raft;/,
+    [/type raft struct \{/, "$&\nhidden struct{ ticks int }"],
+    stopTimerAfterThreeTicks("r.hidden.ticks"),
+  ],
+  [
+    "a new field of Progress",
+    /unknown field "Misses int" in tracker\.Progress/,
+    [/type Progress struct \{/, "$&\nMisses int", "tracker/progress.go"],
+  ],
+  [
+    "a package variable",
+    /unknown package variable "ticks"/,
+    [/type raft struct/, "var ticks int\n$&"],
+  ],
+  [
+    "state in a field that is not saved",
+    /a restored node differs from a live one/,
+    stopTimerAfterThreeTicks("r.uncommittedSize"),
+  ],
+  [
+    "a compile error",
+    /does not compile.*raft\.go:\d+.*undefined: typo/,
+    [/r\.Vote = m\.From/, "r.Vote = typo"],
+  ],
 ];
 
 for (const [name, message, ...edits] of refusals) {

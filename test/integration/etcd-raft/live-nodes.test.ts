@@ -33,7 +33,10 @@ function runOnLibrary(requests: readonly object[]): DriverResponse[] {
 function assertAgreement(walks: readonly MembersWalk[]): DriverResponse[] {
   const requests = walks.map(({ start, moves, rules }) => rendered(start, moves, rules).lines);
   const recording = runOnLibrary(requests.flat());
-  assert.equal(recording.find((line) => "refused" in line), undefined);
+  assert.equal(
+    recording.find((line) => "refused" in line),
+    undefined,
+  );
   const remaining = [...recording];
   for (const [i, { start, rules }] of walks.entries()) {
     const [header, ...actions] = remaining.splice(0, requests[i]!.length);
@@ -41,18 +44,29 @@ function assertAgreement(walks: readonly MembersWalk[]): DriverResponse[] {
     assert.equal(replayer.initial, null, start.name);
     for (const action of actions as RecordedAction[]) {
       const mismatch = replayer.replay(action);
-      assert.equal(mismatch, null, `${start.name}, step ${action.step}: ${JSON.stringify(mismatch)}`);
+      assert.equal(
+        mismatch,
+        null,
+        `${start.name}, step ${action.step}: ${JSON.stringify(mismatch)}`,
+      );
     }
   }
   return recording;
 }
 
 test("the driver reproduces a recording that an independent program made", () => {
-  const lines = gunzipSync(readFileSync(new URL("recordings/3.1-3.4/directed/incident-3.4.23-cq1-pv0.jsonl.gz", recordings)));
-  const recorded = String(lines).trim().split("\n").map((line) => {
-    const { mark, seed, ...fields } = JSON.parse(line) as Record<string, unknown>;
-    return fields;
-  });
+  const lines = gunzipSync(
+    readFileSync(
+      new URL("recordings/3.1-3.4/directed/incident-3.4.23-cq1-pv0.jsonl.gz", recordings),
+    ),
+  );
+  const recorded = String(lines)
+    .trim()
+    .split("\n")
+    .map((line) => {
+      const { mark, seed, ...fields } = JSON.parse(line) as Record<string, unknown>;
+      return fields;
+    });
   assert.deepEqual(runOnLibrary(recorded), recorded);
 });
 
@@ -68,6 +82,9 @@ test("model and library agree on random walks with membership changes, snapshots
 });
 
 test("the comparison fails if the model has another rule", () => {
-  const walks = chosen.map((walk) => ({ ...walk, rules: { ...walk.rules, newLeader: "3.1" as const } }));
+  const walks = chosen.map((walk) => ({
+    ...walk,
+    rules: { ...walk.rules, newLeader: "3.1" as const },
+  }));
   assert.throws(() => assertAgreement(walks), /step \d+: .*"field"/);
 });

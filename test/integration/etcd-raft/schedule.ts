@@ -93,7 +93,9 @@ export function rendered(start: Start, moves: readonly Move[], rules: Rules): Re
     return last;
   };
   for (const [at, message] of start.inFlight.entries()) put(startName(at), message);
-  const lines: [RecordingHeader, ...JsonObject[]] = [{ ...toDriverHeader(start.nodes, start.inFlight, rules), trace: start.name }];
+  const lines: [RecordingHeader, ...JsonObject[]] = [
+    { ...toDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
+  ];
   const taken: Move[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
@@ -224,4 +226,3 @@ function heldAction(
       return { type, node, msgId, draws };
   }
 }
-

@@ -1,0 +1,35 @@
+/** Keeps the searches of a variant module sound and finite. */
+
+import { NormalizationError } from "../modules/normalization-audit.ts";
+import { withConcreteTerms } from "./plan.ts";
+import { startSearchClock } from "./search-context.ts";
+import type { SearchContext } from "./search-context.ts";
+import type { ModelSetup } from "./setup.ts";
+
+/** Most reductions are off for a module, and a counter without a cap has infinitely many states. */
+const defaultMaxStates = 3_000_000;
+
+/**
+ * Runs `search`. A module gets a default state limit unless the user has set a limit. If it breaks
+ * an assumption of term normalization, everything is searched again with concrete terms and a bound
+ * on election rounds, and `search` receives a note for the report.
+ */
+export async function withModuleSafeguards<T>(
+  setup: ModelSetup,
+  given: SearchContext,
+  search: (setup: ModelSetup, context: SearchContext, note?: string) => Promise<T>,
+): Promise<T> {
+  let context = startSearchClock(given);
+  if (setup.variant.rules.module === undefined) return await search(setup, context);
+  const { limits } = context;
+  if (limits.maxStates === Infinity && limits.maxSeconds === Infinity) {
+    context = { ...context, limits: { ...limits, maxStates: defaultMaxStates } };
+  }
+  try {
+    return await search(setup, context);
+  } catch (error) {
+    if (!(error instanceof NormalizationError)) throw error;
+    const concrete = { ...setup, regime: withConcreteTerms(setup.regime) };
+    return await search(concrete, context, `term normalization is off, because ${error.reason}`);
+  }
+}

@@ -1,0 +1,78 @@
+/** The results that checker/examples/variants/README.md states for the seven proposals. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import type { Comparison } from "../../../traces/schema/documents.ts";
+import { quorate } from "../commands/in-process.ts";
+import { checkVariant, example } from "./support.ts";
+
+const oneDown = example("one-down.json");
+const twoEqual = example("two-equal.json");
+const module = (name: string): string => example(`${name}.variant.ts`);
+
+/** Returns the worst-case election rounds and ticks until a stable leader. */
+async function worstCase(variant: string, scenario: string, options = "--network sync") {
+  const { result } = await checkVariant(
+    variant,
+    `${options} --property ElectionRounds,TimeToStableLeader --scenario`,
+    scenario,
+  );
+  return [result("ElectionRounds").worst, result("TimeToStableLeader").worst];
+}
+
+test("keep-timer and loser-waits bound the rejoin, but loser-waits livelocks with a member down", async () => {
+  const { out } = await quorate(
+    "compare",
+    module("keep-timer"),
+    module("loser-waits"),
+    "--scenario",
+    `rejoin,${oneDown}`,
+    "--format",
+    "json",
+    "--quiet",
+  );
+  const { rows } = JSON.parse(out) as Comparison;
+  assert.deepEqual(
+    rows.map((row) => [row.scenario, row.variant, row.safety, row.rounds, row.ticks]),
+    [
+      ["rejoin", "keep-timer", "holds", 4, 10],
+      ["rejoin", "loser-waits", "holds", 4, 23],
+      ["one-down", "keep-timer", "holds", 2, 9],
+      ["one-down", "loser-waits", "holds", "unbounded", "unbounded"],
+    ],
+  );
+  assert.deepEqual(
+    rows.slice(0, 2).map((row) => row.meanSeconds?.toFixed(3)),
+    ["2.303", "3.369"],
+  );
+});
+
+test("priority introduces a livelock between equal logs, unless PreVote is on", async () => {
+  assert.deepEqual(await worstCase("etcd-3.4", twoEqual), [1, 8]);
+  assert.deepEqual(await worstCase(module("priority"), twoEqual), ["unbounded", "unbounded"]);
+  assert.deepEqual(await worstCase(module("priority"), twoEqual, "--pre-vote"), [1, 9]);
+});
+
+test("tie-break ends the split votes that PreVote alone allows", async () => {
+  assert.deepEqual(await worstCase("etcd-3.4+prevote", twoEqual, "--delay 1"), [
+    "unbounded",
+    "unbounded",
+  ]);
+  assert.deepEqual(await worstCase(module("tie-break"), twoEqual, "--delay 1"), [1, 16]);
+});
+
+test("a witness lets the other member win, unless only the witness has the last entry", async () => {
+  assert.deepEqual(await worstCase(module("witness"), twoEqual), [1, 9]);
+  assert.deepEqual(await worstCase(module("witness"), oneDown), [0, "unbounded"]);
+});
+
+test("eager-commit panics a follower, and guarded-commit is safe", async () => {
+  const options = "--scenario rejoin --delay 0 --election-tick 3 --property";
+  assert.equal((await checkVariant(module("eager-commit"), `${options} NoPanic`)).code, 1);
+  assert.equal((await checkVariant(module("guarded-commit"), `${options} safety`)).code, 0);
+});
+
+test("backoff bounds the rejoin with a counter of its own", async () => {
+  assert.deepEqual(await worstCase(module("backoff"), "rejoin"), [4, 23]);
+});

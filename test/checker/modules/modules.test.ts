@@ -1,0 +1,298 @@
+/** Variant modules: their contract, their timeouts, the audit of reductions, and their identity. */
+
+import assert from "node:assert/strict";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import test, { after } from "node:test";
+
+import { check, odds, replay } from "../../../checker/api.ts";
+import type { VariantModule } from "../../../checker/api.ts";
+import { createCluster, resolveSetup, resolveVariant } from "../../../checker/check/setup.ts";
+import { createJob } from "../../../checker/sweep/jobs.ts";
+import { createJobThread } from "../../../checker/sweep/threads.ts";
+import { slowTest } from "../../support/suite.ts";
+import { quorate } from "../commands/in-process.ts";
+import { checkVariant, example } from "./support.ts";
+
+const folder = mkdtempSync(join(tmpdir(), "quorate-"));
+after(() => rmSync(folder, { recursive: true }));
+let fileCount = 0;
+
+function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+/** Writes a module whose step runs `body`. `r` is the built-in result, and `set` changes its node. */
+function writeModule(body: string, preamble = ""): string {
+  return writeFile(`${preamble}
+    export const variant = { extends: "etcd-3.4", step(node, input, rules, base) {
+      const r = base(node, input, rules);
+      const set = (fields) => ({ ...r, node: { ...r.node, ...fields } });
+      ${body};
+      return r;
+    } };`);
+}
+
+const small = "--scenario rejoin --election-tick 2";
+const unchanged: VariantModule = {
+  extends: "etcd-3.4",
+  step: (node, input, rules, base) => base(node, input, rules),
+};
+
+const contractViolations: readonly (readonly [string, string, RegExp])[] = [
+  ["throws", "throw new Error('boom')", /threw Error: boom/],
+  ["mutates the node", "node.term++", /mutates its input/],
+  ["mutates the log", "node.log.runs.pop()", /mutates its input/],
+  ["mutates a message", "if (input.message) input.message.term = 1", /mutates its input/],
+  ["mutates the rules", "rules.preVote = true", /mutates its input/],
+  ["is random", "return set({ own: { x: Math.random() } })", /nondeterministic/],
+  [
+    "keeps state in a variable",
+    "if (++calls > 200) return set({ own: { late: true } })",
+    /nondeterministic/,
+  ],
+  ["returns nothing", "return", /malformed.*got undefined/],
+  ["returns a promise", "return Promise.reject(new Error())", /malformed.*promise/],
+  ["returns NaN", "return set({ term: NaN })", /malformed.*node\.term/],
+  ["adds a field to the node", "return set({ losses: 1 })", /malformed.*losses/],
+  ["keeps a Set", "return set({ own: { seen: new Set() } })", /malformed.*own\.seen/],
+  [
+    "sends to no member",
+    "return { ...r, sent: r.sent.map((m) => ({ ...m, to: 9 })) }",
+    /sent\[0\]\.to/,
+  ],
+  [
+    "logs an incomplete event",
+    "return { ...r, events: [{ kind: 'tally' }] }",
+    /tally event lacks a field/,
+  ],
+];
+
+for (const [name, body, message] of contractViolations) {
+  test(`a module that ${name} exits with 2, its file and the input`, async () => {
+    const file = writeModule(body, "let calls = 0;");
+    const { code, err } = await quorate(
+      "check",
+      file,
+      "--quiet",
+      "--property",
+      "safety",
+      ...small.split(" "),
+    );
+    assert.match(err, message);
+    assert.ok(err.includes(file) && err.includes('input: {"kind"'), err);
+    assert.equal(code, 2);
+  });
+}
+
+test("a file that is not a variant module is a usage error", () => {
+  for (const [text, message] of [
+    ["export const variant = {", /does not compile: .*:1:\d+/],
+    ["throw new Error('boom')", /threw while loading/],
+    ["export default {}", /expected "export const variant/],
+    ["export const variant = { extends: 'etcd-3.4' }", /variant\.step: expected a function/],
+    ["export const variant = { extends: 'etcd-9', step() {} }", /variant\.extends: .*etcd-9/],
+    [
+      "export const variant = { extends: 'etcd-3.4', step() {}, audit: false }",
+      /audit: unknown field/,
+    ],
+  ] as const) {
+    assert.throws(() => resolveVariant(writeFile(text)), { name: "UsageError", message });
+  }
+});
+
+test("commands and options that rely on the built-in rules refuse a module", async () => {
+  const file = writeModule("");
+  assert.match((await quorate("links", file)).err, /cannot run a variant module/);
+  assert.match(
+    (await quorate("check", file, "--property", "LinearizableReads")).err,
+    /abstract from timers/,
+  );
+});
+
+test("etcd-library says what to install if Go is missing", (context) => {
+  const path = process.env["PATH"];
+  context.after(() => void (process.env["PATH"] = path));
+  process.env["PATH"] = folder;
+  assert.throws(() => resolveVariant("etcd-library"), /needs Go.*apt-get install golang-go/);
+});
+
+test("a module has the odds of the built-in rules, even if it logs nothing", () => {
+  const variant = writeModule("return { ...r, events: [] }");
+  const actual = odds({ variant, electionTick: 3, preVote: true });
+  const expected = odds({ variant: "etcd-3.4+prevote", electionTick: 3 });
+  assert.ok(Math.abs(actual.meanTicks! - expected.meanTicks!) < 1e-9);
+  assert.ok(Math.abs(actual.expectedCampaigns! - expected.expectedCampaigns!) < 1e-9);
+});
+
+test("two draws in one step are independent, and need not give a uniform timeout", () => {
+  const file = writeModule(
+    "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
+  );
+  const { steps, initial } = createCluster(resolveSetup(file, { electionTick: 2 }));
+  const outcomes = steps.outcomes(initial[0].parts[0]!.node, { kind: "propose" });
+  assert.deepEqual(
+    outcomes.map(({ step, probability }) => [step.node.timeout, probability]),
+    [
+      [4, 0.25],
+      [5, 0.5],
+      [6, 0.25],
+    ],
+  );
+});
+
+test("the post-reboot state comes from the module's restart", () => {
+  const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
+  const { parts } = createCluster(resolveSetup(file)).initial[0];
+  assert.deepEqual(
+    parts.map(({ node }) => node.own),
+    [undefined, { rebooted: true }, undefined],
+  );
+});
+
+const valueDependencies = {
+  "a threshold on the term": "if (node.term > 5000) return { ...r, sent: [] }",
+  "the parity of the term": "if (node.term % 2 === 1) return { ...r, sent: [] }",
+  "a term in its own state": "return set({ own: { term: node.term } })",
+  "the length of the log": "if (node.commit < 10) return { ...r, sent: [] }",
+  "the number of terms in the log": "return set({ own: { terms: node.log.runs.length } })",
+  "a term that decreases": "if (input.kind === 'tick') return set({ term: 1 })",
+};
+
+for (const [name, body] of Object.entries(valueDependencies)) {
+  test(`term normalization is switched off for ${name}`, async () => {
+    const { result } = await checkVariant(
+      writeModule(body),
+      `${small} --property NoPanic --max-states 30`,
+    );
+    assert.equal(result("NoPanic").reductions.termNormalization, false);
+    assert.match(result("NoPanic").notes![0]!, /term normalization is off/);
+  });
+}
+
+test("the id of a job changes with the files that its module imports", () => {
+  const file = writeModule(
+    "if (isMute) return { ...r, sent: [] }",
+    "import { isMute } from './flag.ts';",
+  );
+  const [first, changed, restored] = [true, false, true].map((value) => {
+    writeFile(`export const isMute: boolean = ${value};`, "flag.ts");
+    return createJob("odds", file, {}).id;
+  });
+  assert.notEqual(first, changed);
+  assert.equal(first, restored);
+});
+
+/** Writes a module that leaves a file behind when it is loaded. */
+function writeTripwire(): { file: string; wasLoaded: () => boolean } {
+  const marker = join(folder, `loaded-${fileCount}`);
+  const file = writeModule(
+    "",
+    `import fs from "node:fs"; fs.writeFileSync(${JSON.stringify(marker)}, "");`,
+  );
+  return { file, wasLoaded: () => existsSync(marker) };
+}
+
+test("a trace replays only with its own module, and never loads one", async () => {
+  const file = writeModule(
+    "if (r.node.role === 'candidate') return { ...r, panic: 'at ' + node.commit }",
+  );
+  const { traces } = await check(
+    { variant: file, scenario: "rejoin", electionTick: 2 },
+    { properties: ["NoPanic"] },
+  );
+  const trace = traces["NoPanic"]!;
+  const path = writeFile(JSON.stringify(trace), "panic.trace.json");
+  const copy = writeFile(readFileSync(file, "utf8"));
+  assert.equal((await quorate("replay", path, "--variant", copy)).code, 0);
+  assert.equal((await quorate("export", path, "--to", "md", "--variant", copy)).code, 0);
+  assert.throws(
+    () => replay(trace, null, unchanged),
+    /expected the module that recorded the trace/,
+  );
+
+  const tripwire = writeTripwire();
+  const forged = {
+    ...trace,
+    variant: tripwire.file,
+    rules: { ...trace.rules, module: "0".repeat(24) },
+  };
+  const { code, err } = await quorate("replay", writeFile(JSON.stringify(forged), "forged.json"));
+  assert.match(err, /not loaded; name it with --variant/);
+  assert.deepEqual([code, tripwire.wasLoaded()], [2, false]);
+});
+
+slowTest("a job runs on a thread only if its module was loaded before", async (context) => {
+  const job = createJob("odds", writeModule(""), { electionTick: 2 });
+  const thread = createJobThread({});
+  context.after(thread.end);
+  assert.equal((await thread.answer(job)).answer?.format, "quorate-odds");
+
+  const tripwire = writeTripwire();
+  const { variant } = job.setup;
+  const forged = {
+    ...variant,
+    name: tripwire.file,
+    rules: { ...variant.rules, module: tripwire.file },
+  };
+  const { failed, isUsageError } = await thread.answer({
+    ...job,
+    setup: { ...job.setup, variant: forged },
+  });
+  assert.match(failed!, /not loaded/);
+  assert.deepEqual([isUsageError, tripwire.wasLoaded()], [true, false]);
+});
+
+slowTest(
+  "a module that changes nothing has the states of the unreduced model, and passes the audit",
+  async () => {
+    for (const base of ["etcd-3.1.4+prevote", "etcd-3.6"]) {
+      const config = { scenario: "rejoin", electionTick: 3 };
+      const options = { properties: ["ElectionRounds"] };
+      const actual = await check({ ...config, variant: { ...unchanged, extends: base } }, options);
+      const expected = await check(
+        { ...config, variant: base, por: false, abstraction: false },
+        options,
+      );
+      assert.equal(actual.explorations[0]!.states, expected.explorations[0]!.states);
+      assert.equal(actual.results[0]!.worst, expected.results[0]!.worst);
+    }
+  },
+);
+
+slowTest("finds a livelock that the stable-leader reduction would hide", async () => {
+  const file = writeModule(
+    "if (input.message?.type === 'MsgHeartbeatResp') return set({ progress: r.node.role === 'leader' ? node.progress : [] })",
+  );
+  const options = "--pre-vote --election-tick 3 --property EventuallyStableLeader";
+  assert.equal((await checkVariant(file, options)).code, 1);
+});
+
+slowTest("a module that votes twice fails the default check", async () => {
+  const file = writeModule(`if (input.message?.type === "MsgVote" && node.role === "follower") {
+    const again = base({ ...node, vote: 0 }, input, rules);
+    if (again.node.vote !== 0) return again;
+  }`);
+  const { code, report } = await checkVariant(file, "--pre-vote");
+  assert.equal(code, 1);
+  assert.ok(
+    report.results.some(
+      ({ property, verdict }) => property === "VoteOncePerTerm" && verdict === "violated",
+    ),
+  );
+});
+
+slowTest("simulate finds the bug of a module", async () => {
+  const { code, out } = await quorate(
+    "simulate",
+    example("eager-commit.variant.ts"),
+    "--quiet",
+    "--seed",
+    "1",
+    "--property",
+    "NoPanic",
+  );
+  assert.equal(code, 1, out);
+});
