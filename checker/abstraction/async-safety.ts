@@ -50,7 +50,7 @@ export interface AsyncSafetyOutcome {
 /** Suspicions to examine per invariant, and concrete states per term, for each counterexample. */
 const effort = {
   first: { maxAttempts: 8, maxStates: 5000 },
-  further: { maxAttempts: 1, maxStates: 500 },
+  further: { maxAttempts: 2, maxStates: 500 },
 };
 
 /** After a counterexample, other invariants are sought in this many more states. */

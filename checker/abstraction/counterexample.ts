@@ -181,11 +181,11 @@ export class CounterexampleSearch {
       return this.local.coreOf({ log: rank(node.log), vote });
     };
     const candidates = goal.candidates.map((position) => members[position]!);
-    const queuesByDistance: (Execution[] | undefined)[] = [[start]];
+    const queuesByCost: (Execution[] | undefined)[] = [[start]];
     const visited = new Set<string>();
 
     while (visited.size < this.maxStatesPerTerm) {
-      const execution = queuesByDistance.find((queue) => queue?.length)?.shift();
+      const execution = queuesByCost.find((queue) => queue?.length)?.shift();
       if (execution === undefined) break;
       for (const step of listSteps(execution, term, candidates)) {
         const next = this.#apply(execution, step);
@@ -212,7 +212,7 @@ export class CounterexampleSearch {
         const signature = [key, ...summaries, ...next.lastSent.map(this.#ids.message)].join();
         if (visited.has(signature)) continue;
         visited.add(signature);
-        (queuesByDistance[distance] ??= []).push(next);
+        (queuesByCost[estimateCost(next, distance)] ??= []).push(next);
       }
     }
     return null;
@@ -280,6 +280,15 @@ export class CounterexampleSearch {
       isViolation,
     };
   }
+}
+
+/**
+ * Orders the search as in weighted A*. Counting the steps taken lets it leave a dead end near the
+ * goal; restarts cost more because they cause most dead ends.
+ */
+function estimateCost({ schedule }: Execution, distance: number): number {
+  const restarts = schedule.filter(({ kind }) => kind === "restart").length;
+  return schedule.length + 2 * restarts + 3 * distance;
 }
 
 const inputs = { timeout: timeoutInput, restart: restartInput, propose: proposeInput };

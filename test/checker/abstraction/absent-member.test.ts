@@ -1,0 +1,123 @@
+/** The absent-member proof, compared with the exact search. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { verifyAbsentMember } from "../../../checker/abstraction/absent-member.ts";
+import { toTimingState } from "../../../checker/abstraction/timing-automaton.ts";
+import { check } from "../../../checker/api.ts";
+import type { ModelOptions } from "../../../checker/api.ts";
+import { resolveModel } from "../../../checker/check/resolve.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { createCluster } from "../../../checker/check/setup.ts";
+import type { ModelSetup } from "../../../checker/check/setup.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { nodeKey } from "../../../model/cluster/member.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import { slowTest } from "../../support/suite.ts";
+import { exploring } from "../searches/exploring.ts";
+
+const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
+  resolveModel(variant, {
+    scenario: "partition",
+    electionTick: 3,
+    termNormalization: false,
+    ...options,
+  });
+
+const verify = (setup: ModelSetup, maxStates = Infinity) =>
+  verifyAbsentMember(setup, createSilentContext({ ...noLimits, maxStates }));
+
+test("check verifies PreVote with delayed messages", async () => {
+  const { results } = await check(
+    { variant: "etcd-3.4+prevote", scenario: "partition", delay: 1 },
+    { properties: ["liveness", "StepDowns:0"] },
+  );
+  for (const { method, verdict, worst = 0 } of results) {
+    assert.deepEqual([method, verdict, worst], ["absent-member", "holds", 0]);
+  }
+});
+
+test("verifies nothing if the absent member can raise its term", async () => {
+  for (const variant of ["etcd-3.1.4", "etcd-3.4", "mutant:pre-vote-changes-term"]) {
+    assert.equal(await verify(partition(variant)), null, variant);
+  }
+});
+
+test("uses each member's own rules", async () => {
+  const setup = partition("etcd-3.5");
+  const verifyWith = (memberOverrides: NonNullable<ModelSetup["scenario"]["memberOverrides"]>) =>
+    verify({ ...setup, scenario: { ...setup.scenario, memberOverrides } });
+  assert.notEqual(await verifyWith({ 1: { preVote: false } }), null);
+  assert.equal(await verifyWith({ 2: { preVote: false } }), null);
+  assert.equal(await verifyWith({ 1: { checkQuorum: false } }), null);
+});
+
+test("verifies nothing beyond its argument or its limits", async () => {
+  const cases: ModelOptions[] = [
+    { targets: ["sn-2"] },
+    { targets: ["mn-0", "mn-1"] },
+    { transfers: 1 },
+    { broken: ["1--3"] },
+    { scenario: "rejoin", targets: ["mn-1"], crashes: 1 },
+    { delay: 1 },
+    { delay: 1, electionTick: 5, capacity: 1 },
+  ];
+  for (const options of cases)
+    assert.equal(await verify(partition("etcd-3.5", options)), null, JSON.stringify(options));
+  assert.equal(await verify(partition("etcd-3.5"), 10), null);
+});
+
+slowTest("agrees with the exact search on both sides of the timing threshold", async () => {
+  const cases: ModelOptions[] = [
+    { delay: 0, electionTick: 2 },
+    { delay: 0, electionTick: 3 },
+    { delay: 1, electionTick: 3 },
+    { loss: 2, electionTick: 3 },
+    { dup: 1, electionTick: 3 },
+    { skew: 2, electionTick: 3 },
+  ];
+  for (const options of cases) {
+    const { results } = await check(
+      { variant: "etcd-3.5", scenario: "partition", abstraction: false, ...options },
+      { properties: ["ElectionRounds:0"] },
+    );
+    const proof = await verify(partition("etcd-3.5", options));
+    assert.equal(results[0]?.method, undefined);
+    assert.equal(
+      results[0]?.verdict,
+      proof === null ? "violated" : "holds",
+      JSON.stringify(options),
+    );
+  }
+});
+
+slowTest("covers every state of an exact search with a write", async () => {
+  const setup = partition("etcd-3.5", { proposals: 1, crashes: 0 });
+  const { automaton, explored } = (await verify(setup))!;
+  const nodes = new Set(automaton.nodes.map(nodeKey));
+  const project = memoizeByObject(toTimingState);
+  const timingKey = (members: readonly Member[]): string =>
+    members
+      .toSpliced(1, 1)
+      .map(({ node }) => nodeKey(project(node)))
+      .join();
+  const timings = new Set(
+    Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).parts)),
+  );
+
+  const exact = await exploring(createCluster(setup));
+  let hasStaleLog = false;
+  for (let i = 0; i < exact.states; i += 1) {
+    const { parts } = exact.stateAt(i);
+    assert.ok(
+      parts.every(({ up, node }) => !up || nodes.has(nodeKey(node))),
+      `nodes of state ${i}`,
+    );
+    assert.ok(timings.has(timingKey(parts)), `timers of state ${i}`);
+    hasStaleLog ||= lastIndex(parts[1]!.node.log) < parts[2]!.node.commit;
+  }
+  assert.ok(hasStaleLog);
+});

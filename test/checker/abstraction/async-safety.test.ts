@@ -1,0 +1,215 @@
+/** The term-by-term search: verdicts, counterexamples, assumptions and its place in `check`. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import type { Assumption } from "../../../checker/abstraction/assumptions.ts";
+import { checkAsyncSafety } from "../../../checker/abstraction/async-safety.ts";
+import type { AsyncSafetyRequest } from "../../../checker/abstraction/async-safety.ts";
+import { currentTerm } from "../../../checker/abstraction/term-model.ts";
+import { check, replay } from "../../../checker/api.ts";
+import { createAsyncSetup } from "../../../checker/check/evaluate-async-safety.ts";
+import { createSilentContext } from "../../../checker/check/search-context.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { mutants } from "../../../model/cluster/variants.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import { noNode, noTerm } from "../../../model/raft/node.ts";
+import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
+import { step, stepUnfrozen } from "../../../model/raft/step.ts";
+import { slowTest } from "../../support/suite.ts";
+
+type StepFunction = AsyncSafetyRequest["step"];
+
+function search(request: Partial<AsyncSafetyRequest>) {
+  const defaults = {
+    setup: createAsyncSetup("etcd-3.5"),
+    properties: safetyProperties,
+    maxEntries: 1,
+    step: stepUnfrozen,
+  };
+  return checkAsyncSafety({ ...defaults, ...request }, createSilentContext(noLimits));
+}
+
+test("runs alone on the async network, and reports its bound", async () => {
+  const { checks, results } = await check({ variant: "etcd-3.5", network: "async", maxEntries: 1 });
+  assert.deepEqual(
+    checks.map(({ method, maxEntries, complete }) => [method, maxEntries, complete]),
+    [["term-by-term", 1, true]],
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    safetyProperties.map(() => "holds"),
+  );
+});
+
+test("reports unknown at a limit", async () => {
+  const { results, explorations } = await check(
+    { variant: "etcd-3.5", network: "async" },
+    { maxStates: 2 },
+  );
+  assert.ok(results.every(({ verdict }) => verdict === "unknown"));
+  assert.equal(explorations[0]?.stopReason, "states");
+});
+
+test("rejects a bound on entries where it has no effect", async () => {
+  await assert.rejects(
+    check({ variant: "etcd-3.5", scenario: "rejoin", maxEntries: 3 }),
+    /--max-entries has no effect/,
+  );
+});
+
+test("falls back to the exact search if the rules break an assumption", async () => {
+  const { checks, results } = await check(
+    { variant: "mutant:pre-vote-changes-term", network: "async" },
+    { maxStates: 50 },
+  );
+  assert.match(
+    checks[0]?.notes?.[0] ?? "",
+    /break the assumption that a member that enters a term/,
+  );
+  assert.deepEqual(
+    results.map(({ method }) => method),
+    safetyProperties.map(() => undefined),
+  );
+});
+
+slowTest("verifies nothing for a variant module", async () => {
+  const variant = "checker/examples/variants/keep-timer.variant.ts";
+  const { checks, results } = await check(
+    { variant, network: "async", maxEntries: 1 },
+    { maxStates: 50 },
+  );
+  assert.match(checks[0]?.notes?.[0] ?? "", /a proof only for built-in rules/);
+  assert.ok(results.every(({ verdict }) => verdict === "unknown"));
+});
+
+slowTest("finds a real violation in a variant module", async () => {
+  const variant = "checker/examples/variants/eager-commit.variant.ts";
+  const { traces } = await check({ variant, maxEntries: 1 }, { properties: ["NoPanic"] });
+  assert.ok(replay(traces["NoPanic"]!).ok);
+});
+
+for (const { name, caughtBy, rules } of mutants) {
+  if (!safetyProperties.some((property) => property.name === caughtBy)) continue;
+  const declareTest = rules.bug === "termNotKeptOverRestart" ? test : slowTest;
+  declareTest(`the default check catches ${name}, and its traces replay`, async (context) => {
+    const { traces } = await check({ variant: name });
+    // From empty logs, this leader overwrites its entries when elected, before it counts as leading.
+    const expected = rules.bug === "leaderOverwritesItsLog" ? "LeaderCompleteness" : caughtBy;
+    assert.ok(expected in traces, `caught only by ${Object.keys(traces).join()}`);
+    for (const trace of Object.values(traces)) {
+      assert.ok(replay(trace).ok, trace.property);
+      context.diagnostic(`${trace.property}: ${trace.steps.length} steps`);
+    }
+  });
+}
+
+test("a suspicion without a real execution is neither verified nor a counterexample", async () => {
+  const outcome = await search({
+    step(node, input, rules) {
+      const result = stepUnfrozen(node, input, rules);
+      // Real executions start in term 0, and never leave it.
+      if (node.term === noTerm) return { ...result, node, sent: [] };
+      const panics = node.term === currentTerm && input.kind === "propose";
+      return panics ? { ...result, node, sent: [], panic: "only in the abstraction" } : result;
+    },
+  });
+  assert.deepEqual(
+    outcome.suspected.map(({ name }) => name),
+    ["NoPanic"],
+  );
+  assert.deepEqual([outcome.isVerified, outcome.counterexamples.size], [false, 0]);
+});
+
+/** For each assumption, a change to the rules that breaks it. */
+const breakers: Record<Assumption, StepFunction> = {
+  termOrder(node, input, rules) {
+    const result = stepUnfrozen(node, input, rules);
+    return {
+      ...result,
+      sent: result.sent.map((sent) =>
+        sent.type === "MsgHeartbeat" ? { ...sent, term: noTerm } : sent,
+      ),
+    };
+  },
+  termEntry(node, input, rules) {
+    const result = stepUnfrozen(node, input, rules);
+    const keepsLead = result.node.term > node.term && result.node.lead === noNode;
+    return keepsLead ? { ...result, node: { ...result.node, lead: node.lead } } : result;
+  },
+  inertMessages(node, input, rules) {
+    const isStaleVote =
+      input.kind === "deliver" &&
+      input.message.type === "MsgVoteResp" &&
+      input.message.term < node.term;
+    return stepUnfrozen(
+      node,
+      isStaleVote ? { ...input, message: { ...input.message, term: node.term } } : input,
+      rules,
+    );
+  },
+  appends(node, input, rules) {
+    const result = stepUnfrozen(node, input, rules);
+    const commit = lastIndex(result.node.log);
+    return {
+      ...result,
+      sent: result.sent.map((sent) => (sent.type === "MsgApp" ? { ...sent, commit } : sent)),
+    };
+  },
+  erasedState(node, input, rules) {
+    const trustsInflights = node.progress.some(({ inflights }) => inflights.length > 0);
+    return stepUnfrozen(
+      trustsInflights ? { ...node, commit: lastIndex(node.log) } : node,
+      input,
+      rules,
+    );
+  },
+  finiteState(node, input, rules) {
+    const result = stepUnfrozen(node, input, rules);
+    return {
+      ...result,
+      node: { ...result.node, own: { steps: Number(node.own?.["steps"] ?? 0) + 1 } },
+    };
+  },
+};
+
+for (const [assumption, breaker] of Object.entries(breakers)) {
+  const declareTest = assumption === "finiteState" ? slowTest : test;
+  declareTest(`detects a step function that breaks ${assumption}`, async () => {
+    const { isVerified, brokenAssumption } = await search({ step: breaker });
+    assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
+  });
+}
+
+slowTest("every value of every rule is verified, except clearing the vote", async () => {
+  const { variant } = createAsyncSetup("etcd-3.5");
+  const unverified: string[] = [];
+  for (const [name, { values }] of Object.entries({
+    ...requiredRuleDefinitions,
+    ...optionalRuleDefinitions,
+  })) {
+    const current: unknown = Reflect.get(variant.rules, name) ?? values[0];
+    for (const value of values) {
+      if (value === current) continue;
+      const setup = createAsyncSetup({ ...variant, rules: { ...variant.rules, [name]: value } });
+      const { isVerified, counterexamples } = await search({ setup });
+      if (!isVerified) unverified.push(`${name}=${value}: ${[...counterexamples.keys()][0]?.name}`);
+    }
+  }
+  assert.deepEqual(unverified, ["preCandidateVote=cleared: VoteOncePerTerm"]);
+});
+
+slowTest("stepUnfrozen agrees with step, and leaves its argument unchanged", async () => {
+  const { isVerified } = await search({
+    setup: createAsyncSetup("etcd-3.6"),
+    step(node, input, rules) {
+      const before = JSON.stringify(node);
+      const result = stepUnfrozen(node, input, rules);
+      assert.equal(JSON.stringify(node), before);
+      assert.deepEqual(result, step(node, input, rules));
+      return result;
+    },
+  });
+  assert.ok(isVerified);
+});

@@ -1,0 +1,158 @@
+/** Every state of small exact searches must be covered by a state of the term-by-term search. */
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { LocalClosures } from "../../../checker/abstraction/local-closure.ts";
+import {
+  createTermRanker,
+  currentTerm,
+  entriesKey,
+} from "../../../checker/abstraction/term-model.ts";
+import { TermSearch } from "../../../checker/abstraction/term-search.ts";
+import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import type { SetupOptions } from "../../../checker/check/setup.ts";
+import { noLimits } from "../../../checker/explore/explore.ts";
+import { noFaults } from "../../../model/cluster/config.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import { stepUnfrozen } from "../../../model/raft/step.ts";
+import { isSlowSuite, slowTest } from "../../support/suite.ts";
+import { exploring } from "../searches/exploring.ts";
+
+/** By the members' logs, the abstract states: for each member, the descriptions of its nodes. */
+type Coverage = Map<string, Set<string>[][]>;
+
+function describeLogs(nodes: readonly NodeState[], term: number): string {
+  const rank = createTermRanker(
+    nodes.map(({ log, commit }) => ({
+      commit,
+      log: { ...log, runs: log.runs.filter((run) => run.term < term) },
+    })),
+  );
+  return nodes.map(({ log }) => entriesKey(rank(log))).join(" ");
+}
+
+/** Describes all that the abstraction retains of a node. Members are named by their position in `order`. */
+function describeNode(node: NodeState, term: number, order: readonly number[]): string {
+  const { role, commit, vote, lead } = node;
+  if (node.term < term) return `behind ${commit}`;
+  const votes = order.map(
+    (id) => role === "candidate" && node.votes.some(({ from, granted }) => granted && from === id),
+  );
+  const matches = order.map((id) => node.progress.find((peer) => peer.id === id)?.match);
+  return [role, commit, order.indexOf(vote), order.indexOf(lead), ...votes, ...matches].join();
+}
+
+function computeCoverage(variant: string, maxEntries: number, isSingleLeader = true): Coverage {
+  const { rules } = createCluster(resolveSetup(variant, { scenario: "bootstrap" }));
+  const local = new LocalClosures(
+    { rules, isBuiltIn: true, step: (node, input) => stepUnfrozen(node, input, rules) },
+    maxEntries,
+    isSingleLeader,
+  );
+  const coverage: Coverage = new Map();
+  for (const { state } of new TermSearch(local).run()) {
+    assert.equal(state.suspected, 0);
+    const members = state.nodes.map((set) => local.nodesIn(set));
+    const key = describeLogs(
+      members.map((nodes) => nodes[0]!),
+      currentTerm,
+    );
+    const described = members.map((nodes, i) => {
+      // With a single leader, the third member runs under the id of the second.
+      const order = isSingleLeader && i === 2 ? [1, 3, 2] : [1, 2, 3];
+      return new Set(nodes.map((node) => describeNode(node, currentTerm, order)));
+    });
+    coverage.set(key, [...(coverage.get(key) ?? []), described]);
+  }
+  assert.deepEqual([local.brokenAssumption, local.needsAllLeaders], [null, false]);
+  return coverage;
+}
+
+const orders = [
+  [1, 2, 3],
+  [1, 3, 2],
+  [2, 1, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+  [3, 2, 1],
+];
+
+function isCovered(coverage: Coverage, nodes: readonly NodeState[]): boolean {
+  const term = Math.max(...nodes.map((node) => node.term));
+  return orders.some((order) => {
+    const placed = order.map((id) => nodes[id - 1]!);
+    const described = placed.map((node) => describeNode(node, term, order));
+    return coverage
+      .get(describeLogs(placed, term))
+      ?.some((state) => state.every((set, i) => set.has(described[i]!)));
+  });
+}
+
+/** Returns the distinct combinations of nodes in a complete exact search. */
+async function searchExactly(
+  variant: string,
+  { budgets, regime }: SetupOptions,
+): Promise<NodeState[][]> {
+  const cluster = createCluster(
+    resolveSetup(variant, {
+      scenario: "bootstrap",
+      budgets: { ...noFaults, ...budgets },
+      regime: { termNormalization: false, symmetry: true, ...regime },
+    }),
+  );
+  const { states, stateAt, stopReason } = await exploring(cluster, {
+    limits: { ...noLimits, maxStates: 150_000 },
+  });
+  assert.equal(stopReason, null);
+  const distinct = new Map<string, NodeState[]>();
+  for (let i = 0; i < states; i += 1) {
+    const nodes = stateAt(i).parts.map(({ node }) => node);
+    distinct.set(
+      nodes
+        .map((node) => [node.term, entriesKey(node.log), describeNode(node, 0, orders[0]!)])
+        .join(" "),
+      nodes,
+    );
+  }
+  return [...distinct.values()];
+}
+
+/** Campaigns and proposals add up to at most two, which bounds the logs. */
+const exactSearches: readonly (readonly [string, SetupOptions])[] = [
+  ["etcd-3.1.4", { budgets: { expiries: 2 }, regime: { delay: "async", order: "any", dup: 1 } }],
+  ["hashicorp-raft-1.3", { budgets: { expiries: 2, heartbeats: 1 }, regime: { delay: "async" } }],
+  ["etcd-3.6", { budgets: { proposals: 1, expiries: 1 }, regime: { delay: "async", loss: 1 } }],
+  [
+    "etcd-3.5",
+    { budgets: { crashes: 1, restarts: 1 }, regime: { delay: "sync", maxCampaigns: 2 } },
+  ],
+];
+
+for (const [variant, options] of exactSearches) {
+  slowTest(`covers every state of ${variant} with ${JSON.stringify(options)}`, async (context) => {
+    const coverage = computeCoverage(variant, 2);
+    const states = await searchExactly(variant, options);
+    context.diagnostic(`${states.length} combinations of nodes`);
+    assert.equal(
+      states.find((nodes) => !isCovered(coverage, nodes)),
+      undefined,
+    );
+  });
+}
+
+test("covers every state of one election, but not those of a mutant", async () => {
+  const coverage = computeCoverage("etcd-3.4", 1);
+  const options = { budgets: { expiries: 1 }, regime: { delay: "async", order: "any" } } as const;
+  const covered = (nodes: readonly NodeState[]): boolean => isCovered(coverage, nodes);
+  assert.ok((await searchExactly("etcd-3.4", options)).every(covered));
+  assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));
+});
+
+test("a single leader reaches the same logs as a search in which every member may lead", () => {
+  const [single, all] = [true, false].map((isSingleLeader) => {
+    const keys = computeCoverage("etcd-3.4", isSlowSuite ? 2 : 1, isSingleLeader).keys();
+    return new Set([...keys].map((key) => key.split(" ").sort().join(" ")));
+  });
+  assert.deepEqual(single, all);
+});
