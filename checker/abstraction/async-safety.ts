@@ -9,7 +9,6 @@ import type { SearchContext } from "../check/search-context.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import type { StopReason } from "../explore/explore.ts";
-import { ModuleError } from "../modules/transition.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import type { Assumption } from "./assumptions.ts";
@@ -38,8 +37,6 @@ export interface AsyncSafetyOutcome {
   readonly suspected: readonly ClusterProperty[];
   readonly brokenAssumption: Assumption | null;
   readonly stopReason: StopReason | null;
-  /** Why a variant module could not take a step, which ended the search. */
-  readonly moduleError: string | null;
   /** In terms. */
   readonly depth: number;
   readonly states: number;
@@ -70,7 +67,6 @@ export async function checkAsyncSafety(
   const monitor = new LimitMonitor(run, `${setup.variant.name}, any network`);
   let lastState = Infinity;
   let stopReason: StopReason | null = null;
-  let moduleError: string | null = null;
 
   const examine = (property: ClusterProperty, boundary: Boundary): void => {
     const tried = attempts.get(property) ?? new Set();
@@ -85,23 +81,18 @@ export async function checkAsyncSafety(
     lastState = Math.min(lastState, search.states + statesAfterViolation);
   };
 
-  try {
-    for (const { boundary, state } of search.run()) {
-      if (local.brokenAssumption === "finiteState") break;
-      if (isSingleLeader && local.needsAllLeaders) {
-        if (counterexamples.size > 0) break;
-        return await checkAsyncSafety(request, run, false);
-      }
-      for (const [i, property] of safetyProperties.entries()) {
-        if ((state.suspected & (1 << i)) !== 0) examine(property, boundary);
-      }
-      if (counterexamples.size === properties.length || search.states >= lastState) break;
-      stopReason = await monitor.poll(search.states);
-      if (stopReason !== null) break;
+  for (const { boundary, state } of search.run()) {
+    if (local.brokenAssumption === "finiteState") break;
+    if (isSingleLeader && local.needsAllLeaders) {
+      if (counterexamples.size > 0) break;
+      return await checkAsyncSafety(request, run, false);
     }
-  } catch (error) {
-    if (!(error instanceof ModuleError)) throw error;
-    moduleError = error.message.split("\n")[0]!;
+    for (const [i, property] of safetyProperties.entries()) {
+      if ((state.suspected & (1 << i)) !== 0) examine(property, boundary);
+    }
+    if (counterexamples.size === properties.length || search.states >= lastState) break;
+    stopReason = await monitor.poll(search.states);
+    if (stopReason !== null) break;
   }
   run.progress.done();
 
@@ -115,7 +106,6 @@ export async function checkAsyncSafety(
     counterexamples,
     suspected,
     brokenAssumption,
-    moduleError,
     stopReason,
     states,
     transitions,

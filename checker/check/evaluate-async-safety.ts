@@ -110,10 +110,8 @@ function selectStep(variant: Variant): AsyncSafetyRequest["step"] {
 
 /** Explains why a search that suspects nothing gives no verdict, or returns null if it gives one. */
 function describeObstacle(variant: Variant, outcome: AsyncSafetyOutcome): string | null {
-  const { suspected, brokenAssumption, moduleError, stopReason, states } = outcome;
+  const { suspected, brokenAssumption, stopReason, states } = outcome;
   if (suspected.length > 0) return null;
-  if (moduleError !== null)
-    return `The module failed on an input that may be unreachable (${moduleError}).`;
   if (brokenAssumption !== null)
     return `Its rules break the assumption that ${assumptions[brokenAssumption]}.`;
   if (variant.rules.module === undefined || stopReason !== null) return null;

@@ -89,11 +89,6 @@ export function loadModuleObject(
   return variant;
 }
 
-/** Tests whether a worker thread that is started now can run these rules. */
-export function canRunOnThreads({ module }: VersionRules): boolean {
-  return module === undefined || getEnvironmentData(sourceKey(module)) !== undefined;
-}
-
 /**
  * Makes the module of a variant available on this thread.
  *
@@ -150,7 +145,7 @@ function loadLibrary(file: string, folder: string | undefined, preVote: boolean)
     isPatched,
   } satisfies ModuleSource);
   const name = isPatched ? `etcd-library-${toVariantName(folder)}` : "etcd-library";
-  return {
+  const variant = {
     name: preVote ? `${name}+prevote` : name,
     description: isPatched
       ? "a patched copy of etcd's raft library 3.4"
@@ -158,6 +153,8 @@ function loadLibrary(file: string, folder: string | undefined, preVote: boolean)
     rules: { ...etcd34Rules, preVote, module: hash },
     caughtBy: null,
   };
+  requireModule(variant);
+  return variant;
 }
 
 function registerModule(

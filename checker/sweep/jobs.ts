@@ -28,7 +28,7 @@ import { summarizeNetwork } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
-import { isModuleFile } from "../modules/load.ts";
+import { isModuleFile, requireModule } from "../modules/load.ts";
 
 /** Plain data, with the variant's rules in full, so that any machine can answer it. */
 export interface Job {
@@ -109,6 +109,7 @@ export async function runJob(
   run: SearchContext,
   { out, share = 1 }: RunJobOptions = {},
 ): Promise<JobResult> {
+  requireModule(setup.variant);
   if (ask === "odds") return computeOdds(setup, { maxStates: limits.maxStates });
   const { maxBytes, ...others } = resolveLimits(limits);
   const own = { ...run, limits: { ...others, maxBytes: maxBytes * share } };

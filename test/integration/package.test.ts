@@ -113,7 +113,13 @@ test("pages and threads work there, and a queue needs what it names", () => {
   );
 });
 
+test("the driver of etcd's library is built from the package", () => {
+  const options = ["--scenario", "partition", "--election-tick", "3", "--quiet"];
+  assert.match(quorate("check", "etcd-library+prevote", ...options), /^exit 0\n/);
+});
+
 const programs = readdirSync(examples)
+  .filter((name) => name.endsWith(".mjs"))
   .map((name) => readFileSync(join(examples, name), "utf8"))
   .filter((text) => /^import .* from "quorate";$/m.test(text));
 
@@ -139,6 +145,8 @@ test("each example program prints what its comments say", () => {
 test("they fit the types of the package", () => {
   const names = programs.map((_, at) => `example-${at}.mts`);
   programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
+  cpSync(join(examples, "variants", "backoff.variant.ts"), join(folder, "backoff.mts"));
+  names.push("backoff.mts");
   const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
   const strict = [

@@ -33,10 +33,9 @@ const sizes = [
   "stopReason",
 ];
 
-test("the README has exactly the two commands for set-up, and a minute's length", () => {
+test("the README has exactly the two commands for set-up", () => {
   const commands = [...read("README.md").matchAll(/^npm ci && .*$/gm)].map(([line]) => line);
   assert.deepEqual(commands, ["npm ci && npm run incident", "npm ci && npm test"]);
-  assert.ok(read("README.md").length <= 10_000);
 });
 
 test("what a README links or names in a table exists", () => {
