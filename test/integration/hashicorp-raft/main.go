@@ -4,7 +4,7 @@
 //
 // Requests to the returning member take DELAY_MS longer than others.
 // One JSON line for each cluster: how many leaders were deposed, and the milliseconds from the first
-// deposition to the election of the leader that stays.
+// deposition to the election of the last leader. "timedOut" marks a cluster that had not recovered.
 package main
 
 import (
@@ -132,10 +132,7 @@ func run(heartbeat, delay time.Duration, termsAhead uint64) map[string]int64 {
 	members = append(members, all.start(2, term+termsAhead))
 	// The cluster has recovered once the returning member has received an entry from a leader.
 	deadline := time.Now().Add(time.Duration(10+4*termsAhead) * heartbeat)
-	for members[2].LastIndex() <= 1 {
-		if time.Now().After(deadline) {
-			panic("the cluster did not recover")
-		}
+	for members[2].LastIndex() <= 1 && time.Now().Before(deadline) {
 		time.Sleep(heartbeat / 5)
 	}
 	time.Sleep(heartbeat)
@@ -144,7 +141,11 @@ func run(heartbeat, delay time.Duration, termsAhead uint64) map[string]int64 {
 	}
 	all.mutex.Lock()
 	defer all.mutex.Unlock()
-	return told(all.events)
+	result := told(all.events)
+	if members[2].LastIndex() <= 1 {
+		result["timedOut"] = 1
+	}
+	return result
 }
 
 func told(events []event) map[string]int64 {
