@@ -15,6 +15,8 @@ export interface Detection extends Interval {
   readonly members: readonly string[];
   readonly certainty: Certainty;
   readonly evidence: readonly HistoryEvent[];
+  /** When the last of several faults began. The default is `startMs`. */
+  readonly latestStartMs?: number;
   readonly reason?: string | null;
   /** The outages that it caused or prolonged. */
   readonly outages?: readonly Outage[];
@@ -70,6 +72,7 @@ export function defineCause<Found extends Detection>({
       const members = sortByName(found.members, analysis);
       const getContext = (): CauseContext => ({ ...analysis, who: analysis.formatNames(members) });
       return {
+        latestStartMs: found.startMs,
         reason: null,
         outages: [],
         severity: "fault",
@@ -167,6 +170,7 @@ export function combineFaults<Period extends FaultPeriod>(
     certainty: periods.find(({ certainty }) => certainty !== "confirmed")?.certainty ?? "confirmed",
     evidence: periods.flatMap(({ evidence }) => evidence.slice(0, 4)),
     startMs: periods[0]!.startMs,
+    latestStartMs: periods.at(-1)!.startMs,
     endMs: Math.max(...periods.map(({ endMs }) => endMs)),
     outages: outages.filter(({ faults }) => periods.some((period) => faults.includes(period))),
   };

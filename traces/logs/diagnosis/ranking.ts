@@ -57,7 +57,7 @@ export function rankFindings(analysis: LogAnalysis): CauseFinding[] {
 
 /** Keys are compared element by element, and the smaller one ranks first. */
 function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] {
-  const { severity, priority, certainty, startMs } = finding;
+  const { severity, priority, certainty, startMs, latestStartMs } = finding;
   const outage = findWorstOutage(finding, analysis);
   const outageMs =
     outage === null
@@ -67,8 +67,18 @@ function computeSortKey(finding: CauseFinding, analysis: LogAnalysis): number[] 
   const doubt = Number(certainty === "unknown");
   if (severity !== "fault")
     return [{ planned: 3, warning: 4, routine: 5 }[severity], priority, -outageMs, -startMs];
-  if (isOngoing(finding) || (outage !== null && isOngoing(outage)))
-    return [0, doubt, priority, -outageMs, -startMs];
+  if (isOngoing(finding) || (outage !== null && isOngoing(outage))) {
+    // A fault that the cluster had survived ranks after the one that then cost the quorum.
+    const wasSurvived =
+      priority >= causePriorities.indexOf("process") &&
+      outage?.previous != null &&
+      isOngoing(outage) &&
+      outage.faults.some(
+        (fault) => fault.startMs - latestStartMs > analysis.profile.reportDelayMs,
+      ) &&
+      latestStartMs < outage.startMs - 3 * analysis.electionMs;
+    return [0, Number(wasSurvived), doubt, priority, -outageMs, -latestStartMs];
+  }
   if (outage !== null && (certainty !== "unknown" || outageMs >= minOutageMs))
     return [1, -outageMs, priority, startMs];
   return [2, doubt, priority, startMs - finding.endMs];

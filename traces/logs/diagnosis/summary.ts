@@ -54,12 +54,7 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
     actions,
     experimental: profile.experimental,
     summary: {
-      status: toSentence(
-        describeStatus(
-          cause.severity === "routine" ? null : findWorstOutage(cause, analysis),
-          analysis,
-        ),
-      ),
+      status: toSentence(describeStatus(selectHeadlineOutage(cause, analysis), analysis)),
       cause: toSentence(cause.describe() + settlement),
       action: toSentence(
         actions
@@ -78,17 +73,27 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
   };
 }
 
+/** Returns the cause's outage, unless it is a mere handover that would distract from a real outage. */
+function selectHeadlineOutage(cause: CauseFinding, analysis: LogAnalysis): Outage | null {
+  const outage = cause.severity === "routine" ? null : findWorstOutage(cause, analysis);
+  const isLong = ({ startMs, endMs, earliestStartMs }: Outage): boolean =>
+    endMs - Math.min(startMs, earliestStartMs) >= analysis.electionMs;
+  return outage !== null &&
+    !isLong(outage) &&
+    analysis.outages.some((other) => other.previous !== null && isLong(other))
+    ? null
+    : outage;
+}
+
 const maxEvidenceLines = 12;
 
 /** Returns a finding's description and the lines that support it. */
 export function explainFinding({ kind, describe, evidence }: CauseFinding): ExplainedCause {
-  const lines = evidence
-    .slice(0, maxEvidenceLines)
-    .map(({ member, line }) => ({
-      message: line.text.slice(0, 300),
-      member: member.name,
-      ...line.place,
-    }));
+  const lines = evidence.slice(0, maxEvidenceLines).map(({ member, line }) => ({
+    message: line.text.slice(0, 300),
+    member: member.name,
+    ...line.place,
+  }));
   return { kind, message: toSentence(describe()), evidence: lines };
 }
 
@@ -214,11 +219,14 @@ function describeOtherFindings(
   analysis: LogAnalysis,
 ): string | null {
   const mentioned = [cause];
+  const hasOwnOutage = ({ outages }: CauseFinding): boolean =>
+    outages.some(
+      (outage) => [cause, ...others].filter((other) => other.outages.includes(outage)).length === 1,
+    );
   for (const finding of others) {
     if (
       finding.severity !== "fault" ||
-      finding.certainty === "unknown" ||
-      finding.priority > causePriorities.indexOf("network")
+      (finding.priority > causePriorities.indexOf("network") && !hasOwnOutage(finding))
     )
       continue;
     const isRepeat = mentioned.some(
@@ -226,7 +234,7 @@ function describeOtherFindings(
         overlaps(other, finding, analysis.electionMs) &&
         finding.members.every((id) => other.members.includes(id)),
     );
-    if (!isRepeat) mentioned.push(finding);
+    if (!isRepeat || hasOwnOutage(finding)) mentioned.push(finding);
   }
   const sentences = mentioned.slice(1, 1 + maxOtherFindings).map((finding) => {
     const outage = findWorstOutage(finding, analysis);

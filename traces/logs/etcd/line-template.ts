@@ -189,6 +189,9 @@ export function compileLineTemplate<Text extends string>(
 ): LineTemplate<Text> {
   const parts = partsOf(text);
   const pattern = patternOf(parts);
+  const longestLiteral = parts
+    .map(({ literal }) => literal)
+    .reduce((a, b) => (b.length > a.length ? b : a));
   return {
     level,
     text,
@@ -201,6 +204,7 @@ export function compileLineTemplate<Text extends string>(
         .join("");
     },
     read: (line) => {
+      if (!line.includes(longestLiteral)) return null;
       const groups = pattern.exec(line)?.groups;
       if (groups === undefined) return null;
       const values = parts.flatMap(({ field }) =>

@@ -474,7 +474,7 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
   const error = textOf(fields["error"]);
   const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
   const event = messages.get(message);
-  if (event !== undefined) return event({ ...valuesIn(fields), why });
+  if (event !== undefined) return event(valuesIn(fields, why));
   const { level } = fields;
   if (isPortTaken(why)) return { kind: "failure", of: "stopped", why, member: null };
   const isCrash = level === "panic" || message.startsWith("panic: ");
@@ -495,17 +495,27 @@ const textOf = (value: unknown): string | null => (typeof value === "string" ? v
 /** Ids as raft prints them; a name in such a field does not count. */
 export const isMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
-function valuesIn(fields: Fields): Values {
-  const values = Object.entries(fieldsOf).flatMap(([value, names]) => {
-    const all = names.flatMap((name) => {
-      const found = fields[name];
-      if (Array.isArray(found)) return found.join(" ");
-      return typeof found === "string" || typeof found === "number" ? String(found) : [];
-    });
-    const first = value === "peer" ? all.find(isMemberId) : all[0];
-    return first === undefined ? [] : [[value, first] as const];
-  });
-  return Object.fromEntries(values);
+/** For each zap field, the value that it provides. Of several fields, the one with the lowest rank wins. */
+const valueByField = new Map<string, { value: Value; rank: number }>(
+  Object.entries(fieldsOf).flatMap(([value, names]) =>
+    names.map((name, rank) => [name, { value: value as Value, rank }] as const),
+  ),
+);
+
+function valuesIn(fields: Fields, why: string): Values {
+  const values: Partial<Record<Value, string>> = { why };
+  const ranks: Partial<Record<Value, number>> = {};
+  for (const name in fields) {
+    const target = valueByField.get(name);
+    if (target === undefined || target.rank > (ranks[target.value] ?? Infinity)) continue;
+    const field = fields[name];
+    const content = Array.isArray(field) ? field.join(" ") : field;
+    if (typeof content !== "string" && typeof content !== "number") continue;
+    if (target.value === "peer" && !isMemberId(String(content))) continue;
+    values[target.value] = String(content);
+    ranks[target.value] = target.rank;
+  }
+  return values;
 }
 
 /** Members in `--initial-cluster`: which name has which peer URL. */

@@ -3,6 +3,7 @@
  * joins them, as far as lines show that they belong together.
  */
 
+import { groupToMap } from "../ingest/members.ts";
 import { parseServerList } from "./lines.ts";
 import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
 
@@ -74,6 +75,9 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       ? idFor(everywhere.findLast(({ address }) => address === who)?.who ?? who)
       : who;
   };
+  const bindingsByAddress = new Map(
+    [...bindings].map(([stream, own]) => [stream, groupToMap(own, ({ address }) => address)]),
+  );
   const written = new Set(streams.map(writerOf));
   const byAddress = everywhere
     .map(({ who, address }) => [idFor(who), address] as const)
@@ -89,7 +93,7 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     idOf: (stream, at, text) => {
       if (!isAddress(text)) return idFor(text);
       const isSame = ({ address }: Binding): boolean => address === text;
-      const own = (bindings.get(stream) ?? []).filter(isSame);
+      const own = bindingsByAddress.get(stream)?.get(text) ?? [];
       const bound = own.findLast((one) => one.at <= at) ?? own[0] ?? everywhere.findLast(isSame);
       return idFor(bound?.who ?? text);
     },

@@ -327,19 +327,25 @@ function pairsIn(words: string): (key: string) => string | null {
 }
 
 function valuesIn(get: (key: string) => string | null): HashicorpLineFields {
-  const values = Object.entries(keysOf).flatMap(([value, keys]) => {
-    const first = keys.map(get).find((one) => one !== null && one !== "");
-    return first == null ? [] : [[value, first] as const];
-  });
-  return Object.fromEntries(values);
+  const values: Record<string, string> = {};
+  for (const [name, keys] of keyEntries) {
+    for (const key of keys) {
+      const value = get(key);
+      if (value !== null && value !== "") values[name] ??= value;
+    }
+  }
+  return values;
 }
+
+const keyEntries = Object.entries(keysOf);
 
 /** Servers are objects in JSON, and lose their words. */
 function asText(value: unknown): string | null {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) return value.map(asText).join(" ");
   if (typeof value !== "object") return String(value);
-  const { Suffrage, ID, Address, IP, Port } = value as Fields;
+  const { Suffrage, ID, Address, IP, Port, Name, Addr } = value as Fields;
+  if (typeof Name === "string" && Addr !== undefined) return `${Name} (Addr: ${asText(Addr)})`;
   if (typeof IP === "string") return `${IP.includes(":") ? `[${IP}]` : IP}:${String(Port)}`;
   if (ID === undefined) return null;
   return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${String(ID)} Address:${String(Address)}}`;

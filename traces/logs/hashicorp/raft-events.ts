@@ -35,6 +35,7 @@ export function translateMemberLog(
     tries: new Map(),
     address: lines.map(({ record }) => record.hashicorp.values.own ?? "").find(isAddress),
   };
+  const isRaftStartProcessStart = beginsProcess(lines);
   return lines.flatMap((line, at) => {
     const { record } = line;
     const { kind } = record.hashicorp;
@@ -42,7 +43,7 @@ export function translateMemberLog(
     const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
     const begins =
-      kind === "configuration" && beginsProcess(lines) && !isVaultJoin(record.hashicorp);
+      kind === "configuration" && isRaftStartProcessStart && !isVaultJoin(record.hashicorp);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): LogRecord => ({
       ...record,
@@ -220,6 +221,8 @@ function tally(
   return quorum === 0 ? [] : [raftLine("tally", { node, quorum, ...none })];
 }
 
+const maxStartupLines = 200;
+
 function started(line: MemberLine, at: number, walk: TranslationState): readonly Meaning[] {
   const { index = "0", servers: list = "" } = line.record.hashicorp.values;
   const servers = parseServerList(list).map((one) => ({
@@ -230,8 +233,11 @@ function started(line: MemberLine, at: number, walk: TranslationState): readonly
   const peers = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const { id: node, term, hasRun, lines } = walk;
   const isEmptied = hasRun && peers.length === 0 && index === "0";
-  const isNew = lines.slice(0, at).some(({ record }) => record.hashicorp.kind === "isNew");
-  const next = lines.slice(at + 1).find(({ record }) => record.hashicorp.values.own !== undefined);
+  const isNew =
+    !hasRun && lines.slice(0, at).some(({ record }) => record.hashicorp.kind === "isNew");
+  const next = lines
+    .slice(at + 1, at + maxStartupLines)
+    .find(({ record }) => record.hashicorp.values.own !== undefined);
   const own = next?.record.hashicorp.values.own ?? null;
   Object.assign(walk, { role: "follower", lead: null, hasRun: hasRun || peers.length > 0 });
 
@@ -389,7 +395,7 @@ function followedAfter(
     .toSorted((one, other) => one.ms - other.ms)
     .flatMap((election): readonly LogRecord[] => {
       const isLater = election.ms > from;
-      const before = isLater ? (lineBefore(election.ms, walk) ?? record) : record;
+      const before = isLater ? findLastLineUpTo(election.ms, at, walk) : record;
       const timestamp = isLater ? election.record.timestamp : record.timestamp;
       const own = { ...before, owner: walk.id, stage: null, timestamp, inferred: true };
       return follow(walk, election.lead, election).flatMap((meaning) =>
@@ -401,6 +407,9 @@ function followedAfter(
 /** So far two hosts' clocks, and the log lines of one event, may be apart. */
 const apartMs = 1000;
 
-const lineBefore = (until: number, { lines }: TranslationState): LogRecord | undefined =>
-  lines.findLast(({ record: { timestamp } }) => timestamp !== null && timestamp.ms <= until)
-    ?.record;
+/** Returns the last line, from index `from` on, that was written by `timeMs`. */
+function findLastLineUpTo(timeMs: number, from: number, { lines }: TranslationState): LogRecord {
+  let i = from;
+  while ((lines[i + 1]?.record.timestamp?.ms ?? Infinity) <= timeMs) i += 1;
+  return lines[i]!.record;
+}

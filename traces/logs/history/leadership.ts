@@ -4,17 +4,10 @@ import { quorumOf } from "../ingest/members.ts";
 import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
-import {
-  containsTime,
-  firstAfter,
-  isOngoing,
-  lastUpTo,
-  overlaps,
-  sliceByTime,
-} from "./intervals.ts";
+import { firstAfter, isOngoing, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
 import type { LeaderClaim } from "./member-summary.ts";
-import { isNewMember, ownEventsOf } from "./observations.ts";
+import { filterByKind, isNewMember, ownEventsOf } from "./observations.ts";
 import type { Observations } from "./observations.ts";
 
 /** A time in which a leader could serve. It ends at the fault, not when the members notice it. */
@@ -75,7 +68,7 @@ export function findTenures(observations: Observations, faults: readonly FaultPe
 /** A leader serves once its followers have accepted it. Vault must also take its HA lock. */
 function findServiceStart(
   { leader, startMs, endMs, first }: Tenure,
-  { serverEvents, claims, electionMs }: Observations,
+  { serverEvents, electionEvents, electionMs }: Observations,
 ): number {
   if (startMs === -Infinity || first.member.id !== leader) return startMs;
   const lock = sliceByTime(serverEvents("active"), startMs, endMs).find(
@@ -88,12 +81,10 @@ function findServiceStart(
       startMs + Math.max(electionMs / 10, (first.line.timestamp?.resolutionMs ?? 0) * 0.6),
     ),
   };
-  const accepted = claims.findLast(
-    (claim) =>
-      claim.leader === leader &&
-      claim.event.member.id !== leader &&
-      containsTime(window, claim.event.timeMs),
-  );
+  const accepted = filterByKind(
+    "follows",
+    sliceByTime(electionEvents, window.startMs, window.endMs),
+  ).findLast(({ lead, event }) => lead === leader && !event.line.inferred);
   return (lock ?? accepted?.event)?.timeMs ?? startMs;
 }
 
@@ -116,6 +107,14 @@ function beginsTenure(
   if (observations.profile.library === "etcd" && term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || leader !== current.leader);
   if (kind !== "followed") return kind === "elected";
+  // A log that does not identify its writer may be that of the leader, under another name.
+  if (
+    !observations.summaries.has(leader) &&
+    current.first.member.id === current.leader &&
+    (current.leader === current.first.line.place.file ||
+      event.timeMs - current.startMs < observations.electionMs)
+  )
+    return false;
   // A leader's own log shows its elections, so this is late news of an earlier one.
   if (earlier.some((tenure) => tenure.leader === leader && tenure.first.member.id === leader))
     return false;

@@ -2,7 +2,7 @@
 
 import { groupToMap } from "../ingest/members.ts";
 import { isRaftEvent } from "./causal-order.ts";
-import type { HistoryEvent } from "./causal-order.ts";
+import type { HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { DownReason, FaultPeriod } from "./fault-period.ts";
 import type { ServerEvent } from "./history.ts";
 import { firstAfter, lastUpTo, sliceByTime } from "./intervals.ts";
@@ -166,7 +166,15 @@ export function findSealedPeriods(
  */
 export function findRemovals(observations: Observations): FaultPeriod[] {
   const { serverEvents, profile, reports, claims, electionMs } = observations;
-  const notices = serverEvents("failure").filter(({ line }) => line.event.of === "removed");
+  // A starting etcd member applies past configuration changes again, and logs them like new ones.
+  const isReplay = ({ member, line, timeMs }: ServerHistoryEvent<"failure">): boolean =>
+    (line.event.member ?? member.id) !== member.id &&
+    sliceByTime(observations.raftEvents("newRaft"), timeMs - electionMs, timeMs).some(
+      (start) => start.member === member,
+    );
+  const notices = serverEvents("failure").filter(
+    (notice) => notice.line.event.of === "removed" && !isReplay(notice),
+  );
   const periods: FaultPeriod[] = [];
   for (const [member, all] of groupToMap(
     notices,

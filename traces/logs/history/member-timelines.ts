@@ -34,29 +34,42 @@ import { findLateStepDowns, findMeasuredStalls, pauseThresholdTimeouts } from ".
 /** Returns the fault periods of all members, sorted by start time. */
 export function findFaultPeriods(observations: Observations): FaultPeriod[] {
   const removals = findRemovals(observations);
-  const periods = [...removals];
+  const reports = dropHarmlessReports(observations);
+  const unexplained = new Set(reports);
+  const periods: FaultPeriod[] = [];
+  const add = (found: readonly FaultPeriod[]): void => {
+    for (const period of found) {
+      periods.push(period);
+      for (const report of listReportsExplainedBy(period, reports, observations))
+        unexplained.delete(report);
+    }
+  };
+  const listRuns = (): PeerReport[][] => groupIntoRuns([...unexplained], observations);
+
+  add(removals);
   for (const summary of observations.summaries.values()) {
     const stalls = findMeasuredStalls(summary, observations);
     const lateStepDowns = findLateStepDowns(summary, observations).filter(
       (period) => !stalls.some((stall) => overlaps(stall, period)),
     );
-    periods.push(
+    add([
       ...findExits(summary, observations),
       ...findSealedPeriods(summary, observations),
       ...stalls,
       ...lateStepDowns,
-    );
+    ]);
   }
-  const listUnexplained = (reports: readonly PeerReport[]): PeerReport[] =>
-    reports.filter((report) => !isExplained(report, periods, observations));
-  const reports = dropHarmlessReports(observations);
-  for (const run of groupIntoRuns(listUnexplained(reports), observations))
-    periods.push(...inferDown(run, observations));
-  periods.push(...findPartitions(observations, periods));
-  for (const run of groupIntoRuns(listUnexplained(reports), observations))
-    periods.push(...inferPause(listUnexplained(run), observations));
-  for (const run of groupIntoRuns(listUnexplained(reports), observations))
-    periods.push(...inferUnreachable(run, observations));
+  add(listRuns().flatMap((run) => inferDown(run, observations)));
+  add(findPartitions(observations, periods));
+  // A member that resumes reports timeouts of its own, which its pause explains.
+  for (const run of listRuns())
+    add(
+      inferPause(
+        run.filter((report) => unexplained.has(report)),
+        observations,
+      ),
+    );
+  add(listRuns().flatMap((run) => inferUnreachable(run, observations)));
 
   return periods
     .flatMap((period) => clipAtRemoval(period, removals, observations))
@@ -91,12 +104,7 @@ function clipAtRemoval(
 /** A connection that is open again within this time was merely replaced. */
 const reconnectMs = 500;
 
-function dropHarmlessReports({
-  reports,
-  summaries,
-  profile,
-  serverEvents,
-}: Observations): PeerReport[] {
+function dropHarmlessReports({ reports, summaries, profile }: Observations): PeerReport[] {
   const newMembers = new Set(
     [...summaries.values()]
       .filter(({ member }) => isNewMember(member))
@@ -114,10 +122,11 @@ function dropHarmlessReports({
     if (profile.library === "hashicorp")
       return error?.reason !== "timeout" && (error?.reason !== "noRoute" || error.isLocal);
     // etcd's prober reports its latest result, which may predate a reconnection.
-    const isReconnection =
-      lastUpTo(summaries.get(reporter)!.contacts.get(peer) ?? [], timeMs)?.line.source ===
-        "server" ||
-      sliceByTime(serverEvents("peerActive"), timeMs - profile.reportDelayMs, timeMs).length > 0;
+    const isReconnection = sliceByTime(
+      summaries.get(reporter)!.contacts.get(peer) ?? [],
+      timeMs - profile.reportDelayMs,
+      timeMs,
+    ).some(({ line }) => line.source === "server");
     return (
       event.line.event.kind !== "peerUnhealthy" ||
       !isReconnection ||
@@ -128,27 +137,31 @@ function dropHarmlessReports({
   });
 }
 
-/** Returns true if a known fault of the peer, or of the reporter itself, accounts for the report. */
-function isExplained(
-  { reporter, peer, timeMs, error, event }: PeerReport,
-  periods: readonly FaultPeriod[],
+/** Returns the reports that a fault accounts for: those about its member, and those by it. */
+function listReportsExplainedBy(
+  period: FaultPeriod,
+  reports: readonly PeerReport[],
   { electionMs, profile }: Observations,
-): boolean {
-  const isPrompt =
-    error?.reason === "closed" ||
-    error?.reason === "refused" ||
-    event.line.event.kind === "heartbeatUnanswered";
-  return periods.some((period) => {
+): PeerReport[] {
+  const slackMs = 2 * electionMs;
+  const isExit = period.state === "down" && period.reason !== "removed";
+  return sliceByTime(
+    reports,
+    period.startMs - slackMs,
+    period.endMs + Math.max(slackMs, profile.reportDelayMs),
+  ).filter(({ reporter, peer, timeMs, error, event }) => {
     if (period.member !== peer && period.member !== reporter) return false;
     if (
-      period.state === "down" &&
-      period.reason !== "removed" &&
+      isExit &&
       !containsTime(period, timeMs) &&
       (period.member === reporter || error?.reason === "certificate")
     )
       return false;
-    const graceMs = isPrompt ? 2 * electionMs : profile.reportDelayMs;
-    return timeMs >= period.startMs - 2 * electionMs && timeMs <= period.endMs + graceMs;
+    const isPrompt =
+      error?.reason === "closed" ||
+      error?.reason === "refused" ||
+      event.line.event.kind === "heartbeatUnanswered";
+    return !isPrompt || timeMs <= period.endMs + slackMs;
   });
 }
 

@@ -12,14 +12,14 @@ import type { FaultPeriod } from "./fault-period.ts";
 import { containsTime, firstAfter, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
 import type { LeaderlessInterval, MemberSummary, PeerReport } from "./member-summary.ts";
-import { ownEventsOf } from "./observations.ts";
+import { filterByKind, ownEventsOf } from "./observations.ts";
 import type { Observations } from "./observations.ts";
 import { pauseThresholdTimeouts } from "./stalls.ts";
 
-/** @param known - The periods in which members were down or paused. */
+/** @param faults - The periods in which members were down or paused. */
 export function findPartitions(
   observations: Observations,
-  known: readonly FaultPeriod[],
+  faults: readonly FaultPeriod[],
 ): FaultPeriod[] {
   const { summaries, electionMs, profile } = observations;
   const periods: FaultPeriod[] = [];
@@ -29,7 +29,10 @@ export function findPartitions(
     const isQuorumLoss = sliceByTime(summary.electionEvents, startMs, startMs).some(
       ({ kind }) => kind === "lostQuorum",
     );
-    if (campaigns.length === 0 && !isQuorumLoss) continue;
+    // In a minority of two, one member may only ever vote for the other.
+    const votes = filterByKind("granted", sliceByTime(summary.electionEvents, startMs, endMs));
+    if (campaigns.length === 0 && !isQuorumLoss && votes.length < 3) continue;
+    const known = faults.filter((period) => overlaps(period, interval, 3 * electionMs));
     const ownFaults = known.filter((period) => period.member === member);
     if (
       ownFaults.some(
@@ -64,7 +67,7 @@ export function findPartitions(
 
     let witness: HistoryEvent | undefined;
     for (const other of summaries.values())
-      if (other !== summary) witness ??= findLeaderWitness(other, interval, observations, known);
+      if (other !== summary) witness ??= findLeaderWitness(other, interval, observations, faults);
     witness ??= findOwnNetworkFault(summary, interval, observations);
     if (witness === undefined && !rejoinedExistingLeader(interval, summary, errors, observations))
       continue;

@@ -155,10 +155,13 @@ const isTime = ({ ms }: Timestamp): boolean => ms > -62e12 && ms < 253e12;
 
 /** A Go duration, such as "1.263337456s", "61.15ms" or "1m2s", in milliseconds; null: none. */
 export function parseGoDurationMs(text: string): number | null {
-  const parts = [...text.matchAll(/(\d{1,15}(?:\.\d{1,15})?)(h|ms|µs|us|μs|ns|m|s)/g)];
-  if (parts.length === 0) return null;
-  return parts.reduce((sum, [, count, unit = "s"]) => sum + Number(count) * (unitMs[unit] ?? 0), 0);
+  let totalMs: number | null = null;
+  for (let part = durationPart.exec(text); part !== null; part = durationPart.exec(text))
+    totalMs = (totalMs ?? 0) + Number(part[1]) * unitMs[part[2]!]!;
+  return totalMs;
 }
+
+const durationPart = /(\d{1,15}(?:\.\d{1,15})?)(h|ms|µs|us|μs|ns|m|s)/g;
 
 const unitMs: Readonly<Record<string, number>> = {
   h: 3_600_000,

@@ -276,7 +276,7 @@ export function createLineSplitter({ take, end }: LineSink): ByteSink {
     for (let at = bytes.indexOf(newline); at !== -1; at = bytes.indexOf(newline, from)) {
       const line = bytes.subarray(from, at);
       give(rest.length === 0 ? line : concatBytes(rest, line));
-      rest = new Uint8Array(0);
+      if (rest.length > 0) rest = new Uint8Array(0);
       from = at + 1;
     }
     // One byte more is kept of a line that is too long, to recognize it.

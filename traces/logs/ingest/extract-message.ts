@@ -102,6 +102,7 @@ function searchValue(
   depth: number,
 ): boolean {
   if (typeof value === "string") {
+    if (!value.includes("\n")) return searchText(value.trimEnd(), around, found, depth + 1);
     const lines = value.trimEnd().split("\n");
     return lines.map((line) => searchText(line, around, found, depth + 1)).includes(true);
   }

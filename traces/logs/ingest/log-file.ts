@@ -219,7 +219,9 @@ const ofFirst = /\[etcd\] \w{3} +\d+ [\d:.]+ [A-Z]+ +\| /;
 
 /** systemctl and less mark the end of a line that is wider than the terminal. */
 const isCut = (text: string): boolean =>
-  (text.endsWith("…") || /\{"[^{}]*(?:\.\.\.|>)$/.test(text)) && isEtcds(text);
+  !text.endsWith("}") &&
+  (text.endsWith("…") || /\{"[^{}]*(?:\.\.\.|>)$/.test(text)) &&
+  isEtcds(text);
 
 /** The stages of a start; newRaft is the last one. */
 const stages: readonly RegExp[] = [
@@ -235,12 +237,15 @@ function draftsOf(
   heading: string | null,
 ): readonly LogRecord[] {
   const { text, parsed, events, after, around, hashicorp } = message;
-  const { name, ...origin } = parseLineOrigin(around);
+  const { name, timestamp, outer, pid, family } = parseLineOrigin(around);
   const fields = around.findLast((part) => typeof part !== "string") ?? null;
   const start =
     parsed?.kind === "newRaft" ? stages.length : stages.findIndex((words) => words.test(text));
   const record = {
-    ...origin,
+    timestamp,
+    outer,
+    pid,
+    family,
     place,
     text,
     parsed,

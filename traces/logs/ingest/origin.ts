@@ -25,6 +25,7 @@ export function parseLineOrigin(around: MessageWrappers): LineOrigin {
   let pid: number | null = null;
   let family: string | null = null;
   for (const part of around) {
+    if (part === "") continue;
     if (typeof part === "string") {
       const before = extractTimestamps(part);
       stamps.push(...before.stamps);

@@ -159,9 +159,29 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
     if (event?.kind === "stopping") process.end = "signal";
     if (event?.kind === "rebooted") process.end = "reboot";
     if (event?.kind === "outOfMemory") process.end = "memory";
-    const line = { place, timestamp, process: process.number, order, text, inferred };
-    if (parsed !== null) raft.push({ ...line, source: "raft", parsed });
-    else if (event !== null) server.push({ ...line, source: "server", event });
+    // Object literals share one layout; spreading a common part would take more memory per line.
+    if (parsed !== null)
+      raft.push({
+        source: "raft",
+        place,
+        timestamp,
+        process: process.number,
+        order,
+        text,
+        inferred,
+        parsed,
+      });
+    else if (event !== null)
+      server.push({
+        source: "server",
+        place,
+        timestamp,
+        process: process.number,
+        order,
+        text,
+        inferred,
+        event,
+      });
   }
   return { raft, server, processes };
 }

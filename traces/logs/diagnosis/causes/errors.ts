@@ -112,7 +112,11 @@ const otherError = defineCause({
     const isExit = analysis.faults.some(
       (fault) => fault.state === "down" && fault.reason === "crashed",
     );
-    return detectFromLines([event.member.id], [event], "unknown").map((found) => ({
+    return detectFromLines(
+      [event.member.id],
+      [event],
+      known === undefined ? "unknown" : "likely",
+    ).map((found) => ({
       ...found,
       text,
       meaning: lookUpError(text, event.member.id, analysis),

@@ -67,11 +67,13 @@ function findRollingRestarts(
 
 /** An orderly leader has a successor before it exits. After a kill, an election timeout passes first. */
 function hasHandedOver(
-  { member, startMs, exitMs = startMs }: DownPeriod,
+  { member, startMs, exitMs = startMs, error }: DownPeriod,
   { previous, next, ...outage }: Outage,
   { electionMs }: LogAnalysis,
 ): boolean {
+  // Once its peers find it gone, the missing member matters more than the handover.
   return (
+    error?.reason !== "refused" &&
     previous?.leader === member &&
     next !== null &&
     next.first.timeMs <= exitMs + electionMs / 2 &&
@@ -105,7 +107,7 @@ const memberDown = defineCause({
         return { ...found, reason: reasons.size === 1 ? [...reasons][0]! : null };
       }),
     ].map((found) => {
-      // A log that merely begins with a start does not show a fault.
+      // A log that merely begins with a start shows no fault, and a crash is reported by its error.
       const isLogStart = found.reason === "restarted";
       const outages =
         found.outages?.filter(
@@ -125,7 +127,8 @@ const memberDown = defineCause({
         isHandover,
         reason: isHandover ? "stopped" : found.reason,
         severity:
-          isLogStart && outages.every(({ previous }) => previous === null)
+          (isLogStart && outages.every(({ previous }) => previous === null)) ||
+          found.reason === "crashed"
             ? ("planned" as const)
             : ("fault" as const),
       };

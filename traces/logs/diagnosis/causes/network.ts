@@ -6,7 +6,7 @@ import { isLoopback } from "../../hashicorp/identity.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FaultPeriod } from "../../history/fault-period.ts";
 import { containsTime, isOngoing } from "../../history/intervals.ts";
-import { filterByKind } from "../../history/observations.ts";
+import { filterByKind, ownEventsOf } from "../../history/observations.ts";
 import { groupToMap } from "../../ingest/members.ts";
 import { classifyNetworkError, pickMostSpecificError } from "../../network-errors.ts";
 import type { NetworkError, NetworkReason, TlsProblem } from "../../network-errors.ts";
@@ -117,14 +117,23 @@ const unreachable = defineCause({
     ).map((found) => ({
       ...found,
       peers: found.members,
+      // Counter-evidence against a partition: a running member would have logged it too.
+      isSilent:
+        found.error?.reason !== "certificate" &&
+        found.periods.every(
+          ({ member, startMs }) =>
+            (ownEventsOf(analysis, member).at(-1)?.timeMs ?? Infinity) < startMs,
+        ),
       // Nobody is blamed while either side may be at fault.
       members: found.certainty === "unknown" ? [] : found.members,
       reporters: [...new Set(found.periods.flatMap(({ reporters }) => reporters))],
     })),
-  describe({ reporters, peers, certainty, error }, { formatNames }) {
+  describe({ reporters, peers, certainty, error, isSilent }, { formatNames }) {
     const who = formatNames(peers);
     const isMutual = reporters.every((id) => peers.includes(id));
     const failure = `${isMutual ? `${who} could not reach each other` : `${formatNames(reporters)} could not reach ${who}`}: ${describeError(error)}.`;
+    if (isSilent && certainty !== "unknown")
+      return `${failure} ${who} logged nothing from then on, which suggests a paused process or a host that is down.`;
     return certainty === "unknown"
       ? `${failure} The logs do not show which side is at fault: a member that reports this may be cut off itself.`
       : failure;
@@ -133,10 +142,12 @@ const unreachable = defineCause({
     const { error, reporters, peers, certainty } = found;
     const mayBeDown = peers.filter((id) => !reporters.includes(id));
     return [
-      adviseOnError(
-        error,
-        certainty === "unknown" ? formatNames([...new Set([...reporters, ...peers])]) : who,
-      ),
+      found.isSilent && certainty !== "unknown"
+        ? recommend("seeOtherLogs", `Check the host and the process of ${who}.`)
+        : adviseOnError(
+            error,
+            certainty === "unknown" ? formatNames([...new Set([...reporters, ...peers])]) : who,
+          ),
       isOngoing(found) &&
         error?.reason !== "certificate" &&
         mayBeDown.length > 0 &&

@@ -18,7 +18,15 @@ const unexplainedOutage = defineCause({
   detect: (analysis) =>
     analysis.outages.flatMap((outage) =>
       detectInOutage(outage, [], [findEventAt(analysis, outage.startMs)], "unknown").map(
-        (found) => ({ ...found, outage }),
+        (found) => ({
+          ...found,
+          outage,
+          // An excerpt that begins with the end of an election does not show an outage.
+          severity:
+            outage.previous === null && outage.endMs - outage.startMs <= analysis.electionMs
+              ? ("warning" as const)
+              : ("fault" as const),
+        }),
       ),
     ),
   describe: ({ outage: { previous } }, { formatNames }) =>
