@@ -1,0 +1,103 @@
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { faultBudgetDescriptions, readBudgetDescriptions } from "../../../model/cluster/config.ts";
+import type { ConfigOverrides } from "../../../model/cluster/config.ts";
+import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
+import { mutationNames, nonEtcdRuleDefinitions, optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
+import type { Rules } from "../../../model/raft/rules.ts";
+import { findUnsupportedRule, isReductionApplicable } from "../../../model/reductions/applicability.ts";
+import type { ReductionArgument } from "../../../model/reductions/applicability.ts";
+import { mayTermsDiverge, reductionRegistry, selectReductions } from "../../../model/reductions/registry.ts";
+import type { ReductionName } from "../../../model/reductions/registry.ts";
+import { assertPredicate } from "../../support/assertions.ts";
+import { buildConfig, buildRules, buildScenario } from "../../support/builders.ts";
+import type { Fields, ScenarioFields } from "../../support/builders.ts";
+
+const allArguments: ReductionArgument[] = ["numbers", "names", "ample", "timers", "messages"];
+const listExcluded = (rules: Fields<Rules>, scenario: ScenarioFields = {}, config: ConfigOverrides = {}) =>
+  allArguments.filter((argument) => !isReductionApplicable(argument, [buildRules(), buildRules(rules)], buildScenario(scenario), buildConfig(config)));
+const select = (config: ConfigOverrides, scenario: ScenarioFields = {}) => selectReductions(buildRules(), buildScenario(scenario), buildConfig(config));
+const links = [{ from: 1, to: 2, oneWay: false }];
+const lastingFaults: ScenarioFields[] = [{ broken: links }, { flappingLinks: links }, { pauseTicks: 2 }, { memberOverrides: { 1: {} } }];
+const withCondition = (condition: string) => ({ cluster: [{ condition: "up" }, { condition }] as InitialMemberSpec[] });
+
+test("every argument covers etcd's rules, and all but the timer argument cover other libraries", () => {
+  for (const [name, { values }] of Object.entries({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
+    for (const [i, value] of values.entries()) {
+      const isForeign = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
+      assert.deepEqual(listExcluded({ [name]: value }), isForeign ? ["timers"] : [], `${name}: ${value}`);
+    }
+    assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
+    assert.deepEqual(listExcluded({ [name]: undefined }), []);
+    assert.equal(findUnsupportedRule("names", buildRules({ [name]: "new" })), name);
+  }
+});
+
+test("bugs that lower a term or move an entry disable the arguments about numbers", () => {
+  const renumbering = ["termNotKeptOverRestart", "truncatesCommittedEntries", "appendWithoutConsistencyCheck"];
+  for (const bug of mutationNames) {
+    assert.deepEqual(listExcluded({ bug }), renumbering.includes(bug) ? ["numbers", "timers", "messages"] : ["timers"], bug);
+  }
+});
+
+test("only term normalization covers a variant module", () => {
+  assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
+  assert.equal(findUnsupportedRule("names", buildRules({ module: "hash" })), "module");
+});
+
+test("faults, budgets and networks disable exactly the arguments that do not cover them", () => {
+  for (const fault of [...lastingFaults, { unlimitedFaults: true } as const]) assert.deepEqual(listExcluded({}, fault), ["timers"]);
+  assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["names", "timers"]);
+  assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["names", "timers"]);
+  for (const name of Object.keys({ ...faultBudgetDescriptions, ...readBudgetDescriptions })) {
+    assert.deepEqual(listExcluded({}, { budgets: { [name]: 1 } }), name === "heartbeats" ? ["ample", "timers"] : ["timers"], name);
+  }
+  assert.deepEqual(listExcluded({}, {}, { delay: "lockstep" }), allArguments.slice(1));
+  assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["ample", "timers"]);
+});
+
+test("each reduction is described, can be selected, and is disabled by its option", () => {
+  const off = { timeouts: "eager", termNormalization: false, por: false, symmetry: false, abstraction: "none" } as const;
+  const requests: Record<ReductionName, [ConfigOverrides, ScenarioFields?]> = {
+    "lazy timeouts": [{}],
+    "term normalization": [{}],
+    "partial order": [{}],
+    symmetry: [{ symmetry: true }],
+    "stable leader": [{ abstraction: "safety" }],
+    "down members": [{ abstraction: "progress" }, withCondition("down")],
+    "finished reads": [{ abstraction: "reads" }],
+    "dead messages": [{ timers: "free" }],
+  };
+  for (const name of Object.keys(requests) as ReductionName[]) {
+    const [config, scenario] = requests[name];
+    const { option, description } = reductionRegistry[name];
+    assert.match(description, /^[A-Z].+\.$/);
+    assert.ok(select(config, scenario).includes(name), name);
+    assert.ok(!select({ ...config, [option]: off[option] }, scenario).includes(name), name);
+  }
+  assert.deepEqual(select(off), []);
+  assert.deepEqual(select({}), ["lazy timeouts", "term normalization", "partial order"]);
+  assert.deepEqual(select({ timers: "free" }), ["term normalization", "dead messages"]);
+});
+
+test("a requested reduction is not selected unless its preconditions hold", () => {
+  const progress = { abstraction: "progress" } as const;
+  assert.ok(!select({ symmetry: true }, { flappingLinks: links }).includes("symmetry"));
+  assert.ok(select({ ...progress, loss: 3 }).includes("stable leader"));
+  assert.ok(!select({ ...progress, delay: 2 }).includes("stable leader"));
+  assert.ok(!select(progress, withCondition("down")).includes("stable leader"));
+  assert.ok(!select({ ...progress, termNormalization: false }, withCondition("down")).includes("down members"));
+  assertPredicate((fields: ScenarioFields) => select(progress, { ...withCondition("down"), ...fields }).includes("down members"), {
+    yes: [{}],
+    no: [withCondition("up"), { budgets: { crashes: 1, restarts: 1 } }, { budgets: { restarts: 1 }, steps: ["add"] }],
+  });
+});
+
+test("terms may diverge if a member can stay out of touch", () => {
+  assertPredicate((fields: ScenarioFields) => mayTermsDiverge(buildRules(), buildScenario(fields)), {
+    yes: [...lastingFaults, { steps: ["add"] }, { budgets: { crashes: 1 } }, withCondition("down"), withCondition("isolated")],
+    no: [{}, { budgets: { crashes: 1, restarts: 1 } }, withCondition("restarted")],
+  });
+  assert.ok(mayTermsDiverge(buildRules({ answersOldLeader: "never" }), buildScenario()));
+});

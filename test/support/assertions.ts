@@ -1,0 +1,30 @@
+/** Assertions for table-driven unit tests. */
+
+import assert from "node:assert/strict";
+
+/** Copies the parts of `actual` that `shape` mentions. Arrays keep their length. */
+function project(actual: unknown, shape: unknown): unknown {
+  if (typeof actual !== "object" || typeof shape !== "object" || !actual || !shape) return actual;
+  if (Array.isArray(actual)) return actual.map((item, i) => project(item, Reflect.get(shape, i)));
+  return Object.fromEntries(Object.entries(shape).map(([key, value]) => [key, project(Reflect.get(actual, key), value)]));
+}
+
+/** Works like `deepEqual`, but ignores object fields that `expected` does not mention. */
+export function assertFields(actual: unknown, expected: object): void {
+  assert.deepEqual(project(actual, expected), expected);
+}
+
+/** Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the inputs. */
+export function assertPredicate<Input>(predicate: (input: Input) => boolean, { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>): void {
+  assert.deepEqual(
+    { wronglyRejected: yes.filter((input) => !predicate(input)), wronglyAccepted: no.filter((input) => predicate(input)) },
+    { wronglyRejected: [], wronglyAccepted: [] },
+  );
+}
+
+/** Works like `assertFields`, after rounding all numbers to eight decimal places. */
+export function assertClose(actual: unknown, expected: unknown): void {
+  const round = (value: unknown): unknown =>
+    JSON.parse(JSON.stringify(value, (_, item: unknown) => (typeof item === "number" ? item.toFixed(8) : item)));
+  assert.deepEqual(round(project(actual, expected)), round(expected));
+}
