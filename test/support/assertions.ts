@@ -6,7 +6,9 @@ import assert from "node:assert/strict";
 function project(actual: unknown, shape: unknown): unknown {
   if (typeof actual !== "object" || typeof shape !== "object" || !actual || !shape) return actual;
   if (Array.isArray(actual)) return actual.map((item, i) => project(item, Reflect.get(shape, i)));
-  return Object.fromEntries(Object.entries(shape).map(([key, value]) => [key, project(Reflect.get(actual, key), value)]));
+  return Object.fromEntries(
+    Object.entries(shape).map(([key, value]) => [key, project(Reflect.get(actual, key), value)]),
+  );
 }
 
 /** Works like `deepEqual`, but ignores object fields that `expected` does not mention. */
@@ -15,9 +17,15 @@ export function assertFields(actual: unknown, expected: object): void {
 }
 
 /** Asserts that a predicate accepts every input in `yes` and none in `no`. A failure lists the inputs. */
-export function assertPredicate<Input>(predicate: (input: Input) => boolean, { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>): void {
+export function assertPredicate<Input>(
+  predicate: (input: Input) => boolean,
+  { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>,
+): void {
   assert.deepEqual(
-    { wronglyRejected: yes.filter((input) => !predicate(input)), wronglyAccepted: no.filter((input) => predicate(input)) },
+    {
+      wronglyRejected: yes.filter((input) => !predicate(input)),
+      wronglyAccepted: no.filter((input) => predicate(input)),
+    },
     { wronglyRejected: [], wronglyAccepted: [] },
   );
 }
@@ -25,6 +33,10 @@ export function assertPredicate<Input>(predicate: (input: Input) => boolean, { y
 /** Works like `assertFields`, after rounding all numbers to eight decimal places. */
 export function assertClose(actual: unknown, expected: unknown): void {
   const round = (value: unknown): unknown =>
-    JSON.parse(JSON.stringify(value, (_, item: unknown) => (typeof item === "number" ? item.toFixed(8) : item)));
+    JSON.parse(
+      JSON.stringify(value, (_, item: unknown) =>
+        typeof item === "number" ? item.toFixed(8) : item,
+      ),
+    );
   assert.deepEqual(round(project(actual, expected)), round(expected));
 }

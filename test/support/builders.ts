@@ -22,11 +22,22 @@ export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbra
 export type Fields<T> = Partial<Unbranded<T>>;
 
 export const buildRules = (fields: Fields<Rules> = {}) =>
-  ({ ...etcd34Rules, members: [1, 2, 3], electionTick: 5, heartbeatTick: 1, maxInflight: 2, oneEntryPerAppend: false, ...fields }) as Rules;
+  ({
+    ...etcd34Rules,
+    members: [1, 2, 3],
+    electionTick: 5,
+    heartbeatTick: 1,
+    maxInflight: 2,
+    oneEntryPerAppend: false,
+    ...fields,
+  }) as Rules;
 
-export const buildConfig = (overrides: ConfigOverrides = {}) => overrideConfig(defaultSearchConfig, overrides);
+export const buildConfig = (overrides: ConfigOverrides = {}) =>
+  overrideConfig(defaultSearchConfig, overrides);
 
-export type ScenarioFields = Fields<Omit<Scenario, "budgets">> & { budgets?: Fields<Scenario["budgets"]> };
+export type ScenarioFields = Fields<Omit<Scenario, "budgets">> & {
+  budgets?: Fields<Scenario["budgets"]>;
+};
 
 /** Builds a variation of the rejoin scenario, which has no faults. */
 export function buildScenario(fields: ScenarioFields = {}): Scenario {
@@ -37,45 +48,121 @@ export function buildScenario(fields: ScenarioFields = {}): Scenario {
 /** Builds a log from one digit per entry, its term. Entries before a "|" are compacted: "44|455". */
 export function buildLog(text: string): Log {
   const compacted = Math.max(0, text.indexOf("|"));
-  const entries = [...text.replace("|", "")].map((term, i) => ({ term: Number(term), last: i + 1 }));
+  const entries = [...text.replace("|", "")].map((term, i) => ({
+    term: Number(term),
+    last: i + 1,
+  }));
   const runs = entries.filter(({ term }, i) => i >= compacted && term !== entries[i + 1]?.term);
   const log: Unbranded<Log> = { base: entries[compacted - 1] ?? { term: 0, last: 0 }, runs };
   return log as Log;
 }
 
 /** Returns the fields of a node whose membership can change. `change` is its last entry, number 6. */
-export function withMembership(voters: number[], learners: number[] = [], change?: Unbranded<Log["runs"][number]["change"]>) {
-  const runs = [{ term: 4, last: 3 }, { term: 5, last: 6, ...(change && { change }) }];
-  return { applied: 3, log: { base: { term: 0, last: 0, membership: { voters, learners } }, runs } };
+export function withMembership(
+  voters: number[],
+  learners: number[] = [],
+  change?: Unbranded<Log["runs"][number]["change"]>,
+) {
+  const runs = [
+    { term: 4, last: 3 },
+    { term: 5, last: 6, ...(change && { change }) },
+  ];
+  return {
+    applied: 3,
+    log: { base: { term: 0, last: 0, membership: { voters, learners } }, runs },
+  };
 }
 
 export const buildProgress = (id: number, fields: Fields<Progress> = {}) =>
-  ({ id, match: 6, next: 7, state: "replicate", paused: false, recentActive: false, inflights: [], ...fields }) as Progress;
+  ({
+    id,
+    match: 6,
+    next: 7,
+    state: "replicate",
+    paused: false,
+    recentActive: false,
+    inflights: [],
+    ...fields,
+  }) as Progress;
 
 export const buildNode = (fields: Fields<NodeState> = {}) =>
-  ({ id: 1, term: 5, vote: 0, lead: 2, role: "follower", electionElapsed: 0, heartbeatElapsed: 0, timeout: 5, timeoutOpen: true,
-    votes: [], leadTransferee: 0, pendingConfIndex: 0, commit: 3, log: buildLog("444555"), progress: [], ...fields }) as NodeState;
+  ({
+    id: 1,
+    term: 5,
+    vote: 0,
+    lead: 2,
+    role: "follower",
+    electionElapsed: 0,
+    heartbeatElapsed: 0,
+    timeout: 5,
+    timeoutOpen: true,
+    votes: [],
+    leadTransferee: 0,
+    pendingConfIndex: 0,
+    commit: 3,
+    log: buildLog("444555"),
+    progress: [],
+    ...fields,
+  }) as NodeState;
 
 /** Builds member 1 as a leader that has committed its whole log. `peer` applies to both followers. */
 export const buildLeader = (fields: Fields<NodeState> = {}, peer: Fields<Progress> = {}) =>
-  buildNode({ role: "leader", lead: 1, vote: 1, commit: 6, progress: [buildProgress(1), buildProgress(2, peer), buildProgress(3, peer)], ...fields });
+  buildNode({
+    role: "leader",
+    lead: 1,
+    vote: 1,
+    commit: 6,
+    progress: [buildProgress(1), buildProgress(2, peer), buildProgress(3, peer)],
+    ...fields,
+  });
 
 /** Builds a message from member 2 to member 1 in term 5. */
 export const buildMessage = (type: MessageType, fields: Fields<Message> = {}) =>
-  ({ type, from: 2, to: 1, term: 5, logTerm: 0, index: 0, commit: 0, reject: false, rejectHint: 0, entries: [], context: "", ...fields }) as Message;
+  ({
+    type,
+    from: 2,
+    to: 1,
+    term: 5,
+    logTerm: 0,
+    index: 0,
+    commit: 0,
+    reject: false,
+    rejectHint: 0,
+    entries: [],
+    context: "",
+    ...fields,
+  }) as Message;
 
 /** Builds an item of an inbox. */
-export const inFlight = (type: MessageType, fields: Fields<Message> = {}, age = 0) => ({ message: buildMessage(type, fields), age });
+export const inFlight = (type: MessageType, fields: Fields<Message> = {}, age = 0) => ({
+  message: buildMessage(type, fields),
+  age,
+});
 
-const serverFields = ["up", "cut", "broken", "owedTicks", "advancing", "panic", "reading", "inbox"] as const;
+const serverFields = [
+  "up",
+  "cut",
+  "broken",
+  "owedTicks",
+  "advancing",
+  "panic",
+  "reading",
+  "inbox",
+] as const;
 export type MemberFields = Fields<NodeState & Pick<Member, (typeof serverFields)[number]>>;
 
 /** Builds a member from its own fields and those of its node. */
 export const buildMember = (fields: MemberFields = {}) =>
-  ({ ...createMember(buildNode(omit(fields, serverFields))), ...pick(fields, serverFields) }) as Member;
+  ({
+    ...createMember(buildNode(omit(fields, serverFields))),
+    ...pick(fields, serverFields),
+  }) as Member;
 
 /** Builds members 1, 2 and so on, which by default follow member 1. */
-export const buildMembers = (list: readonly MemberFields[]) => list.map((fields, i) => buildMember({ lead: 1, ...fields, id: i + 1 }));
+export const buildMembers = (list: readonly MemberFields[]) =>
+  list.map((fields, i) => buildMember({ lead: 1, ...fields, id: i + 1 }));
 
 /** Returns the fields of a member whose links to these peers are broken in both directions. */
-export const withBrokenLinks = (...peers: number[]) => ({ broken: peers.map((to) => ({ to, oneWay: false })) });
+export const withBrokenLinks = (...peers: number[]) => ({
+  broken: peers.map((to) => ({ to, oneWay: false })),
+});

@@ -1,63 +1,149 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { computeLastElectionDistribution, computeMeanTicks, computeQuantileTicks, mixDistributions, probabilityOfAtLeast, probabilityTolerance, relativeMeanError, scaleDistribution, secondsToTicks, toTickDistribution } from "../../../checker/analysis/markov/distribution.ts";
-import type { LastElectionDistribution, MarkovTransition } from "../../../checker/analysis/markov/distribution.ts";
+import {
+  computeLastElectionDistribution,
+  computeMeanTicks,
+  computeQuantileTicks,
+  mixDistributions,
+  probabilityOfAtLeast,
+  probabilityTolerance,
+  relativeMeanError,
+  scaleDistribution,
+  secondsToTicks,
+  toTickDistribution,
+} from "../../../checker/analysis/markov/distribution.ts";
+import type {
+  LastElectionDistribution,
+  MarkovTransition,
+} from "../../../checker/analysis/markov/distribution.ts";
 import { assertClose } from "../../support/assertions.ts";
 
-const ending = (distribution: number[], fields: Partial<LastElectionDistribution> = {}) => ({ distribution, campaigns: 0, stepDowns: 0, neverStableProbability: 0, truncatedProbability: 0, ...fields });
-const edge = (to: number, probability: number, elections = 0) => ({ to, probability, elections, campaigns: 2 * elections, stepDowns: elections });
+const ending = (distribution: number[], fields: Partial<LastElectionDistribution> = {}) => ({
+  distribution,
+  campaigns: 0,
+  stepDowns: 0,
+  neverStableProbability: 0,
+  truncatedProbability: 0,
+  ...fields,
+});
+const edge = (to: number, probability: number, elections = 0) => ({
+  to,
+  probability,
+  elections,
+  campaigns: 2 * elections,
+  stepDowns: elections,
+});
 
 /** Solves a chain that starts in its first state and whose last state is the goal. */
-const solve = (...transitions: MarkovTransition[][]) => computeLastElectionDistribution({ initial: 0, transitions, isGoal: transitions.map((_, i) => i === transitions.length - 1) });
+const solve = (...transitions: MarkovTransition[][]) =>
+  computeLastElectionDistribution({
+    initial: 0,
+    transitions,
+    isGoal: transitions.map((_, i) => i === transitions.length - 1),
+  });
 
 test("mixes equally likely distributions", () => {
   assert.deepEqual(
-    mixDistributions([ending([1], { campaigns: 1 }), ending([0, 0.25], { campaigns: 3, stepDowns: 2, neverStableProbability: 0.5, truncatedProbability: 0.25 })]),
-    ending([0.5, 0.125], { campaigns: 2, stepDowns: 1, neverStableProbability: 0.25, truncatedProbability: 0.125 }),
+    mixDistributions([
+      ending([1], { campaigns: 1 }),
+      ending([0, 0.25], {
+        campaigns: 3,
+        stepDowns: 2,
+        neverStableProbability: 0.5,
+        truncatedProbability: 0.25,
+      }),
+    ]),
+    ending([0.5, 0.125], {
+      campaigns: 2,
+      stepDowns: 1,
+      neverStableProbability: 0.25,
+      truncatedProbability: 0.125,
+    }),
   );
 });
 
 test("computes the mean, quantiles and tails of a complete distribution", () => {
   const ticks = toTickDistribution(ending([0, 0.5, 0, 0.25, 0.25]));
-  assert.deepEqual(ticks.pairs, [[1, 0.5], [3, 0.25], [4, 0.25]]);
+  assert.deepEqual(ticks.pairs, [
+    [1, 0.5],
+    [3, 0.25],
+    [4, 0.25],
+  ]);
   assert.equal(computeMeanTicks(ticks), 2.25);
-  assert.equal(computeMeanTicks({ ...ticks, neverStableProbability: probabilityTolerance, truncatedProbability: probabilityTolerance }), 2.25);
-  assert.deepEqual([0.5, 0.6, 1].map((share) => computeQuantileTicks(ticks, share)), [1, 3, 4]);
-  assert.deepEqual([1, 3, 5].map((min) => probabilityOfAtLeast(ticks, min)), [1, 0.5, 0]);
-  assert.deepEqual([0.9, 1].map((seconds) => secondsToTicks(seconds, 300)), [3, 4]);
+  assert.equal(
+    computeMeanTicks({
+      ...ticks,
+      neverStableProbability: probabilityTolerance,
+      truncatedProbability: probabilityTolerance,
+    }),
+    2.25,
+  );
+  assert.deepEqual(
+    [0.5, 0.6, 1].map((share) => computeQuantileTicks(ticks, share)),
+    [1, 3, 4],
+  );
+  assert.deepEqual(
+    [1, 3, 5].map((min) => probabilityOfAtLeast(ticks, min)),
+    [1, 0.5, 0],
+  );
+  assert.deepEqual(
+    [0.9, 1].map((seconds) => secondsToTicks(seconds, 300)),
+    [3, 4],
+  );
 });
 
 test("withholds figures that unfinished executions could change", () => {
-  for (const [field, quantiles] of [["neverStableProbability", [1, 2, null]], ["truncatedProbability", [1, null, null]]] as const) {
+  for (const [field, quantiles] of [
+    ["neverStableProbability", [1, 2, null]],
+    ["truncatedProbability", [1, null, null]],
+  ] as const) {
     const ticks = toTickDistribution(ending([0.125, 0.375, 0.25], { [field]: 0.25 }));
     assert.equal(computeMeanTicks(ticks), null);
-    assert.deepEqual([0.5, 0.75, 0.9].map((share) => computeQuantileTicks(ticks, share)), quantiles);
+    assert.deepEqual(
+      [0.5, 0.75, 0.9].map((share) => computeQuantileTicks(ticks, share)),
+      quantiles,
+    );
     assert.equal(probabilityOfAtLeast(ticks, 2), 0.5);
   }
 });
 
 test("scaling interpolates between ticks and keeps the mass at zero", () => {
   const original = ending([0.2, 0.16, 0.64], { campaigns: 3 });
-  assertClose(scaleDistribution(original, 3, 6), { ...original, distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0] });
+  assertClose(scaleDistribution(original, 3, 6), {
+    ...original,
+    distribution: [0.2, 0.04, 0.08, 0.2, 0.32, 0.16, 0],
+  });
   assertClose(relativeMeanError(ending([0, 0.5, 0.5]), ending([0, 0, 1])), 0.25);
   assert.equal(relativeMeanError(original, ending([1])), 0);
 });
 
 test("only the last election before the goal counts", () => {
   assert.deepEqual(solve([]), ending([1]));
-  assert.deepEqual(solve([edge(1, 0.5, 1), edge(2, 0.5)], [edge(2, 0.25, 1), edge(2, 0.75)], [edge(2, 1)]), ending([0.5, 0.375, 0.125], { campaigns: 1.25, stepDowns: 0.625 }));
-  assertClose(solve([edge(1, 1, 1)], [edge(1, 0.5), edge(2, 0.5)], []), ending([0, 1], { campaigns: 2, stepDowns: 1 }));
+  assert.deepEqual(
+    solve([edge(1, 0.5, 1), edge(2, 0.5)], [edge(2, 0.25, 1), edge(2, 0.75)], [edge(2, 1)]),
+    ending([0.5, 0.375, 0.125], { campaigns: 1.25, stepDowns: 0.625 }),
+  );
+  assertClose(
+    solve([edge(1, 1, 1)], [edge(1, 0.5), edge(2, 0.5)], []),
+    ending([0, 1], { campaigns: 2, stepDowns: 1 }),
+  );
 });
 
 test("follows a geometric distribution until the rest is negligible", () => {
-  const { distribution, campaigns, truncatedProbability } = solve([edge(0, 0.5, 1), edge(1, 0.5, 1)], []);
+  const { distribution, campaigns, truncatedProbability } = solve(
+    [edge(0, 0.5, 1), edge(1, 0.5, 1)],
+    [],
+  );
   assert.deepEqual(distribution.slice(0, 4), [0, 0.5, 0.25, 0.125]);
   assertClose(campaigns, 4);
   assert.equal(truncatedProbability, 2 ** -40);
 });
 
 test("separates livelocks from unexplored states, and rejects lost probability", () => {
-  assert.deepEqual(solve([edge(1, 0.125), edge(2, 0.375), edge(3, 0.5)], [edge(1, 1, 1)], [], []), ending([0.5], { neverStableProbability: 0.125, truncatedProbability: 0.375 }));
+  assert.deepEqual(
+    solve([edge(1, 0.125), edge(2, 0.375), edge(3, 0.5)], [edge(1, 1, 1)], [], []),
+    ending([0.5], { neverStableProbability: 0.125, truncatedProbability: 0.375 }),
+  );
   assert.throws(() => solve([edge(1, 0.5)], []), /0\.5/);
 });

@@ -1,79 +1,163 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { createCanonicalStateTable, createMarkovChainBuilder } from "../../../checker/analysis/markov/chain.ts";
+import {
+  createCanonicalStateTable,
+  createMarkovChainBuilder,
+} from "../../../checker/analysis/markov/chain.ts";
 import { computeLastElectionDistribution } from "../../../checker/analysis/markov/distribution.ts";
-import { computeStabilizationTimes, createStabilityPredicate, findQuorumConnectedMembers, markUnreachableMembersDown } from "../../../checker/analysis/markov/link-failures.ts";
+import {
+  computeStabilizationTimes,
+  createStabilityPredicate,
+  findQuorumConnectedMembers,
+  markUnreachableMembersDown,
+} from "../../../checker/analysis/markov/link-failures.ts";
 import { createTickTransitionTable } from "../../../checker/analysis/markov/random-tick-order.ts";
-import { connectRestartedMembers, freeRunningExpiryProbability, tickAndDeliverAll } from "../../../checker/analysis/markov/schedule.ts";
-import { canDeliverBetween, concretizeTimer, createTimerAbstraction, electionTimerOf, nextTickExpiryProbability, timerRegionOf, timerRegions } from "../../../checker/analysis/markov/timer-abstraction.ts";
-import type { ClusterFactory, ElectionTimer } from "../../../checker/analysis/markov/timer-abstraction.ts";
+import {
+  connectRestartedMembers,
+  freeRunningExpiryProbability,
+  tickAndDeliverAll,
+} from "../../../checker/analysis/markov/schedule.ts";
+import {
+  canDeliverBetween,
+  concretizeTimer,
+  createTimerAbstraction,
+  electionTimerOf,
+  nextTickExpiryProbability,
+  timerRegionOf,
+  timerRegions,
+} from "../../../checker/analysis/markov/timer-abstraction.ts";
+import type {
+  ClusterFactory,
+  ElectionTimer,
+} from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { createReducedCluster } from "../../../model/reductions/compose.ts";
 import { assertClose, assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildLog, buildMembers, buildProgress, buildRules, buildScenario, withBrokenLinks } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildLog,
+  buildMembers,
+  buildProgress,
+  buildRules,
+  buildScenario,
+  withBrokenLinks,
+} from "../../support/builders.ts";
 import type { Fields, MemberFields } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const down = { up: false };
 const leaderless = { lead: 0 };
 
-function createCluster(members: MemberFields[], rules: Fields<Rules> = {}, config: ConfigOverrides = {}): Cluster {
-  const cluster = createReducedCluster("test", buildRules(rules), buildScenario(), buildConfig(config));
+function createCluster(
+  members: MemberFields[],
+  rules: Fields<Rules> = {},
+  config: ConfigOverrides = {},
+): Cluster {
+  const cluster = createReducedCluster(
+    "test",
+    buildRules(rules),
+    buildScenario(),
+    buildConfig(config),
+  );
   return { ...cluster, initial: [{ ...cluster.initial[0], parts: buildMembers(members) }] };
 }
-const tickFirst = (...args: Parameters<typeof createCluster>) => tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
+const tickFirst = (...args: Parameters<typeof createCluster>) =>
+  tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
 
 test("a tick branches on an open timeout and delivers all resulting messages", () => {
   const expiring = { electionElapsed: 4 };
-  assertClose(tickFirst([expiring, leaderless, down]), [{ probability: 0.2, campaigns: 1, elections: 1, stepDowns: 0 }, { probability: 0.8, campaigns: 0, elections: 0 }]);
-  for (const first of [down, { electionElapsed: 3 }, { ...leader, ...expiring }]) assertFields(tickFirst([first, {}, {}]), [{ probability: 1, campaigns: 0 }]);
+  assertClose(tickFirst([expiring, leaderless, down]), [
+    { probability: 0.2, campaigns: 1, elections: 1, stepDowns: 0 },
+    { probability: 0.8, campaigns: 0, elections: 0 },
+  ]);
+  for (const first of [down, { electionElapsed: 3 }, { ...leader, ...expiring }])
+    assertFields(tickFirst([first, {}, {}]), [{ probability: 1, campaigns: 0 }]);
   assertFields(tickFirst([leader, {}, { term: 6 }]), [{ stepDowns: 1 }]);
   const certain = { ...expiring, timeoutOpen: false };
-  for (const pair of [[certain, { ...down, lead: 0 }], [certain, { ...withBrokenLinks(1), lead: 0 }], [{ ...certain, ...withBrokenLinks(2) }, leaderless]]) {
-    assertFields(tickFirst([...pair, down]), [{ probability: 1, campaigns: 1, members: [{}, { node: { term: 5 } }, {}] }]);
+  for (const pair of [
+    [certain, { ...down, lead: 0 }],
+    [certain, { ...withBrokenLinks(1), lead: 0 }],
+    [{ ...certain, ...withBrokenLinks(2) }, leaderless],
+  ]) {
+    assertFields(tickFirst([...pair, down]), [
+      { probability: 1, campaigns: 1, members: [{}, { node: { term: 5 } }, {}] },
+    ]);
   }
-  assertClose(tickFirst([certain, down, down], {}, { timeouts: "eager" }), Array(5).fill({ probability: 0.2 }));
-  assertFields(tickFirst([leader, { log: buildLog("444") }, {}]), [{ members: [{ up: true }, down, { up: true }] }]);
+  assertClose(
+    tickFirst([certain, down, down], {}, { timeouts: "eager" }),
+    Array(5).fill({ probability: 0.2 }),
+  );
+  assertFields(tickFirst([leader, { log: buildLog("444") }, {}]), [
+    { members: [{ up: true }, down, { up: true }] },
+  ]);
 });
 
 test("a free-running timer has its own distribution once a leader has been heard", () => {
   // With runs of 2 or 3 ticks, the timer expires after 2, 3 or 4 ticks in the ratio 2 : 2 : 1.
-  assertClose([2, 3, 4].map((ticks) => freeRunningExpiryProbability(ticks, 2)), [2 / 5, 2 / 3, 1]);
-  const expiry = (lead: number) => tickFirst([{ lead, electionElapsed: 1, timeout: 2 }, down, down], { electionTick: 2, followersTimer: "runsOn" })[0]!.probability;
+  assertClose(
+    [2, 3, 4].map((ticks) => freeRunningExpiryProbability(ticks, 2)),
+    [2 / 5, 2 / 3, 1],
+  );
+  const expiry = (lead: number) =>
+    tickFirst([{ lead, electionElapsed: 1, timeout: 2 }, down, down], {
+      electionTick: 2,
+      followersTimer: "runsOn",
+    })[0]!.probability;
   assertClose([expiry(2), expiry(0)], [0.4, 0.5]);
 });
 
 test("restarted members make up their ticks as soon as they are connected", () => {
-  const connect = (...members: MemberFields[]) => connectRestartedMembers(createCluster(members), buildMembers(members));
+  const connect = (...members: MemberFields[]) =>
+    connectRestartedMembers(createCluster(members), buildMembers(members));
   const owing = { owedTicks: 3, lead: 0 };
   const waiting = { owedTicks: 3, node: { electionElapsed: 0 } };
-  assertFields(connect(owing, { ...owing, ...down }, { ...owing, cut: true }), [{ members: [{ owedTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] }]);
-  assertFields(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [{ elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] }]);
+  assertFields(connect(owing, { ...owing, ...down }, { ...owing, cut: true }), [
+    { members: [{ owedTicks: 0, node: { electionElapsed: 3 } }, waiting, waiting] },
+  ]);
+  assertFields(connect({ ...owing, electionElapsed: 2, timeoutOpen: false }, owing, down), [
+    { elections: 1, members: [{}, { node: { term: 6, electionElapsed: 3 } }, {}] },
+  ]);
 });
 
 test("the first of two timeouts decides an election", () => {
   const waiting = { lead: 0, timeout: 2 };
-  const builder = createMarkovChainBuilder(createCluster([waiting, waiting, down], { electionTick: 2 }), 100);
+  const builder = createMarkovChainBuilder(
+    createCluster([waiting, waiting, down], { electionTick: 2 }),
+    100,
+  );
   const solved = builder.chain([0, 1, 2]);
-  assertClose(computeLastElectionDistribution(solved), { distribution: [0, 0, 0.75, 0.25], campaigns: 1, stepDowns: 0 });
+  assertClose(computeLastElectionDistribution(solved), {
+    distribution: [0, 0, 0.75, 0.25],
+    campaigns: 1,
+    stepDowns: 0,
+  });
   assert.equal(solved.isCut, false);
   assert.deepEqual(builder.hits(), []);
 });
 
 test("a chain is truncated beyond its state limit, and only stable leaders are goals", () => {
-  const build = (members: MemberFields[], maxStates: number) => createMarkovChainBuilder(createCluster(members), maxStates).chain([0, 1, 2]);
-  assertFields(build([leader, {}, {}], 2), { isCut: true, isGoal: [false, false, false], transitions: [[{ to: 1 }], [{ to: 2 }], []] });
+  const build = (members: MemberFields[], maxStates: number) =>
+    createMarkovChainBuilder(createCluster(members), maxStates).chain([0, 1, 2]);
+  assertFields(build([leader, {}, {}], 2), {
+    isCut: true,
+    isGoal: [false, false, false],
+    transitions: [[{ to: 1 }], [{ to: 2 }], []],
+  });
   assertFields(build([down, down, down], 1), { isCut: false, isGoal: [false] });
   assert.ok(build([leader, {}, {}], 50).isGoal.every(Boolean));
 });
 
 test("merging the outcomes of a round preserves the expected counts", () => {
   const expiring = { lead: 0, electionElapsed: 4 };
-  for (const members of [[expiring, { ...expiring, term: 6 }, { ...expiring, term: 9, timeoutOpen: false }], [expiring, expiring, { ...leader, lead: 3 }]]) {
+  for (const members of [
+    [expiring, { ...expiring, term: 6 }, { ...expiring, term: 9, timeoutOpen: false }],
+    [expiring, expiring, { ...leader, lead: 3 }],
+  ]) {
     const cluster = createCluster(members, { checkQuorum: false });
     const expected = { campaigns: 0, elections: 0, stepDowns: 0 };
     const counters = ["campaigns", "elections", "stepDowns"] as const;
@@ -85,8 +169,15 @@ test("merging the outcomes of a round preserves the expected counts", () => {
     };
     visit(cluster.initial[0].parts, 0, 1);
     const [round] = createMarkovChainBuilder(cluster, 1).chain([0, 1, 2]).transitions;
-    for (const name of counters) assertClose(round!.reduce((sum, edge) => sum + edge.probability * edge[name], 0), expected[name]);
-    assert.equal(new Set(round!.map(({ to, elections }) => `${to} ${elections > 0}`)).size, round!.length);
+    for (const name of counters)
+      assertClose(
+        round!.reduce((sum, edge) => sum + edge.probability * edge[name], 0),
+        expected[name],
+      );
+    assert.equal(
+      new Set(round!.map(({ to, elections }) => `${to} ${elections > 0}`)).size,
+      round!.length,
+    );
   }
 });
 
@@ -94,8 +185,13 @@ test("the state table identifies renumbered states and records the bounds that t
   const [a, b] = [buildMembers([{ term: 7 }]), buildMembers([{ term: 8 }])];
   const table = createCanonicalStateTable(createCluster([]));
   assert.deepEqual([a, b].map(table.numberOf), [0, 0]);
-  assert.deepEqual([a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).numberOf), [0, 1]);
-  const shortened = buildMembers([{ commit: 0, log: { base: { term: 4, last: 2 ** 20 }, runs: [] } }]);
+  assert.deepEqual(
+    [a, b].map(createCanonicalStateTable({ ...createCluster([]), canonical: null }).numberOf),
+    [0, 1],
+  );
+  const shortened = buildMembers([
+    { commit: 0, log: { base: { term: 4, last: 2 ** 20 }, runs: [] } },
+  ]);
   assert.deepEqual([a, shortened].map(table.hitOf), [null, "farGap"]);
   assert.deepEqual(table.hits(), ["farGap"]);
 });
@@ -103,30 +199,81 @@ test("the state table identifies renumbered states and records the bounds that t
 const timer = (elapsed: number, timeout = 5, isOpen = true) => ({ elapsed, timeout, isOpen });
 
 test("timer regions preserve what a tick does to a timer", () => {
-  assert.deepEqual([3, 4, 5].map((elapsed) => timerRegionOf(timer(elapsed), 5, true)), ["young", "due", "old"]);
+  assert.deepEqual(
+    [3, 4, 5].map((elapsed) => timerRegionOf(timer(elapsed), 5, true)),
+    ["young", "due", "old"],
+  );
   assert.equal(timerRegionOf(timer(4), 5, false), "young");
-  assert.deepEqual([timer(3), timer(4), timer(7, 8), timer(4, 5, false)].map((before) => nextTickExpiryProbability(before, 5)), [0, 0.2, 0.5, 1]);
+  assert.deepEqual(
+    [timer(3), timer(4), timer(7, 8), timer(4, 5, false)].map((before) =>
+      nextTickExpiryProbability(before, 5),
+    ),
+    [0, 0.2, 0.5, 1],
+  );
   const { old, expiring } = timerRegions;
   const ticked = { ...old, elapsed: old.elapsed + 1 };
-  assert.deepEqual([timer(5, 8), timer(5, 6), timer(7, 8)].map((before) => concretizeTimer(ticked, old, before, 5)), [timer(6, 8), timer(6, 7), timer(8, 9, false)]);
+  assert.deepEqual(
+    [timer(5, 8), timer(5, 6), timer(7, 8)].map((before) =>
+      concretizeTimer(ticked, old, before, 5),
+    ),
+    [timer(6, 8), timer(6, 7), timer(8, 9, false)],
+  );
   assert.deepEqual(concretizeTimer({ ...old, elapsed: 0 }, old, timer(5, 8), 5), timer(0, 8));
-  assert.deepEqual(concretizeTimer({ ...expiring, elapsed: 0 }, expiring, timer(5, 6), 5), timer(0, 6, false));
+  assert.deepEqual(
+    concretizeTimer({ ...expiring, elapsed: 0 }, expiring, timer(5, 6), 5),
+    timer(0, 6, false),
+  );
 });
 
-const createFactory = (members: MemberFields[], rules: Fields<Rules> = {}): ClusterFactory => (electionTick, symmetry) =>
-  createCluster(members.map((member) => ({ ...member, timeout: electionTick })), { ...rules, electionTick }, { symmetry: symmetry === "members" });
+const createFactory =
+  (members: MemberFields[], rules: Fields<Rules> = {}): ClusterFactory =>
+  (electionTick, symmetry) =>
+    createCluster(
+      members.map((member) => ({ ...member, timeout: electionTick })),
+      { ...rules, electionTick },
+      { symmetry: symmetry === "members" },
+    );
 
 test("the table of abstract ticks agrees with concrete ticks", () => {
-  const timers = [timer(0), timer(4), timer(4, 5, false), timer(5, 7), timer(7, 8), timer(8, 9, false)];
+  const timers = [
+    timer(0),
+    timer(4),
+    timer(4, 5, false),
+    timer(5, 7),
+    timer(7, 8),
+    timer(8, 9, false),
+  ];
   for (const preVote of [false, true]) {
-    const abstraction = createTimerAbstraction(createFactory([], { preVote }), buildMembers([{}, {}, down]));
+    const abstraction = createTimerAbstraction(
+      createFactory([], { preVote }),
+      buildMembers([{}, {}, down]),
+    );
     const table = createTickTransitionTable(abstraction, 3, buildRules());
     const cluster = createCluster([], { preVote });
     const compare = (second: MemberFields, state: ElectionTimer[]) => {
-      const members = buildMembers([{ lead: 3 }, second, down].map((fields, i) => ({ ...fields, electionElapsed: state[i]!.elapsed, timeout: state[i]!.timeout, timeoutOpen: state[i]!.isOpen })));
+      const members = buildMembers(
+        [{ lead: 3 }, second, down].map((fields, i) => ({
+          ...fields,
+          electionElapsed: state[i]!.elapsed,
+          timeout: state[i]!.timeout,
+          timeoutOpen: state[i]!.isOpen,
+        })),
+      );
       const actual: unknown[] = [];
-      table.each(abstraction.formOf(members), state.map(table.codeOf), 1, (form, codes, probability) => actual.unshift([form, codes.map(table.timerAt), probability]));
-      assert.deepEqual(actual, tickAndDeliverAll(cluster, members, 1).map((outcome) => [abstraction.formOf(outcome.members), outcome.members.map(({ node }) => electionTimerOf(node)), outcome.probability]));
+      table.each(
+        abstraction.formOf(members),
+        state.map(table.codeOf),
+        1,
+        (form, codes, probability) => actual.unshift([form, codes.map(table.timerAt), probability]),
+      );
+      assert.deepEqual(
+        actual,
+        tickAndDeliverAll(cluster, members, 1).map((outcome) => [
+          abstraction.formOf(outcome.members),
+          outcome.members.map(({ node }) => electionTimerOf(node)),
+          outcome.probability,
+        ]),
+      );
     };
     for (const other of timers) {
       for (const own of timers) compare({}, [other, own, timer(1)]);
@@ -134,55 +281,147 @@ test("the table of abstract ticks agrees with concrete ticks", () => {
     }
     const codes: number[] = [];
     assert.deepEqual([table.unpack(table.pack(7, [3, 0, 69]), codes), codes], [7, [3, 0, 69]]);
-    for (const invalid of [timer(5), timer(0, 10)]) assert.throws(() => table.codeOf(invalid), /timer/);
+    for (const invalid of [timer(5), timer(0, 10)])
+      assert.throws(() => table.codeOf(invalid), /timer/);
   }
 });
 
 test("a renaming must preserve the links and leave members that are down in place", () => {
-  const abstract = (...members: MemberFields[]) => createTimerAbstraction(createFactory(members), buildMembers(members));
+  const abstract = (...members: MemberFields[]) =>
+    createTimerAbstraction(createFactory(members), buildMembers(members));
   assert.equal(abstract({}, {}, {}).renamings.length, 5);
   assertFields(abstract(withBrokenLinks(3), {}, {}).renamings, [{ slots: [2, 1, 0] }]);
   assert.deepEqual(abstract({}, down, down).renamings, []);
   const { renamings, formOf } = abstract({}, {}, down);
   const ahead = { lead: 0, term: 6 };
-  assert.equal(renamings[0]!.formOf(formOf(buildMembers([ahead, leaderless, down]))), formOf(buildMembers([leaderless, ahead, down])));
+  assert.equal(
+    renamings[0]!.formOf(formOf(buildMembers([ahead, leaderless, down]))),
+    formOf(buildMembers([leaderless, ahead, down])),
+  );
 });
 
 test("only members that a possible leader can hear take part", () => {
   const oneWay = (...peers: number[]) => ({ broken: peers.map((to) => ({ to, oneWay: true })) });
-  const [mute, deaf] = [buildMembers([oneWay(2, 3), {}, {}]), buildMembers([{}, oneWay(1), oneWay(1)])];
-  assert.deepEqual([mute, deaf].map(findQuorumConnectedMembers), [[1, 2], [1, 2]]);
+  const [mute, deaf] = [
+    buildMembers([oneWay(2, 3), {}, {}]),
+    buildMembers([{}, oneWay(1), oneWay(1)]),
+  ];
+  assert.deepEqual([mute, deaf].map(findQuorumConnectedMembers), [
+    [1, 2],
+    [1, 2],
+  ]);
   assert.deepEqual(markUnreachableMembersDown(mute), mute.with(0, { ...mute[0]!, ...down }));
   assert.deepEqual(markUnreachableMembersDown(deaf), deaf);
-  assertPredicate(([from, to]: [number, number]) => canDeliverBetween(buildMembers([withBrokenLinks(2, 4), {}, {}, down]), from, to), {
-    yes: [[0, 2], [2, 0]], no: [[0, 1], [1, 0], [2, 3], [3, 2], [2, 4], [4, 2]],
-  });
+  assertPredicate(
+    ([from, to]: [number, number]) =>
+      canDeliverBetween(buildMembers([withBrokenLinks(2, 4), {}, {}, down]), from, to),
+    {
+      yes: [
+        [0, 2],
+        [2, 0],
+      ],
+      no: [
+        [0, 1],
+        [1, 0],
+        [2, 3],
+        [3, 2],
+        [2, 4],
+        [4, 2],
+      ],
+    },
+  );
 });
 
 test("a cluster is stable if the leader's linked majority follows and no timer expires first", () => {
-  const isStable = (members: MemberFields[], elapsed = [0, 0, 0], ticked = 0) => createStabilityPredicate(() => buildMembers(members), (ticks) => timer(ticks), buildRules())(0, elapsed, ticked);
+  const isStable = (members: MemberFields[], elapsed = [0, 0, 0], ticked = 0) =>
+    createStabilityPredicate(
+      () => buildMembers(members),
+      (ticks) => timer(ticks),
+      buildRules(),
+    )(0, elapsed, ticked);
   const apart = withBrokenLinks(1, 2);
   assertPredicate(isStable, {
-    yes: [[leader, {}, {}], [leader, {}, { ...apart, term: 9 }], [leader, {}, { ...leader, ...apart, term: 4 }]],
-    no: [[{}, {}, {}], [leader, down, down], [leader, {}, leaderless], [leader, {}, { term: 4 }], [leader, {}, { role: "preCandidate" }], [leader, {}, { ...leader, ...apart, term: 6 }]],
+    yes: [
+      [leader, {}, {}],
+      [leader, {}, { ...apart, term: 9 }],
+      [leader, {}, { ...leader, ...apart, term: 4 }],
+    ],
+    no: [
+      [{}, {}, {}],
+      [leader, down, down],
+      [leader, {}, leaderless],
+      [leader, {}, { term: 4 }],
+      [leader, {}, { role: "preCandidate" }],
+      [leader, {}, { ...leader, ...apart, term: 6 }],
+    ],
   });
-  assertPredicate(([elapsed, ticked]: [number[], number]) => isStable([leader, {}, {}], elapsed, ticked), {
-    yes: [[[3, 3, 3], 0], [[0, 4, 0], 0b010], [[0, 2, 0], 0b001]], no: [[[4, 0, 0], 0], [[0, 4, 0], 0], [[0, 3, 0], 0b001]],
-  });
-  assert.ok(isStable([{ ...leader, progress: leader.progress.with(1, buildProgress(2, { recentActive: true })) }, {}, {}], [4, 0, 0]));
+  assertPredicate(
+    ([elapsed, ticked]: [number[], number]) => isStable([leader, {}, {}], elapsed, ticked),
+    {
+      yes: [
+        [[3, 3, 3], 0],
+        [[0, 4, 0], 0b010],
+        [[0, 2, 0], 0b001],
+      ],
+      no: [
+        [[4, 0, 0], 0],
+        [[0, 4, 0], 0],
+        [[0, 3, 0], 0b001],
+      ],
+    },
+  );
+  assert.ok(
+    isStable(
+      [
+        { ...leader, progress: leader.progress.with(1, buildProgress(2, { recentActive: true })) },
+        {},
+        {},
+      ],
+      [4, 0, 0],
+    ),
+  );
 });
 
 test("stabilization times of a healthy, a hopeless and a truncated search", () => {
   const active = buildLeader({}, { recentActive: true });
-  assertClose(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), { worst: 0, mean: 0, p99: 0, never: 0, states: 2, isWhole: true });
-  assertFields(computeStabilizationTimes(createFactory([{ ...active, ...withBrokenLinks(2, 3) }, {}, {}]), 3, 3), { worst: null, mean: null, p99: null, never: 0, isWhole: false });
-  const neverWaking = createFactory([{ ...active, ...withBrokenLinks(2, 3) }, { vote: 1 }, { vote: 1 }], { preVote: true, preVoteNeeds: "freeVote" });
-  assertClose(computeStabilizationTimes(neverWaking, 2, 1000), { worst: "unbounded", mean: null, p99: null, never: 1, isWhole: true });
+  assertClose(computeStabilizationTimes(createFactory([active, {}, {}]), 3, 100), {
+    worst: 0,
+    mean: 0,
+    p99: 0,
+    never: 0,
+    states: 2,
+    isWhole: true,
+  });
+  assertFields(
+    computeStabilizationTimes(
+      createFactory([{ ...active, ...withBrokenLinks(2, 3) }, {}, {}]),
+      3,
+      3,
+    ),
+    { worst: null, mean: null, p99: null, never: 0, isWhole: false },
+  );
+  const neverWaking = createFactory(
+    [{ ...active, ...withBrokenLinks(2, 3) }, { vote: 1 }, { vote: 1 }],
+    { preVote: true, preVoteNeeds: "freeVote" },
+  );
+  assertClose(computeStabilizationTimes(neverWaking, 2, 1000), {
+    worst: "unbounded",
+    mean: null,
+    p99: null,
+    never: 1,
+    isWhole: true,
+  });
 });
 
 test("without leases, an isolated leader is replaced at the first timeout", () => {
   // A follower times out after 3, 4 or 5 ticks. In the last round, none, one or both of them ticked
   // after the leader, each with probability 1/3, which gives means of 32/9, 26/9 and 23/9 rounds.
   const members = [{ lead: 2 }, { ...leader, lead: 2, ...withBrokenLinks(1, 3) }, { lead: 2 }];
-  assertClose(computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000), { worst: 5, mean: 3, p99: 5, never: 0, isWhole: true });
+  assertClose(computeStabilizationTimes(createFactory(members, { checkQuorum: false }), 3, 1000), {
+    worst: 5,
+    mean: 3,
+    p99: 5,
+    never: 0,
+    isWhole: true,
+  });
 });

@@ -2,7 +2,12 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { checkAlwaysEventually, checkAlwaysReachable } from "../../../checker/analysis/liveness.ts";
-import { emptyPath, findShortestPath, findShortLasso, isFullyExplored } from "../../../checker/analysis/paths.ts";
+import {
+  emptyPath,
+  findShortestPath,
+  findShortLasso,
+  isFullyExplored,
+} from "../../../checker/analysis/paths.ts";
 import { analyzeProgress, canKeepInitialLeader } from "../../../checker/analysis/progress.ts";
 import type { ClusterSearchResult } from "../../../checker/analysis/progress.ts";
 import { findSccs, findSccsCached, flagBackwardReachable } from "../../../checker/analysis/scc.ts";
@@ -12,7 +17,13 @@ import { noFaults } from "../../../model/cluster/config.ts";
 import { encodeSenderLabel, initialEnvironment } from "../../../model/cluster/environment.ts";
 import { asNodeId } from "../../../model/raft/node.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildLog, buildMembers, withBrokenLinks } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildLog,
+  buildMembers,
+  withBrokenLinks,
+} from "../../support/builders.ts";
 import type { MemberFields } from "../../support/builders.ts";
 import { campaign, deposition, election, fault, graphOf, time } from "./toys.ts";
 import type { Edge } from "./toys.ts";
@@ -21,74 +32,152 @@ const led: MemberFields[] = [buildLeader(), {}, {}];
 const leaderless: MemberFields[] = [{}, {}, {}];
 
 /** Builds the result of a search that found these states and edges. */
-function buildSearch(states: MemberFields[][], edges: Edge[], fields: Partial<ClusterSearchResult> = {}) {
+function buildSearch(
+  states: MemberFields[][],
+  edges: Edge[],
+  fields: Partial<ClusterSearchResult> = {},
+) {
   const members = states.map(buildMembers);
   const shared = initialEnvironment([], noFaults, buildConfig());
   const result: Partial<ClusterSearchResult> = {
-    graph: graphOf(states.length, edges), frontier: 0, boundHits: {},
+    graph: graphOf(states.length, edges),
+    frontier: 0,
+    boundHits: {},
     stateAt: (state) => ({ parts: members[state]!, shared }),
-    flagStates: (isFlagged) => Uint8Array.from(members, (parts) => Number(parts.some((member, i) => isFlagged(i, member)))),
+    flagStates: (isFlagged) =>
+      Uint8Array.from(members, (parts) => Number(parts.some((member, i) => isFlagged(i, member)))),
     ...fields,
   };
   return result as ClusterSearchResult;
 }
 
-const recovery = buildSearch([led, leaderless, leaderless, led], [[0, 1, deposition | time], [1, 2, campaign | time], [2, 3, campaign | election | time], [3, 3, time]]);
+const recovery = buildSearch(
+  [led, leaderless, leaderless, led],
+  [
+    [0, 1, deposition | time],
+    [1, 2, campaign | time],
+    [2, 3, campaign | election | time],
+    [3, 3, time],
+  ],
+);
 
 test("computes the requested worst cases and verdicts of a complete search", () => {
   assertFields(analyzeProgress(recovery), {
     stableStates: 1,
-    worst: [2, 1, 1, 3, 0].map((worst, i) => ({ name: worstCaseMetrics[i], worst, atLeast: null, shown: { kind: "witness" } })),
+    worst: [2, 1, 1, 3, 0].map((worst, i) => ({
+      name: worstCaseMetrics[i],
+      worst,
+      atLeast: null,
+      shown: { kind: "witness" },
+    })),
     liveness: livenessNames.slice(0, 2).map((name) => ({ name, verdict: "holds", shown: null })),
   });
-  assertFields(analyzeProgress(recovery, ["StepDowns"]), { worst: [{ name: "StepDowns", shown: { path: { states: [0, 1] } } }], liveness: [] });
-  assertFields(analyzeProgress(buildSearch([led], [[0, 0, time]])).worst, Array(5).fill({ worst: 0, shown: { path: emptyPath } }));
+  assertFields(analyzeProgress(recovery, ["StepDowns"]), {
+    worst: [{ name: "StepDowns", shown: { path: { states: [0, 1] } } }],
+    liveness: [],
+  });
+  assertFields(
+    analyzeProgress(buildSearch([led], [[0, 0, time]])).worst,
+    Array(5).fill({ worst: 0, shown: { path: emptyPath } }),
+  );
   assert.throws(() => analyzeProgress({ ...recovery, graph: null }), /graph/);
 });
 
 test("a frontier or a search bound leaves lower bounds, but a spent budget does not", () => {
-  const unknown = { worst: [{ worst: null, atLeast: 2 }], liveness: livenessNames.map((name) => ({ name, verdict: "unknown" })) };
-  const analyze = (fields: Partial<ClusterSearchResult>) => analyzeProgress({ ...recovery, ...fields }, ["ElectionRounds", ...livenessNames]);
+  const unknown = {
+    worst: [{ worst: null, atLeast: 2 }],
+    liveness: livenessNames.map((name) => ({ name, verdict: "unknown" })),
+  };
+  const analyze = (fields: Partial<ClusterSearchResult>) =>
+    analyzeProgress({ ...recovery, ...fields }, ["ElectionRounds", ...livenessNames]);
   assertFields(analyze({ frontier: 1 }), unknown);
-  for (const bound of ["capacity", "campaigns", "farGap"]) assertFields(analyze({ boundHits: { [bound]: 2 } }), { ...unknown, limitingBounds: { [bound]: 2 } });
-  assertFields(analyze({ boundHits: { crashes: 1, capacity: 0 } }).liveness, Array(4).fill({ verdict: "holds" }));
+  for (const bound of ["capacity", "campaigns", "farGap"])
+    assertFields(analyze({ boundHits: { [bound]: 2 } }), {
+      ...unknown,
+      limitingBounds: { [bound]: 2 },
+    });
+  assertFields(
+    analyze({ boundHits: { crashes: 1, capacity: 0 } }).liveness,
+    Array(4).fill({ verdict: "holds" }),
+  );
 });
 
 test("a livelock is shown by a cycle without a leader, if there is one", () => {
-  const search = buildSearch([led, leaderless], [[0, 0, time], [0, 1, deposition], [1, 1, time | campaign]]);
+  const search = buildSearch(
+    [led, leaderless],
+    [
+      [0, 0, time],
+      [0, 1, deposition],
+      [1, 1, time | campaign],
+    ],
+  );
   const shown = { kind: "lasso", lasso: { cycle: { states: [1, 1] } } };
   const { worst, liveness } = analyzeProgress(search, ["TimeToStableLeader", ...livenessNames]);
   assertFields(worst, [{ worst: "unbounded", shown }]);
   assertFields(liveness, Array(4).fill({ verdict: "violated", shown }));
-  for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries()) assert.match(liveness[i]!.reason!, pattern);
-  assertFields(analyzeProgress({ ...search, boundHits: { capacity: 1 } }).liveness, [{ verdict: "violated" }, { verdict: "unknown" }]);
+  for (const [i, pattern] of [/livelock/, /stable leader/, /follow/, /log/].entries())
+    assert.match(liveness[i]!.reason!, pattern);
+  assertFields(analyzeProgress({ ...search, boundHits: { capacity: 1 } }).liveness, [
+    { verdict: "violated" },
+    { verdict: "unknown" },
+  ]);
 });
 
 test("a state that only a fault can leave is a dead end, not a livelock", () => {
-  const { liveness, stableStates } = analyzeProgress(buildSearch([led, leaderless], [[0, 0, time], [0, 1, fault], [1, 0, fault]]));
+  const { liveness, stableStates } = analyzeProgress(
+    buildSearch(
+      [led, leaderless],
+      [
+        [0, 0, time],
+        [0, 1, fault],
+        [1, 0, fault],
+      ],
+    ),
+  );
   const shown = { kind: "witness", path: { states: [0, 1] } };
   assert.equal(stableStates, 1);
-  assertFields(liveness, [{ verdict: "unknown", shown }, { verdict: "violated", shown }]);
+  assertFields(liveness, [
+    { verdict: "unknown", shown },
+    { verdict: "violated", shown },
+  ]);
   assert.match(liveness[0]!.reason!, /time cannot pass/);
   assert.match(liveness[1]!.reason!, /stable leader/);
 });
 
 test("a stable leader needs a quorum, but tolerates failed campaigns", () => {
   const faulty = [{ up: false }, { cut: true }, withBrokenLinks(1)];
-  assertPredicate((state: MemberFields[]) => analyzeProgress(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1, {
-    yes: faulty.map((member) => led.with(1, member)),
-    no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
-  });
+  assertPredicate(
+    (state: MemberFields[]) =>
+      analyzeProgress(buildSearch([state], [[0, 0, campaign]]), []).stableStates === 1,
+    {
+      yes: faulty.map((member) => led.with(1, member)),
+      no: [leaderless, ...faulty.map((member) => [buildLeader(), member, member])],
+    },
+  );
 });
 
 test("a step-down is a disruption only if a stale member caused it", () => {
   const state = led.with(2, { log: buildLog("444") });
-  const count = (labels: number, sender: number) => analyzeProgress(buildSearch([state, led, led], [[0, 1, labels | encodeSenderLabel(asNodeId(sender))], [1, 2, deposition]]), ["Disruptions"]).worst[0]!.worst;
-  assert.deepEqual([count(deposition, 3), count(deposition, 2), count(deposition, 0), count(time, 3)], [1, 0, 0, 0]);
+  const count = (labels: number, sender: number) =>
+    analyzeProgress(
+      buildSearch(
+        [state, led, led],
+        [
+          [0, 1, labels | encodeSenderLabel(asNodeId(sender))],
+          [1, 2, deposition],
+        ],
+      ),
+      ["Disruptions"],
+    ).worst[0]!.worst;
+  assert.deepEqual(
+    [count(deposition, 3), count(deposition, 2), count(deposition, 0), count(time, 3)],
+    [1, 0, 0, 0],
+  );
 });
 
 test("the initial leader can stay if a final stable state is reachable without an election", () => {
-  const canKeep = (edges: Edge[], isOver = true) => canKeepInitialLeader(buildSearch([led, leaderless, led], [[0, 1, 0], ...edges]), () => isOver);
+  const canKeep = (edges: Edge[], isOver = true) =>
+    canKeepInitialLeader(buildSearch([led, leaderless, led], [[0, 1, 0], ...edges]), () => isOver);
   assert.equal(canKeep([[1, 2, time]]), true);
   assert.equal(canKeep([[1, 2, time]], false), false);
   assert.equal(canKeep([[1, 2, election]]), false);
@@ -112,14 +201,27 @@ test("each pass over a small graph polls for cancellation once", () => {
 });
 
 test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equals", () => {
-  const ring: Edge[] = [[0, 1, time], [1, 2, 0], [2, 3, 0], [3, 0, 0]];
+  const ring: Edge[] = [
+    [0, 1, time],
+    [1, 2, 0],
+    [2, 3, 0],
+    [3, 0, 0],
+  ];
   const findCycle = (...more: Edge[]) => {
     const graph = graphOf(4, [...ring, ...more]);
-    return findShortLasso(graph, findSccs(graph).componentOf, { without: fault, isWanted: (edge) => graph.marks[edge] !== 0 })!.cycle.states;
+    return findShortLasso(graph, findSccs(graph).componentOf, {
+      without: fault,
+      isWanted: (edge) => graph.marks[edge] !== 0,
+    })!.cycle.states;
   };
   assert.deepEqual(findCycle([2, 2, time]), [2, 2]);
   assert.deepEqual(findCycle([1, 2, time], [2, 1, 0]), [1, 2, 1]);
-  const noShorter: Edge[] = [[3, 3, time], [2, 1, time], [1, 1, fault], [1, 4, time]];
+  const noShorter: Edge[] = [
+    [3, 3, time],
+    [2, 1, time],
+    [1, 1, fault],
+    [1, 4, time],
+  ];
   for (const edge of noShorter) assert.deepEqual(findCycle(edge), [0, 1, 2, 3, 0]);
 });
 
@@ -130,7 +232,9 @@ test("rejects a graph with unreachable states, and a count that overflows", () =
   assert.throws(() => checkAlwaysEventually(graph, good, { time, faults: fault }), /reachable/);
   assert.throws(() => checkAlwaysReachable(graph, good, { without: 0 }), /reachable/);
   assert.throws(() => findWorstCase(graph, weighing(1)), /reachable/);
-  assertFields(findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), { worst: 2 ** 31 - 1 });
+  assertFields(findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31 - 1)), {
+    worst: 2 ** 31 - 1,
+  });
   assert.throws(() => findWorstCase(graphOf(2, [[0, 1, 0]]), weighing(2 ** 31)), /2\^31/);
   assert.ok(!isFullyExplored(graphOf(0, [])));
 });

@@ -1,13 +1,47 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { commitMonotonic, committedEntriesSurvive, electionSafety, hasLeaderWithQuorum, isDisruptiveServer, isLeaderFollowedByAll, isLogReplicatedToAll, leaderAppendOnly, leaderCompleteness, linearizableReads, logMatching, noPanic, stateMachineSafety, termMonotonic, voteOncePerTerm } from "../../../checker/properties/invariants.ts";
+import {
+  commitMonotonic,
+  committedEntriesSurvive,
+  electionSafety,
+  hasLeaderWithQuorum,
+  isDisruptiveServer,
+  isLeaderFollowedByAll,
+  isLogReplicatedToAll,
+  leaderAppendOnly,
+  leaderCompleteness,
+  linearizableReads,
+  logMatching,
+  noPanic,
+  stateMachineSafety,
+  termMonotonic,
+  voteOncePerTerm,
+} from "../../../checker/properties/invariants.ts";
 import type { ClusterProperty } from "../../../checker/properties/invariants.ts";
-import { allProperties, defaultProperties, findInvariant, findProgressProperty, livenessGroup, livenessNames, metricUnitNames, safetyProperties, worstCaseMetrics } from "../../../checker/properties/properties.ts";
+import {
+  allProperties,
+  defaultProperties,
+  findInvariant,
+  findProgressProperty,
+  livenessGroup,
+  livenessNames,
+  metricUnitNames,
+  safetyProperties,
+  worstCaseMetrics,
+} from "../../../checker/properties/properties.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import { observeMember } from "../../../model/cluster/member.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildLog, buildMember, buildMembers, withBrokenLinks, withMembership } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildLog,
+  buildMember,
+  buildMembers,
+  withBrokenLinks,
+  withMembership,
+} from "../../support/builders.ts";
 import type { Fields, MemberFields } from "../../support/builders.ts";
 
 const leader = buildLeader();
@@ -24,25 +58,46 @@ test("every listed property is described and can be found by its name", () => {
     assert.match(name, /^[A-Z]/);
     assert.match(listed.description, /^[A-Z].+\.$/);
     assert.ok((invariant === null) !== (progress === null), name);
-    assertFields(invariant ?? progress, { name, description: listed.description.replace(" k.", " 12.") });
+    assertFields(invariant ?? progress, {
+      name,
+      description: listed.description.replace(" k.", " 12."),
+    });
     assert.notEqual(invariant?.source, "");
   }
-  for (const finding of [...worstCaseMetrics, ...livenessNames, ...livenessGroup]) assertFields(findProgressProperty(finding), { finding, max: null });
+  for (const finding of [...worstCaseMetrics, ...livenessNames, ...livenessGroup])
+    assertFields(findProgressProperty(finding), { finding, max: null });
   for (const metric of worstCaseMetrics) assert.match(metricUnitNames[metric], /^[a-z]/);
   assertFields(findProgressProperty("NoDisruption"), { finding: "Disruptions", max: 0 });
-  assertFields(findProgressProperty("TimeToStableLeader:7"), { finding: "TimeToStableLeader", max: 7 });
-  assert.deepEqual(safetyProperties.map(({ kind }) => kind), Array(10).fill("safety"));
+  assertFields(findProgressProperty("TimeToStableLeader:7"), {
+    finding: "TimeToStableLeader",
+    max: 7,
+  });
+  assert.deepEqual(
+    safetyProperties.map(({ kind }) => kind),
+    Array(10).fill("safety"),
+  );
   assert.equal(linearizableReads.kind, "reads");
 });
 
 test("a bound is a plain number of up to six digits", () => {
   assertPredicate((name: string) => findInvariant(name) !== null, {
-    yes: ["StepDowns:0", "StepDowns:999999"], no: ["StepDowns:", "StepDowns:01", "StepDowns:1x", " StepDowns:1", "StepDowns:1000000", "NoPanic:1"],
+    yes: ["StepDowns:0", "StepDowns:999999"],
+    no: [
+      "StepDowns:",
+      "StepDowns:01",
+      "StepDowns:1x",
+      " StepDowns:1",
+      "StepDowns:1000000",
+      "NoPanic:1",
+    ],
   });
 });
 
 test("a bounded counter is violated once it exceeds the bound", () => {
-  for (const [name, counter, singular, plural] of [["ElectionRounds:0", "campaigns", /1 [a-z ]+[^s]$/, /2 [a-z ]+s$/], ["StepDowns:0", "stepDowns", /1 time$/, /2 times$/]] as const) {
+  for (const [name, counter, singular, plural] of [
+    ["ElectionRounds:0", "campaigns", /1 [a-z ]+[^s]$/, /2 [a-z ]+s$/],
+    ["StepDowns:0", "stepDowns", /1 time$/, /2 times$/],
+  ] as const) {
     const property = findInvariant(name)!;
     const check = (count: number) => property.checkState!(observe([], { [counter]: count }));
     assertFields(property, { kind: "counter", bound: { counter, max: 0 } });
@@ -53,8 +108,13 @@ test("a bounded counter is violated once it exceeds the bound", () => {
 });
 
 test("liveness is checked by default only if delay and skew are bounded", () => {
-  assert.deepEqual(defaultProperties(buildConfig().network), ["safety", "EventuallyStableLeader", "ElectionRounds"]);
-  for (const field of ["delay", "skew"]) assert.deepEqual(defaultProperties(buildConfig({ [field]: "async" }).network), ["safety"]);
+  assert.deepEqual(defaultProperties(buildConfig().network), [
+    "safety",
+    "EventuallyStableLeader",
+    "ElectionRounds",
+  ]);
+  for (const field of ["delay", "skew"])
+    assert.deepEqual(defaultProperties(buildConfig({ [field]: "async" }).network), ["safety"]);
 });
 
 test("each invariant is relevant exactly in the states that exercise it", () => {
@@ -64,8 +124,24 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
     ElectionSafety: { yes: [[{}, leader]], no: [[{}, down]] },
     LeaderAppendOnly: { yes: [[{}, leader]], no: [[{}, { ...leader, ...compacted }]] },
     LogMatching: { yes: [[{}, {}]], no: [[{}], [{}, compacted], [{}, holding("33")]] },
-    LeaderCompleteness: { yes: [[leader, {}], [leader, { term: 4 }]], no: [[{}, {}], [leader, { term: 6 }], [leader, { commit: 0 }]] },
-    StateMachineSafety: { yes: [[{}, {}]], no: [[{}, { commit: 0 }], [{}, compacted]] },
+    LeaderCompleteness: {
+      yes: [
+        [leader, {}],
+        [leader, { term: 4 }],
+      ],
+      no: [
+        [{}, {}],
+        [leader, { term: 6 }],
+        [leader, { commit: 0 }],
+      ],
+    },
+    StateMachineSafety: {
+      yes: [[{}, {}]],
+      no: [
+        [{}, { commit: 0 }],
+        [{}, compacted],
+      ],
+    },
     VoteOncePerTerm: { yes: [[{}, leader]], no: [[{}]] },
     TermMonotonic: { yes: [[{}, { term: 0 }]], no: [[{ term: 0 }]] },
     CommitMonotonic: { yes: [[{}, { commit: 0 }]], no: [[{ commit: 0 }]] },
@@ -73,36 +149,67 @@ test("each invariant is relevant exactly in the states that exercise it", () => 
     NoPanic: { yes: [[{}, down]], no: [[down]] },
     "ElectionRounds:1": { yes: [[{}, down]], no: [[down]] },
     "StepDowns:1": { yes: [[{}, leader]], no: [[{}, down]] },
-    LinearizableReads: { yes: [[{}, { term: 6 }]], no: [[{}, {}], [down, { term: 6 }]] },
+    LinearizableReads: {
+      yes: [[{}, { term: 6 }]],
+      no: [
+        [{}, {}],
+        [down, { term: 6 }],
+      ],
+    },
   };
   for (const [name, states] of Object.entries(cases)) {
-    assertPredicate((members: MemberFields[]) => findInvariant(name)!.relevant(observe(members, { reads: { hasRead: true, stale: null } })), states);
+    assertPredicate(
+      (members: MemberFields[]) =>
+        findInvariant(name)!.relevant(observe(members, { reads: { hasRead: true, stale: null } })),
+      states,
+    );
   }
   assert.ok(!linearizableReads.relevant(observe([{}, { term: 6 }])));
 });
 
 test("a violated state invariant names the members and entries involved", () => {
-  const check = ({ checkState }: ClusterProperty, ...members: MemberFields[]) => checkState!(observe(members)) ?? "holds";
+  const check = ({ checkState }: ClusterProperty, ...members: MemberFields[]) =>
+    checkState!(observe(members)) ?? "holds";
   assert.match(check(electionSafety, leader, {}, leader), /member 1.*member 3.*term 5/);
-  assert.match(check(logMatching, holding("1244"), holding("1344")), /member 2.*index 4.*term 4.*index 2.*2 and 3/);
-  assert.match(check(stateMachineSafety, holding("12", 2), holding("13", 2)), /member 2.*index 2.*2 and 3/);
-  assert.match(check(leaderCompleteness, leader, holding("45", 2)), /member 1.*member 2.*index 2.*term 4.*term 5/);
+  assert.match(
+    check(logMatching, holding("1244"), holding("1344")),
+    /member 2.*index 4.*term 4.*index 2.*2 and 3/,
+  );
+  assert.match(
+    check(stateMachineSafety, holding("12", 2), holding("13", 2)),
+    /member 2.*index 2.*2 and 3/,
+  );
+  assert.match(
+    check(leaderCompleteness, leader, holding("45", 2)),
+    /member 1.*member 2.*index 2.*term 4.*term 5/,
+  );
   assert.match(check(leaderCompleteness, leader, holding("4445555", 7)), /index 7.*index 6/);
   assert.match(check(noPanic, {}, { panic: "bug" }), /member 2.*bug/);
-  assert.equal(check(leaderCompleteness, leader, holding("4445555", 6), { ...holding("45", 2), term: 6 }), "holds");
+  assert.equal(
+    check(leaderCompleteness, leader, holding("4445555", 6), { ...holding("45", 2), term: 6 }),
+    "holds",
+  );
   assert.equal(check(linearizableReads), "holds");
   const reads = { hasRead: true, stale: { slot: 1, index: 3, floor: 4 } };
-  assert.match(linearizableReads.checkState!(observe([], { reads }))!, /member 2.*index 3.*index 4/);
+  assert.match(
+    linearizableReads.checkState!(observe([], { reads }))!,
+    /member 2.*index 3.*index 4/,
+  );
 });
 
 test("a violated transition invariant names what was lost", () => {
-  const check = ({ checkTransition }: ClusterProperty, after: MemberFields) => checkTransition!(observeMember(buildMember(leader)), observeMember(buildMember({ ...leader, ...after }))) ?? "holds";
+  const check = ({ checkTransition }: ClusterProperty, after: MemberFields) =>
+    checkTransition!(
+      observeMember(buildMember(leader)),
+      observeMember(buildMember({ ...leader, ...after })),
+    ) ?? "holds";
   for (const property of [leaderAppendOnly, committedEntriesSurvive]) {
     assert.match(check(property, holding("44455")), /member 1.*index 6.*index 5/);
     assert.match(check(property, holding("445555")), /index 3.*term 4.*term 5/);
     assert.equal(check(property, holding("4445|55")), "holds");
   }
-  for (const after of [{ term: 6 }, { up: false }]) assert.equal(check(leaderAppendOnly, { ...holding("4"), ...after }), "holds");
+  for (const after of [{ term: 6 }, { up: false }])
+    assert.equal(check(leaderAppendOnly, { ...holding("4"), ...after }), "holds");
   assert.match(check(voteOncePerTerm, { vote: 0 }), /forgot/);
   assert.match(check(voteOncePerTerm, { vote: 3 }), /member 3/);
   assert.match(check(termMonotonic, { term: 4 }), /term 5.*term 4/);
@@ -112,8 +219,20 @@ test("a violated transition invariant names what was lost", () => {
 test("a disruptive server is stale while a quorum of up-to-date members is in contact", () => {
   const stale = holding("44455");
   assertPredicate((members: MemberFields[]) => isDisruptiveServer(buildMembers(members), 3), {
-    yes: [[{}, {}, stale], [{}, {}, holding("44444444")], [{}, holding("6"), holding("4|")]],
-    no: [[{}, {}], [{}, {}, {}], [{}, stale, stale], [stale, {}, {}], [{}, {}, holding("6")], [{}, { up: false }, stale], [{}, { cut: true }, stale]],
+    yes: [
+      [{}, {}, stale],
+      [{}, {}, holding("44444444")],
+      [{}, holding("6"), holding("4|")],
+    ],
+    no: [
+      [{}, {}],
+      [{}, {}, {}],
+      [{}, stale, stale],
+      [stale, {}, {}],
+      [{}, {}, holding("6")],
+      [{}, { up: false }, stale],
+      [{}, { cut: true }, stale],
+    ],
   });
 });
 
@@ -122,18 +241,45 @@ test("a leader's quorum consists of linked voters in its term", () => {
   const promoted = { ...leader, ...withMembership([1, 3], [2], { kind: "addVoter", member: 2 }) };
   const removed = { ...leader, ...withMembership([1, 2, 3], [], { kind: "remove", member: 2 }) };
   const alone = { ...leader, ...withMembership([1]) };
-  assertPredicate((members: MemberFields[]) => hasLeaderWithQuorum(buildMembers([...members, down])), {
-    yes: [[leader, {}], [leader, withBrokenLinks(3)], [{ ...promoted, applied: 6 }, {}], [removed, {}], [{ ...alone, cut: true }, {}]],
-    no: [[{}, {}], [leader, down], [leader, { cut: true }], [leader, { term: 6 }], [leader, withBrokenLinks(1, 3)], [{ ...leader, ...withBrokenLinks(2) }, {}], [promoted, {}], [{ ...removed, applied: 6 }, {}], [{ ...alone, ...down }, {}]],
-  });
+  assertPredicate(
+    (members: MemberFields[]) => hasLeaderWithQuorum(buildMembers([...members, down])),
+    {
+      yes: [
+        [leader, {}],
+        [leader, withBrokenLinks(3)],
+        [{ ...promoted, applied: 6 }, {}],
+        [removed, {}],
+        [{ ...alone, cut: true }, {}],
+      ],
+      no: [
+        [{}, {}],
+        [leader, down],
+        [leader, { cut: true }],
+        [leader, { term: 6 }],
+        [leader, withBrokenLinks(1, 3)],
+        [{ ...leader, ...withBrokenLinks(2) }, {}],
+        [promoted, {}],
+        [{ ...removed, applied: 6 }, {}],
+        [{ ...alone, ...down }, {}],
+      ],
+    },
+  );
 });
 
 test("every member that can reach the leader, even indirectly, must follow and catch up", () => {
-  assertPredicate((third: MemberFields) => isLeaderFollowedByAll(buildMembers([leader, {}, third])), {
-    yes: [{}, { lead: 0, up: false }, { lead: 0, ...withBrokenLinks(1, 2) }], no: [{ term: 4 }, { lead: 0, ...withBrokenLinks(1) }],
-  });
-  assertPredicate((third: MemberFields) => isLogReplicatedToAll(buildMembers([leader, {}, third])), {
-    yes: [{}, holding("444555|")], no: [holding("44455"), holding("444444")],
-  });
+  assertPredicate(
+    (third: MemberFields) => isLeaderFollowedByAll(buildMembers([leader, {}, third])),
+    {
+      yes: [{}, { lead: 0, up: false }, { lead: 0, ...withBrokenLinks(1, 2) }],
+      no: [{ term: 4 }, { lead: 0, ...withBrokenLinks(1) }],
+    },
+  );
+  assertPredicate(
+    (third: MemberFields) => isLogReplicatedToAll(buildMembers([leader, {}, third])),
+    {
+      yes: [{}, holding("444555|")],
+      no: [holding("44455"), holding("444444")],
+    },
+  );
   assert.ok(!isLogReplicatedToAll(buildMembers([{}, {}, {}])));
 });

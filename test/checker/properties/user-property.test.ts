@@ -2,28 +2,55 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { electionSafety } from "../../../checker/properties/invariants.ts";
-import { adaptUserProperty, isUserProperty, withFullStateObservation } from "../../../checker/properties/user-property.ts";
+import {
+  adaptUserProperty,
+  isUserProperty,
+  withFullStateObservation,
+} from "../../../checker/properties/user-property.ts";
 import type { MemberView, StateView } from "../../../checker/properties/user-property.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { observeMember } from "../../../model/cluster/member.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildMembers, buildRules, buildScenario, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildMembers,
+  buildRules,
+  buildScenario,
+  inFlight,
+} from "../../support/builders.ts";
 
 const plain = createUnreducedCluster("test", buildRules(), buildScenario(), buildConfig());
 const cluster = withFullStateObservation(plain);
 const members = buildMembers([{ ...buildLeader(), inbox: [inFlight("MsgVote")] }, { term: 6 }]);
-const state = { parts: members.map((member, i) => cluster.observe(i, member)), shared: cluster.observeShared(cluster.initial[0].shared) };
-const adapt = (functions: object) => adaptUserProperty({ name: "Mine", description: "A claim.", ...functions }, "./my/checks/mine.ts");
+const state = {
+  parts: members.map((member, i) => cluster.observe(i, member)),
+  shared: cluster.observeShared(cluster.initial[0].shared),
+};
+const adapt = (functions: object) =>
+  adaptUserProperty({ name: "Mine", description: "A claim.", ...functions }, "./my/checks/mine.ts");
 
 test("a user property sees a frozen state with names and without timeouts", () => {
   const views: StateView[] = [];
   adapt({ relevant: (view: StateView) => views.push(view) > 0 }).relevant(state);
   const names = cluster.members.map(({ name }) => name);
-  assertFields(views, [{
-    members: [{ name: names[0], role: "leader", timeout: undefined, timeoutOpen: undefined, inbox: [{ type: "MsgVote" }], progress: names.map((member) => ({ member, match: 6 })) }, { lead: names[0] }],
-    environment: { left: { crashes: 0 } },
-  }]);
+  assertFields(views, [
+    {
+      members: [
+        {
+          name: names[0],
+          role: "leader",
+          timeout: undefined,
+          timeoutOpen: undefined,
+          inbox: [{ type: "MsgVote" }],
+          progress: names.map((member) => ({ member, match: 6 })),
+        },
+        { lead: names[0] },
+      ],
+      environment: { left: { crashes: 0 } },
+    },
+  ]);
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));
   assertFields(state, { parts: members.map(observeMember), shared: { campaigns: 0 } });
 });
@@ -34,13 +61,21 @@ test("results are passed on, and missing functions have neutral defaults", () =>
   assert.equal(adapt({}).relevant(state), true);
   assert.equal(adapt({ relevant: () => false }).relevant(state), false);
   assert.equal(adapt({ checkState: () => null }).checkState!(state), null);
-  const { checkTransition } = adapt({ checkTransition: (a: MemberView, b: MemberView) => `${a.term} to ${b.term}` });
+  const { checkTransition } = adapt({
+    checkTransition: (a: MemberView, b: MemberView) => `${a.term} to ${b.term}`,
+  });
   assert.equal(checkTransition!(state.parts[0]!, state.parts[1]!), "5 to 6");
   assert.throws(() => checkTransition!(observeMember(members[0]!), state.parts[1]!), /state/);
 });
 
 test("an invalid result is a usage error that describes it", () => {
-  const cases = [[undefined, "nothing"], [Promise.resolve(), "a promise"], [" ", "an empty"], [{}, "an object"], [false, "false"]] as const;
+  const cases = [
+    [undefined, "nothing"],
+    [Promise.resolve(), "a promise"],
+    [" ", "an empty"],
+    [{}, "an object"],
+    [false, "false"],
+  ] as const;
   for (const [result, description] of cases) {
     const check = () => adapt({ checkState: () => result }).checkState!(state);
     assert.throws(check, UsageError);
@@ -49,12 +84,28 @@ test("an invalid result is a usage error that describes it", () => {
 });
 
 test("an exception is reported with the function and the line of the user's file", () => {
-  const errorAt = (frame: string) => Object.assign(new TypeError("bad"), { stack: `TypeError: bad\n at other.ts:1:1\n at ${frame}` });
-  const cases: [unknown, string][] = [[errorAt("f (/a/mine.ts:12:34)"), "TypeError: bad (line 12)."], [errorAt("/a:1:2/mine.ts:7:1"), "TypeError: bad (line 7)."], [errorAt("native"), "TypeError: bad."], [42, "42."]];
+  const errorAt = (frame: string) =>
+    Object.assign(new TypeError("bad"), {
+      stack: `TypeError: bad\n at other.ts:1:1\n at ${frame}`,
+    });
+  const cases: [unknown, string][] = [
+    [errorAt("f (/a/mine.ts:12:34)"), "TypeError: bad (line 12)."],
+    [errorAt("/a:1:2/mine.ts:7:1"), "TypeError: bad (line 7)."],
+    [errorAt("native"), "TypeError: bad."],
+    [42, "42."],
+  ];
   for (const [thrown, description] of cases) {
-    const fail = () => { throw thrown; };
+    const fail = () => {
+      throw thrown;
+    };
     const property = adapt({ relevant: fail, checkTransition: fail });
-    assert.throws(() => property.relevant(state), (error: Error) => error.message.includes(`relevant threw ${description}`));
-    assert.throws(() => property.checkTransition!(state.parts[0]!, state.parts[0]!), /checkTransition threw/);
+    assert.throws(
+      () => property.relevant(state),
+      (error: Error) => error.message.includes(`relevant threw ${description}`),
+    );
+    assert.throws(
+      () => property.checkTransition!(state.parts[0]!, state.parts[0]!),
+      /checkTransition threw/,
+    );
   }
 });

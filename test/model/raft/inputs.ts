@@ -9,13 +9,22 @@ import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import type { Fields, Unbranded } from "../../support/builders.ts";
 
 /** Returns the step, together with the kinds of its events. */
-export function applyInput(node: Fields<NodeState>, input: Unbranded<InputWithoutDraws>, rules: Fields<Rules> = {}) {
+export function applyInput(
+  node: Fields<NodeState>,
+  input: Unbranded<InputWithoutDraws>,
+  rules: Fields<Rules> = {},
+) {
   const result = step(buildNode(node), { ...input, draws: "open" } as Input, buildRules(rules));
   return { ...result, logged: result.events.map(({ kind }) => kind) };
 }
 
-export const deliver = (node: Fields<NodeState>, type: MessageType, fields: Fields<Message> = {}, rules: Fields<Rules> = {}) =>
-  applyInput(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
+export const deliver = (
+  node: Fields<NodeState>,
+  type: MessageType,
+  fields: Fields<Message> = {},
+  rules: Fields<Rules> = {},
+) => applyInput(node, { kind: "deliver", message: buildMessage(type, fields) }, rules);
 
 /** Applies a tick on which an open timeout expires if it has been reached. */
-export const tickOnce = (node: Fields<NodeState>, rules: Fields<Rules> = {}) => applyInput(node, { kind: "tick", fires: true }, rules);
+export const tickOnce = (node: Fields<NodeState>, rules: Fields<Rules> = {}) =>
+  applyInput(node, { kind: "tick", fires: true }, rules);

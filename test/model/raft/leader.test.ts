@@ -10,7 +10,14 @@ import { becomeProbe, canBumpCommit, needsSnapshot } from "../../../model/raft/p
 import type { Rules } from "../../../model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildLeader, buildLog, buildMessage, buildProgress, buildRules, withMembership } from "../../support/builders.ts";
+import {
+  buildLeader,
+  buildLog,
+  buildMessage,
+  buildProgress,
+  buildRules,
+  withMembership,
+} from "../../support/builders.ts";
 import type { Fields } from "../../support/builders.ts";
 import { applyInput, deliver, tickOnce } from "./inputs.ts";
 
@@ -27,42 +34,88 @@ function respond(...args: Parameters<typeof deliver>) {
 test("sends heartbeats periodically, with no commit index beyond the peer's match", () => {
   const waiting = tickOnce(buildLeader({}, { match: 4 }), { heartbeatTick: 2 });
   assert.deepEqual(waiting.sent, []);
-  assertFields(tickOnce(waiting.node, { heartbeatTick: 2 }), { node: { heartbeatElapsed: 0, electionElapsed: 2 }, sent: [2, 3].map((to) => buildMessage("MsgHeartbeat", { from: 1, to, commit: 4 })) });
+  assertFields(tickOnce(waiting.node, { heartbeatTick: 2 }), {
+    node: { heartbeatElapsed: 0, electionElapsed: 2 },
+    sent: [2, 3].map((to) => buildMessage("MsgHeartbeat", { from: 1, to, commit: 4 })),
+  });
 });
 
 test("steps down unless a quorum of voters was active during an election timeout", () => {
   const due = buildLeader({ electionElapsed: 4, leadTransferee: 2 });
   const { node: heard } = respond(due, "MsgHeartbeatResp");
-  assertFields(tickOnce(due), { sent: [], logged: ["quorumNotActive", "becameFollower", "lostLeader"] });
+  assertFields(tickOnce(due), {
+    sent: [],
+    logged: ["quorumNotActive", "becameFollower", "lostLeader"],
+  });
   assert.equal(tickOnce(due, { checkQuorum: false }).node.role, "leader");
-  assertFields(tickOnce(heard).node, { leadTransferee: 0, progress: [true, false, false].map((recentActive) => ({ recentActive })) });
+  assertFields(tickOnce(heard).node, {
+    leadTransferee: 0,
+    progress: [true, false, false].map((recentActive) => ({ recentActive })),
+  });
   assert.equal(tickOnce(heard, etcd314Rules).node.progress[0]!.recentActive, false);
   assert.equal(tickOnce({ ...heard, ...withMembership([1, 3], [2]) }).node.role, "follower");
 });
 
 test("replicates a proposal, unless it is transferring leadership or has been removed", () => {
-  const propose = (node: Fields<NodeState>, rules: Fields<Rules> = {}) => applyInput(node, { kind: "propose" }, rules);
-  assertFields(propose(leader), { node: { pendingConfIndex: 0, progress: [{ match: 7 }, { next: 8, inflights: [7] }, {}] }, sent: [2, 3].map((to) => ({ to, type: "MsgApp", index: 6, logTerm: 5, commit: 6, entries: [{ term: 5, last: 7 }] })) });
+  const propose = (node: Fields<NodeState>, rules: Fields<Rules> = {}) =>
+    applyInput(node, { kind: "propose" }, rules);
+  assertFields(propose(leader), {
+    node: { pendingConfIndex: 0, progress: [{ match: 7 }, { next: 8, inflights: [7] }, {}] },
+    sent: [2, 3].map((to) => ({
+      to,
+      type: "MsgApp",
+      index: 6,
+      logTerm: 5,
+      commit: 6,
+      entries: [{ term: 5, last: 7 }],
+    })),
+  });
   assert.deepEqual(propose({ ...leader, pendingConfIndex: 9 }).logged, []);
-  for (const peer of [probing, fullWindow, { state: "snapshot" } as const]) assert.deepEqual(propose(buildLeader({}, peer)).sent, []);
-  for (const fields of [{ leadTransferee: 2 }, { progress: leader.progress.slice(1) }]) assertFields(propose({ ...leader, ...fields }), { sent: [], error: "raft proposal dropped" });
-  assert.deepEqual(propose({ ...leader, commit: 3 }, { bug: "leaderOverwritesItsLog" }).node.log, buildLog("4445"));
+  for (const peer of [probing, fullWindow, { state: "snapshot" } as const])
+    assert.deepEqual(propose(buildLeader({}, peer)).sent, []);
+  for (const fields of [{ leadTransferee: 2 }, { progress: leader.progress.slice(1) }])
+    assertFields(propose({ ...leader, ...fields }), { sent: [], error: "raft proposal dropped" });
+  assert.deepEqual(
+    propose({ ...leader, commit: 3 }, { bug: "leaderOverwritesItsLog" }).node.log,
+    buildLog("4445"),
+  );
 });
 
 test("commits only entries of its own term that a quorum of voters holds", () => {
   const node = buildLeader({ commit: 1 }, probing);
   assert.equal(respond(node, "MsgAppResp", { index: 4 }).node.commit, 4);
   assert.equal(respond(node, "MsgAppResp", { index: 3 }).node.commit, 1);
-  assert.equal(respond(node, "MsgAppResp", { index: 3 }, { bug: "commitsOlderTermByCounting" }).node.commit, 3);
-  assert.equal(respond({ ...node, ...withMembership([1, 3], [2]), commit: 3 }, "MsgAppResp", { index: 6 }).node.commit, 3);
+  assert.equal(
+    respond(node, "MsgAppResp", { index: 3 }, { bug: "commitsOlderTermByCounting" }).node.commit,
+    3,
+  );
+  assert.equal(
+    respond({ ...node, ...withMembership([1, 3], [2]), commit: 3 }, "MsgAppResp", { index: 6 }).node
+      .commit,
+    3,
+  );
   assertFields(respond(node, "MsgAppResp", { from: 4 }).events, [{ kind: "noProgress", peer: 4 }]);
 });
 
 test("an acknowledgement ends probing and frees the window", () => {
   const single = { oneEntryPerAppend: true };
-  assertFields(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, single), { peer: { state: "replicate", match: 2, inflights: [3, 4], paused: false, recentActive: true }, logged: [] });
-  assert.deepEqual(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, { ...single, appendsAfterAccept: "once" }).peer.inflights, [3]);
-  assert.deepEqual(respond(buildLeader({}, fullWindow), "MsgAppResp", { index: 4 }).peer.inflights, [5, 6]);
+  assertFields(respond(buildLeader({}, probing), "MsgAppResp", { index: 2 }, single), {
+    peer: { state: "replicate", match: 2, inflights: [3, 4], paused: false, recentActive: true },
+    logged: [],
+  });
+  assert.deepEqual(
+    respond(
+      buildLeader({}, probing),
+      "MsgAppResp",
+      { index: 2 },
+      { ...single, appendsAfterAccept: "once" },
+    ).peer.inflights,
+    [3],
+  );
+  assert.deepEqual(
+    respond(buildLeader({}, fullWindow), "MsgAppResp", { index: 4 }).peer.inflights,
+    [5, 6],
+  );
   const known = buildLeader({}, { ...probing, match: 6 });
   assertFields(respond(known, "MsgAppResp", { index: 6 }).peer, { state: "probe", paused: true });
   assert.equal(respond(known, "MsgAppResp", { index: 6 }, etcd36Rules).peer.state, "replicate");
@@ -70,27 +123,52 @@ test("an acknowledgement ends probing and frees the window", () => {
 });
 
 test("sends its commit index to a paused peer or, in etcd 3.6, to one that lacks it", () => {
-  assertPredicate(([peer, rules]: [Fields<Progress>, Fields<Rules>?]) => respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent.length > 0, {
-    yes: [[probing], [{ sentCommit: 5 }, etcd36Rules]], no: [[{}], [{ ...probing, sentCommit: 6 }, etcd36Rules], [{ match: 6 }, etcd36Rules]],
+  assertPredicate(
+    ([peer, rules]: [Fields<Progress>, Fields<Rules>?]) =>
+      respond(buildLeader({}, { match: 5, ...peer }), "MsgAppResp", { index: 6 }, rules).sent
+        .length > 0,
+    {
+      yes: [[probing], [{ sentCommit: 5 }, etcd36Rules]],
+      no: [[{}], [{ ...probing, sentCommit: 6 }, etcd36Rules], [{ match: 6 }, etcd36Rules]],
+    },
+  );
+  assertPredicate((peer: Fields<Progress>) => canBumpCommit(buildProgress(2, peer), asIndex(5)), {
+    yes: [{ sentCommit: 4 }],
+    no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
   });
-  assertPredicate((peer: Fields<Progress>) => canBumpCommit(buildProgress(2, peer), asIndex(5)), { yes: [{ sentCommit: 4 }], no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }] });
   assert.equal(becomeProbe(buildProgress(2, { match: 2, sentCommit: 5 })).sentCommit, 2);
   assert.deepEqual(becomeProbe(buildProgress(2)), buildProgress(2, { state: "probe" }));
 });
 
 test("a heartbeat response lets one more append through", () => {
-  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp").peer, { inflights: [5, 6], sentCommit: undefined });
-  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd36Rules), { peer: { ...fullWindow, paused: true, sentCommit: 6 }, sent: [{ entries: [] }] });
-  assert.deepEqual(respond(buildLeader({}, { match: 5, inflights: [6] }), "MsgHeartbeatResp").peer.inflights, [6]);
+  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp").peer, {
+    inflights: [5, 6],
+    sentCommit: undefined,
+  });
+  assertFields(respond(buildLeader({}, fullWindow), "MsgHeartbeatResp", {}, etcd36Rules), {
+    peer: { ...fullWindow, paused: true, sentCommit: 6 },
+    sent: [{ entries: [] }],
+  });
+  assert.deepEqual(
+    respond(buildLeader({}, { match: 5, inflights: [6] }), "MsgHeartbeatResp").peer.inflights,
+    [6],
+  );
   const known = buildLeader({}, { ...probing, match: 6 });
-  assertFields(respond(known, "MsgHeartbeatResp", {}, etcd36Rules), { peer: { paused: false }, sent: [{ entries: [] }] });
+  assertFields(respond(known, "MsgHeartbeatResp", {}, etcd36Rules), {
+    peer: { paused: false },
+    sent: [{ entries: [] }],
+  });
   assert.deepEqual(respond(known, "MsgHeartbeatResp").sent, []);
   assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd36Rules).sent, []);
 });
 
 test("a rejection moves the next append back, unless it is stale", () => {
-  const reject = (peer: Fields<Progress>, fields: Fields<Message>, rules = {}) => respond(buildLeader({}, peer), "MsgAppResp", { reject: true, index: 6, ...fields }, rules);
-  assertFields(reject({ match: 2 }, {}), { peer: { state: "probe", next: 3, paused: true }, logged: ["receivedAppendRejection", "decreasedProgress"] });
+  const reject = (peer: Fields<Progress>, fields: Fields<Message>, rules = {}) =>
+    respond(buildLeader({}, peer), "MsgAppResp", { reject: true, index: 6, ...fields }, rules);
+  assertFields(reject({ match: 2 }, {}), {
+    peer: { state: "probe", next: 3, paused: true },
+    logged: ["receivedAppendRejection", "decreasedProgress"],
+  });
   assertFields(reject(probing, { rejectHint: 4 }).sent, [{ index: 4 }]);
   assertFields(reject(probing, { rejectHint: 9 }).sent, [{ index: 5 }]);
   assertFields(reject(probing, { rejectHint: 5, logTerm: 4 }).sent, [{ index: 3 }]);
@@ -104,15 +182,31 @@ const compacted = { log: buildLog("444|555") };
 
 test("sends a snapshot to an active peer that needs compacted entries", () => {
   const node = buildLeader(compacted, { ...probing, paused: false, next: 3 });
-  assertFields(applyInput(node, { kind: "propose" }), { sent: [], events: [2, 3].map((to) => ({ kind: "heldBackSnapshot", to })) });
+  assertFields(applyInput(node, { kind: "propose" }), {
+    sent: [],
+    events: [2, 3].map((to) => ({ kind: "heldBackSnapshot", to })),
+  });
   assertFields(respond(node, "MsgHeartbeatResp"), {
     peer: { state: "snapshot", pendingSnapshot: 3, next: 3, paused: false, inflights: [] },
-    events: [{ kind: "sentSnapshot", firstIndex: 4, pendingSnapshot: 0 }, { kind: "pausedForSnapshot", pendingSnapshot: 3, waiting: true }],
+    events: [
+      { kind: "sentSnapshot", firstIndex: 4, pendingSnapshot: 0 },
+      { kind: "pausedForSnapshot", pendingSnapshot: 3, waiting: true },
+    ],
   });
-  assert.deepEqual(respond(node, "MsgHeartbeatResp").sent, [buildMessage("MsgSnap", { from: 1, to: 2, index: 3, logTerm: 4 })]);
-  assertFields(respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd36Rules).peer, { next: 7, sentCommit: 6 });
-  assertFields(respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent, [{ type: "MsgApp", entries: [{ last: 6 }] }]);
-  assert.deepEqual(respond(buildLeader(compacted, { match: 0, next: 2 }), "MsgAppResp", { index: 1 }).sent, []);
+  assert.deepEqual(respond(node, "MsgHeartbeatResp").sent, [
+    buildMessage("MsgSnap", { from: 1, to: 2, index: 3, logTerm: 4 }),
+  ]);
+  assertFields(respond({ ...node, applied: 6 }, "MsgHeartbeatResp", {}, etcd36Rules).peer, {
+    next: 7,
+    sentCommit: 6,
+  });
+  assertFields(respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent, [
+    { type: "MsgApp", entries: [{ last: 6 }] },
+  ]);
+  assert.deepEqual(
+    respond(buildLeader(compacted, { match: 0, next: 2 }), "MsgAppResp", { index: 1 }).sent,
+    [],
+  );
 });
 
 test("resumes replication after a snapshot is acknowledged or reported", () => {
@@ -120,9 +214,18 @@ test("resumes replication after a snapshot is acknowledged or reported", () => {
   const recovered = { peer: { state: "replicate" }, logged: ["recoveredFromSnapshot"] };
   assertFields(respond(node, "MsgAppResp", { index: 5 }), recovered);
   assertFields(respond(node, "MsgAppResp", { index: 3 }, etcd36Rules), recovered);
-  assertFields(respond(node, "MsgAppResp", { index: 3 }), { peer: { state: "snapshot" }, logged: [] });
-  assertFields(respond(node, "MsgSnapStatus"), { peer: { ...probing, next: 6 }, logged: ["snapshotSucceeded"] });
-  assertFields(respond(node, "MsgSnapStatus", createSnapshotStatusMessage(node, asNodeId(2), true)), { peer: { ...probing, next: 1 }, logged: ["snapshotFailed"] });
+  assertFields(respond(node, "MsgAppResp", { index: 3 }), {
+    peer: { state: "snapshot" },
+    logged: [],
+  });
+  assertFields(respond(node, "MsgSnapStatus"), {
+    peer: { ...probing, next: 6 },
+    logged: ["snapshotSucceeded"],
+  });
+  assertFields(
+    respond(node, "MsgSnapStatus", createSnapshotStatusMessage(node, asNodeId(2), true)),
+    { peer: { ...probing, next: 1 }, logged: ["snapshotFailed"] },
+  );
   assert.deepEqual(respond(leader, "MsgSnapStatus").node, leader);
   assert.ok(!needsSnapshot(buildProgress(2, probing), node.log, buildRules(etcd36Rules)));
 });
@@ -130,60 +233,114 @@ test("resumes replication after a snapshot is acknowledged or reported", () => {
 test("accepts one membership change at a time", () => {
   const input = { kind: "propose", change: { kind: "remove", member: 3 } } as const;
   const first = applyInput(leader, input);
-  assertFields(applyInput(first.node, input), { node: { pendingConfIndex: 7, log: { runs: [{}, { last: 7, change: input.change }, { last: 8, change: undefined }] } }, events: [{ kind: "refusedChange", index: 7, applied: 6 }] });
-  const ownTerm = { changeNeeds: "ownTermCommitted" } as const;
-  assertPredicate(([node, rules]: [Fields<NodeState>, Fields<Rules>?]) => canProposeConfChange(buildLeader(node), buildRules(rules)), {
-    yes: [[{ pendingConfIndex: 6 }], [{ commit: 3 }], [{}, ownTerm], [first.node, { changeNeeds: "nothing" }]],
-    no: [[{ pendingConfIndex: 6, applied: 5 }], [{ commit: 3 }, ownTerm]],
+  assertFields(applyInput(first.node, input), {
+    node: {
+      pendingConfIndex: 7,
+      log: { runs: [{}, { last: 7, change: input.change }, { last: 8, change: undefined }] },
+    },
+    events: [{ kind: "refusedChange", index: 7, applied: 6 }],
   });
+  const ownTerm = { changeNeeds: "ownTermCommitted" } as const;
+  assertPredicate(
+    ([node, rules]: [Fields<NodeState>, Fields<Rules>?]) =>
+      canProposeConfChange(buildLeader(node), buildRules(rules)),
+    {
+      yes: [
+        [{ pendingConfIndex: 6 }],
+        [{ commit: 3 }],
+        [{}, ownTerm],
+        [first.node, { changeNeeds: "nothing" }],
+      ],
+      no: [[{ pendingConfIndex: 6, applied: 5 }], [{ commit: 3 }, ownTerm]],
+    },
+  );
 });
 
 test("applying a change updates the tracked peers, the commit index and a transfer", () => {
   const apply = (node: Fields<NodeState>) => tickOnce(buildLeader(node), { heartbeatTick: 2 });
   const adding = withMembership([1, 3], [], { kind: "addLearner", member: 2 });
-  assertFields(apply({ ...adding, progress: leader.progress.toSpliced(1, 1), leadTransferee: 3 }), { node: { leadTransferee: 3, progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildProgress(3)] }, sent: [{ to: 2, index: 5 }] });
+  assertFields(apply({ ...adding, progress: leader.progress.toSpliced(1, 1), leadTransferee: 3 }), {
+    node: {
+      leadTransferee: 3,
+      progress: [{ id: 1 }, { id: 2, ...probing, recentActive: true }, buildProgress(3)],
+    },
+    sent: [{ to: 2, index: 5 }],
+  });
   const removing = (member: number) => {
     const { applied, log } = withMembership([1, 2, 3, 4], [], { kind: "remove", member });
     const progress = [7, 7, 6, 7].map((match, i) => buildProgress(i + 1, { match, next: 8 }));
-    return apply({ applied, progress, leadTransferee: 4, log: { ...log, runs: [...log.runs, { term: 5, last: 7 }] } });
+    return apply({
+      applied,
+      progress,
+      leadTransferee: 4,
+      log: { ...log, runs: [...log.runs, { term: 5, last: 7 }] },
+    });
   };
-  assertFields(removing(4), { node: { commit: 7, applied: 7, leadTransferee: 0 }, sent: [{ to: 2 }, { to: 3 }] });
+  assertFields(removing(4), {
+    node: { commit: 7, applied: 7, leadTransferee: 0 },
+    sent: [{ to: 2 }, { to: 3 }],
+  });
   assertFields(removing(1), { node: { commit: 6 }, sent: [] });
 });
 
 test("transfers leadership to a voter as soon as that has the whole log", () => {
-  const transfer = (node: Fields<NodeState>, to = 2) => applyInput(node, { kind: "transferLeader", to });
-  assertFields(transfer(leader), { sent: [{ type: "MsgTimeoutNow", to: 2 }], logged: ["transferStarted", "sentTimeoutNowAtOnce"] });
+  const transfer = (node: Fields<NodeState>, to = 2) =>
+    applyInput(node, { kind: "transferLeader", to });
+  assertFields(transfer(leader), {
+    sent: [{ type: "MsgTimeoutNow", to: 2 }],
+    logged: ["transferStarted", "sentTimeoutNowAtOnce"],
+  });
   const { node, sent } = transfer(buildLeader({}, { match: 4 }));
   assertFields(sent, [{ type: "MsgApp" }]);
-  assertFields(respond(node, "MsgAppResp", { index: 6 }).events, [{ kind: "sentTimeoutNow", to: 2 }]);
-  for (const fields of [{ index: 5 }, { index: 6, from: 3 }]) assert.deepEqual(respond(node, "MsgAppResp", fields).sent, []);
+  assertFields(respond(node, "MsgAppResp", { index: 6 }).events, [
+    { kind: "sentTimeoutNow", to: 2 },
+  ]);
+  for (const fields of [{ index: 5 }, { index: 6, from: 3 }])
+    assert.deepEqual(respond(node, "MsgAppResp", fields).sent, []);
   assertFields(transfer(node).events, [{ kind: "transferAlreadyPending", to: 2 }]);
-  assertFields(transfer(node, 1).events, [{ kind: "transferAborted", to: 2 }, { kind: "transferToSelf" }]);
-  assert.deepEqual(transfer(buildLeader(withMembership([1, 3], [2]))).logged, ["transferToLearner"]);
+  assertFields(transfer(node, 1).events, [
+    { kind: "transferAborted", to: 2 },
+    { kind: "transferToSelf" },
+  ]);
+  assert.deepEqual(transfer(buildLeader(withMembership([1, 3], [2]))).logged, [
+    "transferToLearner",
+  ]);
 });
 
-const read = (node: Fields<NodeState>, context: string, rules: Fields<Rules> = {}) => applyInput(node, { kind: "readIndex", context }, rules);
-const answered = (...contexts: string[]) => ({ readStates: contexts.map((context) => ({ context, index: 6 })) });
+const read = (node: Fields<NodeState>, context: string, rules: Fields<Rules> = {}) =>
+  applyInput(node, { kind: "readIndex", context }, rules);
+const answered = (...contexts: string[]) => ({
+  readStates: contexts.map((context) => ({ context, index: 6 })),
+});
 
 test("a quorum of heartbeat responses releases a read and all earlier ones", () => {
-  for (const [heartbeatContext, first, second] of [["request", "a", "b"], ["number", "1", "2"]] as const) {
+  for (const [heartbeatContext, first, second] of [
+    ["request", "a", "b"],
+    ["number", "1", "2"],
+  ] as const) {
     const rules = { heartbeatContext };
     const { node, sent } = read(read(leader, "a", rules).node, "b", rules);
     assertFields(sent, [{ context: second }, { context: second }]);
     assert.deepEqual(tickOnce(node, rules).sent, sent);
-    assertFields(respond(node, "MsgHeartbeatResp", { context: first }, rules), { ...answered("a"), node: { reads: { pending: [{ context: "b", acks: [1] }] } } });
+    assertFields(respond(node, "MsgHeartbeatResp", { context: first }, rules), {
+      ...answered("a"),
+      node: { reads: { pending: [{ context: "b", acks: [1] }] } },
+    });
     const done = respond(node, "MsgHeartbeatResp", { context: second }, rules);
     assertFields(done, answered("a", "b"));
     assert.equal(done.node.reads?.count, heartbeatContext === "number" ? 2 : undefined);
-    assert.equal(read(node, "a", rules).node.reads!.pending.length, heartbeatContext === "number" ? 3 : 2);
+    assert.equal(
+      read(node, "a", rules).node.reads!.pending.length,
+      heartbeatContext === "number" ? 3 : 2,
+    );
     assert.equal(respond(node, "MsgAppResp", { term: 6 }, rules).node.reads, undefined);
   }
 });
 
 test("each voter confirms a read once", () => {
   let { node } = read(buildLeader(withMembership([1, 3, 4, 5], [2])), "a");
-  for (const from of [3, 3, 2]) node = respond(node, "MsgHeartbeatResp", { from, context: "a" }).node;
+  for (const from of [3, 3, 2])
+    node = respond(node, "MsgHeartbeatResp", { from, context: "a" }).node;
   assertFields(node.reads, { pending: [{ acks: [1, 2, 3] }] });
 });
 
@@ -191,7 +348,9 @@ test("a lease or a cluster of one answers reads at once", () => {
   const lease = { readOnly: "leaseBased" } as const;
   assertFields(read(leader, "a", { members: [1] }), answered("a"));
   assertFields(respond(leader, "MsgReadIndex", { from: 1, context: "a" }, lease), answered("a"));
-  assertFields(respond(leader, "MsgReadIndex", { context: "a" }, lease).sent, [{ type: "MsgReadIndexResp", to: 2, context: "a", index: 6 }]);
+  assertFields(respond(leader, "MsgReadIndex", { context: "a" }, lease).sent, [
+    { type: "MsgReadIndexResp", to: 2, context: "a", index: 6 },
+  ]);
 });
 
 test("a read before the first commit of the term is postponed, dropped or answered", () => {
@@ -199,6 +358,9 @@ test("a read before the first commit of the term is postponed, dropped or answer
   assert.deepEqual(read(early, "a", { earlyRead: "dropped" }).node, early);
   assertFields(read(early, "a", { earlyRead: "answered" }).node.reads, { pending: [{ index: 3 }] });
   const { node } = read(read(early, "a").node, "b");
-  assertFields(respond(node, "MsgAppResp", { index: 6 }).node.reads, { pending: answered("a", "b").readStates, postponed: [] });
+  assertFields(respond(node, "MsgAppResp", { index: 6 }).node.reads, {
+    pending: answered("a", "b").readStates,
+    postponed: [],
+  });
   assert.deepEqual(respond(node, "MsgAppResp", { term: 6 }).node.reads, node.reads);
 });

@@ -8,7 +8,16 @@ import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { CanonicalizerOptions } from "../../../model/reductions/canonical.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildLog, buildMember, buildMembers, buildProgress, buildRules, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildLog,
+  buildMember,
+  buildMembers,
+  buildProgress,
+  buildRules,
+  inFlight,
+} from "../../support/builders.ts";
 import type { MemberFields } from "../../support/builders.ts";
 
 const far = 2 ** 20;
@@ -22,13 +31,21 @@ function setUp(overrides: ConfigOverrides = {}, options: Partial<CanonicalizerOp
   const config = buildConfig(overrides);
   const { rules = buildRules() } = options;
   const canonicalizer = createCanonicalizer(3, {
-    numbers: true, classes: overrides.symmetry ? [[0, 1, 2]] : [], regime: config,
+    numbers: true,
+    classes: overrides.symmetry ? [[0, 1, 2]] : [],
+    regime: config,
     settling: overrides.abstraction ? createStableLeaderReduction(rules, config, noFaults) : null,
-    areTermsFar: false, isDownForGood: false, hasClients: false, rules, ...options,
+    areTermsFar: false,
+    isDownForGood: false,
+    hasClients: false,
+    rules,
+    ...options,
   })!;
   return (...fields: MemberFields[]) => {
     const before = buildMembers(fields);
-    const relabelling = canonicalizer.relabelling(before.map((member, i) => canonicalizer.signature(i, member)));
+    const relabelling = canonicalizer.relabelling(
+      before.map((member, i) => canonicalizer.signature(i, member)),
+    );
     const members = before.map((member, i) => relabelling?.apply(i, member) ?? member);
     return { relabelling, members, nodes: members.map(({ node }) => node) };
   };
@@ -36,11 +53,40 @@ function setUp(overrides: ConfigOverrides = {}, options: Partial<CanonicalizerOp
 
 test("states that differ only in their numbering have the same canonical form", () => {
   const build = (term: number, index: number): MemberFields => ({
-    ...buildLeader(), term, commit: index + 1, applied: index, pendingConfIndex: index + 2,
+    ...buildLeader(),
+    term,
+    commit: index + 1,
+    applied: index,
+    pendingConfIndex: index + 2,
     log: { base: { term: term - 1, last: index }, runs: [{ term, last: index + 2 }] },
-    progress: [buildProgress(2, { match: index, next: index + 3, inflights: [index + 2], sentCommit: index, pendingSnapshot: index + 1 })],
-    reads: { pending: [{ context: "a", from: 0, index, acks: [1], number: 0 }], postponed: [], count: 0 },
-    inbox: [inFlight("MsgApp", { term, logTerm: term - 1, index, commit: index, rejectHint: index, entries: [{ term, last: index + 1 }] }, 1)],
+    progress: [
+      buildProgress(2, {
+        match: index,
+        next: index + 3,
+        inflights: [index + 2],
+        sentCommit: index,
+        pendingSnapshot: index + 1,
+      }),
+    ],
+    reads: {
+      pending: [{ context: "a", from: 0, index, acks: [1], number: 0 }],
+      postponed: [],
+      count: 0,
+    },
+    inbox: [
+      inFlight(
+        "MsgApp",
+        {
+          term,
+          logTerm: term - 1,
+          index,
+          commit: index,
+          rejectHint: index,
+          entries: [{ term, last: index + 1 }],
+        },
+        1,
+      ),
+    ],
   });
   const canonicalize = setUp();
   assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, far + 1)]));
@@ -50,7 +96,8 @@ test("states that differ only in their numbering have the same canonical form", 
 
 test("sorts an inbox again only if the network is unordered", () => {
   const inbox = [inFlight("MsgVote", { term: 10 }), inFlight("MsgVote", { term: 9 })];
-  const listTerms = (order: "any" | "fifo") => setUp({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
+  const listTerms = (order: "any" | "fifo") =>
+    setUp({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
   assert.deepEqual(listTerms("any"), [6, 7]);
   assert.deepEqual(listTerms("fifo"), [7, 6]);
 });
@@ -59,13 +106,21 @@ test("rounds the indexes that clients know up to an index of the state", () => {
   const clients = { committed: 3, floors: [0, 2, 3], stale: { slot: 1, index: 1, floor: 2 } };
   const { relabelling } = setUp({}, { hasClients: true })({}, {}, {});
   assert.deepEqual(relabelling!.applyShared!({ ...environment, clients: clients as never }), {
-    ...environment, clients: { committed: far + 1, floors: [0, far + 1, far + 1], stale: { slot: 1, index: 0, floor: far + 1 } },
+    ...environment,
+    clients: {
+      committed: far + 1,
+      floors: [0, far + 1, far + 1],
+      stale: { slot: 1, index: 0, floor: far + 1 },
+    },
   });
 });
 
 test("a progress search ignores a member that has run and stays down", () => {
   const listTerms = (config: ConfigOverrides, isDownForGood: boolean, fields: MemberFields = {}) =>
-    setUp(config, { settling: null, isDownForGood })({ up: false, ...fields }, { term: 9 }).nodes.map(({ term }) => term);
+    setUp(config, { settling: null, isDownForGood })(
+      { up: false, ...fields },
+      { term: 9 },
+    ).nodes.map(({ term }) => term);
   assert.deepEqual(listTerms(progress, true), [5, 2]);
   assert.deepEqual(listTerms(progress, false), [2, 6]);
   assert.deepEqual(listTerms({}, true), [2, 6]);
@@ -74,17 +129,28 @@ test("a progress search ignores a member that has run and stays down", () => {
 
 test("a progress search keeps one state per stable leader", () => {
   const canonicalize = setUp(progress);
-  const { members, relabelling } = canonicalize(leader, { electionElapsed: 1 }, { inbox: [inFlight("MsgApp", { from: 1 })] });
+  const { members, relabelling } = canonicalize(
+    leader,
+    { electionElapsed: 1 },
+    { inbox: [inFlight("MsgApp", { from: 1 })] },
+  );
   assert.deepEqual(members, canonicalize(leader, {}, {}).members);
   assert.deepEqual(relabelling!.applyShared!({ ...environment, inFlight: 1 }), environment);
-  assert.notEqual(relabelling!.key, canonicalize({ lead: 2 }, { ...leader, lead: 2 }, { lead: 2 }).relabelling!.key);
+  assert.notEqual(
+    relabelling!.key,
+    canonicalize({ lead: 2 }, { ...leader, lead: 2 }, { lead: 2 }).relabelling!.key,
+  );
 });
 
 test("commit indexes are forgotten only for progress on lossless FIFO links before etcd 3.6", () => {
   assertPredicate((config: ConfigOverrides) => setUp(config)({}, {}, {}).nodes[0]!.commit === 0, {
-    yes: [progress], no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
+    yes: [progress],
+    no: [{}, safety, { ...progress, loss: 1 }, { ...progress, order: "any" }],
   });
-  assert.notEqual(setUp(progress, { rules: buildRules({ commitNews: "ifItMoves" }) })({}).nodes[0]!.commit, 0);
+  assert.notEqual(
+    setUp(progress, { rules: buildRules({ commitNews: "ifItMoves" }) })({}).nodes[0]!.commit,
+    0,
+  );
   assert.notEqual(setUp(progress)(leader, { lead: 0 }).nodes[0]!.commit, 0);
 });
 
@@ -93,32 +159,53 @@ test("an abstraction merges the terms of entries once nobody can append in them"
     assert.equal(setUp(config)({}, {}, {}).nodes[0]!.log.runs.length, 1);
     assert.equal(setUp(config)({ role: "candidate" }, {}, {}).nodes[0]!.log.runs.length, 2);
   }
-  for (const symmetry of [false, true]) assert.equal(setUp({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
+  for (const symmetry of [false, true])
+    assert.equal(setUp({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
 });
 
 test("symmetry sorts the members together with their clocks", () => {
   const members = [7, 5, 6].map((term) => ({ term, lead: 0 }));
   const { relabelling, nodes } = setUp({ symmetry: true }, { numbers: false })(...members);
-  assertFields(nodes, [{ id: 3, term: 7 }, { id: 1, term: 5 }, { id: 2, term: 6 }]);
+  assertFields(nodes, [
+    { id: 3, term: 7 },
+    { id: 1, term: 5 },
+    { id: 2, term: 6 },
+  ]);
   assertFields(relabelling, { slots: [2, 0, 1], hit: null, other: undefined });
-  assert.deepEqual(relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks, [0, 0, 1]);
+  assert.deepEqual(
+    relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
+    [0, 0, 1],
+  );
 });
 
 test("commit indexes break ties between members only for safety and reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
   assert.equal(setUp({ symmetry: true })(...members).relabelling!.slots, undefined);
-  assert.deepEqual(setUp({ symmetry: true }, { hasClients: true })(...members).relabelling!.slots, [1, 0, 2]);
+  assert.deepEqual(
+    setUp({ symmetry: true }, { hasClients: true })(...members).relabelling!.slots,
+    [1, 0, 2],
+  );
   assert.deepEqual(setUp(safety)(...members).relabelling!.slots, [1, 0, 2]);
 });
 
 test("a safety search drops the timers of a stable cluster, and on FIFO links its clocks", () => {
   const { nodes, relabelling } = setUp(safety)(leader, { electionElapsed: 1 }, {});
-  assertFields(nodes, [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })));
+  assertFields(
+    nodes,
+    [3, 1, 2].map((id) => ({ id, term: 2, electionElapsed: 0, timeout: 10 })),
+  );
   assert.equal(relabelling!.hit, null);
   const skewed = { ...environment, clocks: [1, 0, 0] };
   assert.deepEqual(relabelling!.applyShared!(skewed), environment);
-  assert.deepEqual(setUp({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(skewed).clocks, [0, 0, 1]);
-  const sorted = setUp(safety, { numbers: false })({ lead: 3 }, { lead: 3 }, { ...leader, lead: 3 });
+  assert.deepEqual(
+    setUp({ ...safety, order: "any" })(leader, {}, {}).relabelling!.applyShared!(skewed).clocks,
+    [0, 0, 1],
+  );
+  const sorted = setUp(safety, { numbers: false })(
+    { lead: 3 },
+    { lead: 3 },
+    { ...leader, lead: 3 },
+  );
   assertFields(sorted.nodes[0], { id: 1, term: 5, timeout: 10 });
 });
 
@@ -126,7 +213,8 @@ const stale: MemberFields = { role: "preCandidate", lead: 0, log: buildLog("444"
 const withPreVote = { rules: buildRules({ preVote: true }) };
 
 test("a safety search without delay cancels the pre-vote of a stale member", () => {
-  const reduce = (...args: Parameters<typeof setUp>) => setUp(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
+  const reduce = (...args: Parameters<typeof setUp>) =>
+    setUp(...args)({ lead: 0 }, { lead: 0 }, stale).nodes[2]!;
   assertFields(reduce(safety, withPreVote), { role: "follower", term: 2 });
   assertFields(reduce(safety, { ...withPreVote, numbers: false }), { role: "follower", term: 5 });
   assert.equal(reduce(safety).role, "preCandidate");
@@ -135,10 +223,22 @@ test("a safety search without delay cancels the pre-vote of a stale member", () 
 });
 
 test("relabellings are cached, and different ones have different keys", () => {
-  const states = [[leader, {}, {}], [leader, { commit: 4 }, {}], [leader, { lead: 0 }, {}], [leader, {}, { lead: 0 }], [leader, {}, stale], [leader, {}, { ...stale, lead: 1 }], [{}, {}, stale]];
+  const states = [
+    [leader, {}, {}],
+    [leader, { commit: 4 }, {}],
+    [leader, { lead: 0 }, {}],
+    [leader, {}, { lead: 0 }],
+    [leader, {}, stale],
+    [leader, {}, { ...stale, lead: 1 }],
+    [{}, {}, stale],
+  ];
   const canonicalize = setUp(safety, withPreVote);
-  assert.equal(new Set(states.map((state) => canonicalize(...state).relabelling!.key)).size, states.length);
-  for (const cached of [canonicalize, setUp(progress)]) assert.equal(cached({}, {}, stale).relabelling, cached({}, {}, stale).relabelling);
+  assert.equal(
+    new Set(states.map((state) => canonicalize(...state).relabelling!.key)).size,
+    states.length,
+  );
+  for (const cached of [canonicalize, setUp(progress)])
+    assert.equal(cached({}, {}, stale).relabelling, cached({}, {}, stale).relabelling);
 });
 
 test("a safety search follows both lengths of a shortened gap; other searches hit a bound", () => {
@@ -147,6 +247,9 @@ test("a safety search follows both lengths of a shortened gap; other searches hi
   assertFields(relabelling, { hit: null, other: { hit: null } });
   assert.equal(nodes[0]!.commit, far + 1);
   assert.equal(relabelling!.other!.apply(0, buildMember(member)).node.commit, 2);
-  assertFields(setUp({ symmetry: true })(member, member, member).relabelling, { hit: "farGap", other: undefined });
+  assertFields(setUp({ symmetry: true })(member, member, member).relabelling, {
+    hit: "farGap",
+    other: undefined,
+  });
   assert.equal(setUp(safety)({}, {}, {}).relabelling!.other, undefined);
 });

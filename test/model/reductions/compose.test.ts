@@ -13,13 +13,29 @@ import { createReducedCluster } from "../../../model/reductions/compose.ts";
 import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildMember, buildMessage, buildNode, buildRules, buildScenario, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildMember,
+  buildMessage,
+  buildNode,
+  buildRules,
+  buildScenario,
+  inFlight,
+} from "../../support/builders.ts";
 import type { Fields, MemberFields, ScenarioFields } from "../../support/builders.ts";
 
-const createCluster = (config: ConfigOverrides = {}, scenario: ScenarioFields = {}, rules: Fields<Rules> = {}) =>
-  createReducedCluster("test", buildRules(rules), buildScenario(scenario), buildConfig(config));
-const receiving = (node: MemberFields, ...args: Parameters<typeof inFlight>) => ({ ...node, inbox: [inFlight(...args)] });
-const hasAmple = (fields: MemberFields, cluster = createCluster()) => cluster.moves(0, buildMember(fields)).ample !== null;
+const createCluster = (
+  config: ConfigOverrides = {},
+  scenario: ScenarioFields = {},
+  rules: Fields<Rules> = {},
+) => createReducedCluster("test", buildRules(rules), buildScenario(scenario), buildConfig(config));
+const receiving = (node: MemberFields, ...args: Parameters<typeof inFlight>) => ({
+  ...node,
+  inbox: [inFlight(...args)],
+});
+const hasAmple = (fields: MemberFields, cluster = createCluster()) =>
+  cluster.moves(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = receiving({}, "MsgVote", { term: 4 });
 const acknowledgement = receiving(leader, "MsgHeartbeatResp");
@@ -27,29 +43,63 @@ const lateGrant = receiving({}, "MsgPreVoteResp", { term: 6 });
 
 test("a delivery is ample if it sends nothing and at most marks its sender active", () => {
   assertPredicate(hasAmple, {
-    yes: [oldVote, acknowledgement, lateGrant, { ...oldVote, owedTicks: 1 }, receiving(leader, "MsgAppResp", { index: 6 }), receiving(leader, "MsgVoteResp"), receiving(leader, "MsgPreVoteResp"), receiving({}, "MsgAppResp")],
-    no: [{}, receiving({}, "MsgApp", { term: 4 }), receiving({ lead: 0 }, "MsgProp", { term: 0 }), receiving({ lead: 0 }, "MsgTransferLeader"), receiving({ role: "candidate" }, "MsgVoteResp"),
-      receiving({}, "MsgPreVoteResp", { term: 6, reject: true }), receiving({}, "MsgVote", { term: 6 }), { ...lateGrant, role: "preCandidate", votes: [{ from: 2, granted: true }] }, { ...lateGrant, owedTicks: 1 }],
+    yes: [
+      oldVote,
+      acknowledgement,
+      lateGrant,
+      { ...oldVote, owedTicks: 1 },
+      receiving(leader, "MsgAppResp", { index: 6 }),
+      receiving(leader, "MsgVoteResp"),
+      receiving(leader, "MsgPreVoteResp"),
+      receiving({}, "MsgAppResp"),
+    ],
+    no: [
+      {},
+      receiving({}, "MsgApp", { term: 4 }),
+      receiving({ lead: 0 }, "MsgProp", { term: 0 }),
+      receiving({ lead: 0 }, "MsgTransferLeader"),
+      receiving({ role: "candidate" }, "MsgVoteResp"),
+      receiving({}, "MsgPreVoteResp", { term: 6, reject: true }),
+      receiving({}, "MsgVote", { term: 6 }),
+      { ...lateGrant, role: "preCandidate", votes: [{ from: 2, granted: true }] },
+      { ...lateGrant, owedTicks: 1 },
+    ],
   });
 });
 
 test("a delivery that panics or changes the member is never ample", () => {
   const conditions = { hasQuietAnswers: true, ticksWait: true, mayLose: false };
   for (const { message } of [...oldVote.inbox, ...lateGrant.inbox]) {
-    assertPredicate((fields: Partial<Step>) => isAmpleDelivery(buildNode(), message, { ...stepWithoutOutput(buildNode()), ...fields }, conditions), {
-      yes: [{}], no: [{ panic: "bug" }, { node: buildNode({ lead: 0 }) }],
-    });
+    assertPredicate(
+      (fields: Partial<Step>) =>
+        isAmpleDelivery(
+          buildNode(),
+          message,
+          { ...stepWithoutOutput(buildNode()), ...fields },
+          conditions,
+        ),
+      {
+        yes: [{}],
+        no: [{ panic: "bug" }, { node: buildNode({ lead: 0 }) }],
+      },
+    );
   }
 });
 
 test("a response is not ample if a tick, a loss or a request can come first", () => {
   assertPredicate((config: ConfigOverrides) => hasAmple(acknowledgement, createCluster(config)), {
-    yes: [{ delay: "sync" }], no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
+    yes: [{ delay: "sync" }],
+    no: [{ por: false }, { delay: 1 }, { order: "any" }, { loss: 1 }],
   });
-  assertPredicate((scenario: ScenarioFields) => hasAmple(acknowledgement, createCluster({}, scenario)), {
-    yes: [{ budgets: { partitions: 1 }, targets: [2] }],
-    no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({ budgets: { [name]: 1 } })),
-  });
+  assertPredicate(
+    (scenario: ScenarioFields) => hasAmple(acknowledgement, createCluster({}, scenario)),
+    {
+      yes: [{ budgets: { partitions: 1 }, targets: [2] }],
+      no: ["proposals", "transfers", "reads", "partitions"].map((name) => ({
+        budgets: { [name]: 1 },
+      })),
+    },
+  );
   const replacement: ScenarioFields = { start: "replace-member", steps: ["add"] };
   assert.ok(!hasAmple(acknowledgement, createCluster({}, replacement)));
   assert.ok(hasAmple(acknowledgement, createCluster({ delay: "sync" }, replacement)));
@@ -59,12 +109,18 @@ test("a response is not ample if a tick, a loss or a request can come first", ()
 
 test("a tick that is made up after a restart is ample unless the timeout may expire", () => {
   assertPredicate((timer: MemberFields) => hasAmple({ advancing: true, owedTicks: 2, ...timer }), {
-    yes: [{}], no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
+    yes: [{}],
+    no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
   });
 });
 
 function isDead(fields: MemberFields, scenario: ScenarioFields = {}, config: ConfigOverrides = {}) {
-  const filter = createDeadMessageFilter(createCluster(config, scenario), buildScenario(scenario), buildConfig(config), (node) => node);
+  const filter = createDeadMessageFilter(
+    createCluster(config, scenario),
+    buildScenario(scenario),
+    buildConfig(config),
+    (node) => node,
+  );
   const member = buildMember(fields);
   return filter(member) !== member;
 }
@@ -73,15 +129,33 @@ const activeLeader = buildLeader({}, { recentActive: true });
 test("a message is dead if it can never have an effect", () => {
   const reader = { reading: { count: 1, waiting: ["1.1"] } };
   assertPredicate(isDead, {
-    yes: [oldVote, receiving({}, "MsgAppResp"), receiving({}, "MsgVoteResp"), receiving(activeLeader, "MsgHeartbeatResp"), receiving({}, "MsgReadIndexResp"), receiving(reader, "MsgReadIndexResp", { context: "1.0" })],
-    no: [acknowledgement, lateGrant, receiving({}, "MsgPreVoteResp"), receiving({}, "MsgApp", { term: 4 }), receiving({ lead: 0 }, "MsgProp", { term: 0 }), receiving({}, "MsgReadIndexResp", { term: 6 }), receiving(reader, "MsgReadIndexResp", { context: "1.1" })],
+    yes: [
+      oldVote,
+      receiving({}, "MsgAppResp"),
+      receiving({}, "MsgVoteResp"),
+      receiving(activeLeader, "MsgHeartbeatResp"),
+      receiving({}, "MsgReadIndexResp"),
+      receiving(reader, "MsgReadIndexResp", { context: "1.0" }),
+    ],
+    no: [
+      acknowledgement,
+      lateGrant,
+      receiving({}, "MsgPreVoteResp"),
+      receiving({}, "MsgApp", { term: 4 }),
+      receiving({ lead: 0 }, "MsgProp", { term: 0 }),
+      receiving({}, "MsgReadIndexResp", { term: 6 }),
+      receiving(reader, "MsgReadIndexResp", { context: "1.1" }),
+    ],
   });
 });
 
 test("a leader keeps responses if its log may grow or a read id may recur", () => {
   const response = receiving(activeLeader, "MsgHeartbeatResp", { context: "1.1" });
   const reusingIds: ScenarioFields = { memberOverrides: { 3: { repeatedRead: "sameId" } } };
-  assertPredicate((scenario: ScenarioFields) => isDead(response, scenario), { yes: [{}], no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }] });
+  assertPredicate((scenario: ScenarioFields) => isDead(response, scenario), {
+    yes: [{}],
+    no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }],
+  });
   assert.ok(!isDead(response, {}, { dup: 1 }));
   assert.ok(isDead(receiving({}, "MsgAppResp"), {}, { dup: 1 }));
   assert.ok(isDead(receiving(activeLeader, "MsgHeartbeatResp"), reusingIds));
@@ -100,7 +174,10 @@ test("a cluster reports the abstraction that it really uses", () => {
   assert.equal(createCluster({ termNormalization: false }).canonical, null);
   assert.deepEqual(createCluster().canonical!.symmetries, []);
   assert.deepEqual(createCluster({ abstraction: "progress" }).canonical!.symmetries, []);
-  assert.equal(createCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries.length, 5);
+  assert.equal(
+    createCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries.length,
+    5,
+  );
 });
 
 const receive = (config: ConfigOverrides, fields: MemberFields, message: Message) =>
@@ -108,21 +185,36 @@ const receive = (config: ConfigOverrides, fields: MemberFields, message: Message
 
 test("abstractions consume an ignored message on arrival", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;
-  assertPredicate((config: ConfigOverrides) => receive(config, {}, oldVote.inbox[0]!.message).inbox.length === 0, {
-    yes: [{ abstraction: "safety" }, { abstraction: "progress" }, { abstraction: "safety", loss: 1 }, free],
-    no: [{}, { abstraction: "safety", delay: "sync" }, { ...free, abstraction: "none" }],
-  });
+  assertPredicate(
+    (config: ConfigOverrides) => receive(config, {}, oldVote.inbox[0]!.message).inbox.length === 0,
+    {
+      yes: [
+        { abstraction: "safety" },
+        { abstraction: "progress" },
+        { abstraction: "safety", loss: 1 },
+        free,
+      ],
+      no: [{}, { abstraction: "safety", delay: "sync" }, { ...free, abstraction: "none" }],
+    },
+  );
   const cluster = createCluster(free);
-  assert.deepEqual(cluster.atRest(0, buildMember({ electionElapsed: 1 })), cluster.atRest(0, buildMember({ electionElapsed: 2 })));
+  assert.deepEqual(
+    cluster.atRest(0, buildMember({ electionElapsed: 1 })),
+    cluster.atRest(0, buildMember({ electionElapsed: 2 })),
+  );
   const down = buildMember({ up: false, electionElapsed: 2 });
   assert.equal(cluster.atRest(0, down), down);
 });
 
 test("each abstraction normalizes timers in its own way", () => {
-  const hearLeader = (config: ConfigOverrides) => receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
+  const hearLeader = (config: ConfigOverrides) =>
+    receive(config, { electionElapsed: 2, timeout: 7 }, buildMessage("MsgHeartbeat")).node;
   assertFields(hearLeader({ abstraction: "safety" }), { electionElapsed: 2, timeout: 5 });
   assertFields(hearLeader({ abstraction: "progress" }), { electionElapsed: 0, timeout: 7 });
-  assertFields(hearLeader({ abstraction: "progress", delay: 1 }), { electionElapsed: 2, timeout: 7 });
+  assertFields(hearLeader({ abstraction: "progress", delay: 1 }), {
+    electionElapsed: 2,
+    timeout: 7,
+  });
   const stable = receiving({ timeout: 10 }, "MsgHeartbeat");
   assert.ok(hasAmple(stable, createCluster({ abstraction: "safety" })));
   assert.ok(!hasAmple(stable, createCluster({ abstraction: "safety", order: "any" })));
@@ -139,12 +231,18 @@ test("a loss is counted at one member, and canonicalization tells the others", (
     assert.notEqual(cluster.partName(lost), cluster.partName(delivered));
 
     const { signature, relabelling } = cluster.canonical!;
-    const relabel = (...members: Member[]) => relabelling(members.map((member, i) => signature(i, member)));
+    const relabel = (...members: Member[]) =>
+      relabelling(members.map((member, i) => signature(i, member)));
     // Once no loss is left, the heartbeat is certain to reset this member's timer.
-    const other = buildMember(receiving({ id: 2, lead: 0, electionElapsed: 2 }, "MsgHeartbeat", { from: 3, to: 2 }));
+    const other = buildMember(
+      receiving({ id: 2, lead: 0, electionElapsed: 2 }, "MsgHeartbeat", { from: 3, to: 2 }),
+    );
     const afterLoss = relabel(lost, other)!;
     const updated = afterLoss.apply(1, other);
-    assertFields(updated, { lossesLeft: 0, node: { electionElapsed: 0, term: termNormalization ? 2 : 5 } });
+    assertFields(updated, {
+      lossesLeft: 0,
+      node: { electionElapsed: 0, term: termNormalization ? 2 : 5 },
+    });
     assertFields(afterLoss, { hit: null, other: undefined });
     assert.notEqual(afterLoss.key, relabel(delivered, other)?.key);
     assert.equal(relabel(afterLoss.apply(0, lost), updated), null);

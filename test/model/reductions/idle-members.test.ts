@@ -7,25 +7,57 @@ import type { MemberTransition } from "../../../model/cluster/effect.ts";
 import { memberKey } from "../../../model/cluster/member.ts";
 import type { InFlightMessage, Member } from "../../../model/cluster/member.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { clearIrrelevantTimer, deliversBeforeNextTick, dropStalePreVotes, findStaleMembers, isLosslessFifo, normalizeIdleTimer, prioritizeFirstDelivery, rejectsStalePreVotes, summarizeStaleness, withAmpleDeliveries } from "../../../model/reductions/idle-members.ts";
+import {
+  clearIrrelevantTimer,
+  deliversBeforeNextTick,
+  dropStalePreVotes,
+  findStaleMembers,
+  isLosslessFifo,
+  normalizeIdleTimer,
+  prioritizeFirstDelivery,
+  rejectsStalePreVotes,
+  summarizeStaleness,
+  withAmpleDeliveries,
+} from "../../../model/reductions/idle-members.ts";
 import { assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLog, buildMember, buildMembers, buildRules, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLog,
+  buildMember,
+  buildMembers,
+  buildRules,
+  inFlight,
+} from "../../support/builders.ts";
 import type { Fields, MemberFields } from "../../support/builders.ts";
 
 const rules = buildRules();
 const running = { electionElapsed: 3, timeout: 7, timeoutOpen: false };
 const heartbeat = inFlight("MsgHeartbeat");
-const busyMembers: MemberFields[] = [{ up: false }, { role: "leader" }, { owedTicks: 1 }, { advancing: true }];
+const busyMembers: MemberFields[] = [
+  { up: false },
+  { role: "leader" },
+  { owedTicks: 1 },
+  { advancing: true },
+];
 
 test("classifies networks", () => {
-  assertPredicate((config: ConfigOverrides) => deliversBeforeNextTick(buildConfig(config)), { yes: [{}, { delay: "sync" }], no: [{ delay: 1 }, { delay: "async" }, { loss: 1 }] });
-  assertPredicate((config: ConfigOverrides) => isLosslessFifo(buildConfig(config)), { yes: [{}], no: [{ order: "any" }, { loss: 1 }] });
+  assertPredicate((config: ConfigOverrides) => deliversBeforeNextTick(buildConfig(config)), {
+    yes: [{}, { delay: "sync" }],
+    no: [{ delay: 1 }, { delay: "async" }, { loss: 1 }],
+  });
+  assertPredicate((config: ConfigOverrides) => isLosslessFifo(buildConfig(config)), {
+    yes: [{}],
+    no: [{ order: "any" }, { loss: 1 }],
+  });
 });
 
 test("normalizeIdleTimer forgets the drawn timeout and caps the elapsed ticks", () => {
   const normalize = (member: Member) => normalizeIdleTimer(member, rules, buildConfig());
   for (const fields of [{ timeout: 7 }, { timeoutOpen: false }, { electionElapsed: 6 }]) {
-    assert.deepEqual(normalize(buildMember({ electionElapsed: 5, ...fields })), buildMember({ electionElapsed: 5 }));
+    assert.deepEqual(
+      normalize(buildMember({ electionElapsed: 5, ...fields })),
+      buildMember({ electionElapsed: 5 }),
+    );
   }
   for (const fields of [...busyMembers, { timeout: 10 }, { timeout: 5, timeoutOpen: true }]) {
     const member = buildMember({ ...running, ...fields });
@@ -40,19 +72,36 @@ test("normalizeIdleTimer anticipates a reset only for a leaderless member withou
   };
   assertPredicate(isReset, {
     yes: [heartbeat, inFlight("MsgApp"), inFlight("MsgVote", { term: 6 })],
-    no: [inFlight("MsgVote"), inFlight("MsgApp", { term: 4 }), inFlight("MsgPreVote", { term: 6 }), inFlight("MsgPreVoteResp", { term: 6 })],
+    no: [
+      inFlight("MsgVote"),
+      inFlight("MsgApp", { term: 4 }),
+      inFlight("MsgPreVote", { term: 6 }),
+      inFlight("MsgPreVoteResp", { term: 6 }),
+    ],
   });
   assert.ok(!isReset(heartbeat, 2));
   assert.ok(!isReset(heartbeat, 0, 1));
 });
 
 test("clearIrrelevantTimer anticipates exactly the reset that a message will cause", () => {
-  const [kept, restarted, redrawn] = [{}, { electionElapsed: 0 }, { electionElapsed: 0, timeout: 5, timeoutOpen: true }];
+  const [kept, restarted, redrawn] = [
+    {},
+    { electionElapsed: 0 },
+    { electionElapsed: 0, timeout: 5, timeoutOpen: true },
+  ];
   const candidate = { role: "candidate", lead: 0 } as const;
   const voteRequest = inFlight("MsgVote", { term: 6 });
-  const check = (fields: MemberFields, item: InFlightMessage, timer: MemberFields, ownRules = rules) => {
+  const check = (
+    fields: MemberFields,
+    item: InFlightMessage,
+    timer: MemberFields,
+    ownRules = rules,
+  ) => {
     const before = { ...running, ...fields, inbox: [inFlight("MsgAppResp"), item] };
-    assert.deepEqual(clearIrrelevantTimer(buildMember(before), ownRules), buildMember({ ...before, ...timer }));
+    assert.deepEqual(
+      clearIrrelevantTimer(buildMember(before), ownRules),
+      buildMember({ ...before, ...timer }),
+    );
   };
   check({}, heartbeat, restarted);
   check({}, inFlight("MsgApp"), restarted);
@@ -73,7 +122,8 @@ test("clearIrrelevantTimer anticipates exactly the reset that a message will cau
 test("a stable member takes its first delivery before other transitions", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
     const moves = kinds.map((kind) => ({ kind }) as MemberTransition);
-    return prioritizeFirstDelivery({ moves, ample, refused: [] }, buildMember({ timeout }), rules).ample;
+    return prioritizeFirstDelivery({ moves, ample, refused: [] }, buildMember({ timeout }), rules)
+      .ample;
   };
   assert.equal(select(["tick", "deliver", "deliver"], 10), 1);
   assert.equal(select(["tick", "deliver", "deliver"], 10, 2), 2);
@@ -82,38 +132,81 @@ test("a stable member takes its first delivery before other transitions", () => 
 });
 
 test("ample deliveries are chained, and cached, until one affects another member", () => {
-  for (const effect of [{ demand: emptySharedEffect(0) }, { messages: [{ to: 1, message: heartbeat.message }] }]) {
+  for (const effect of [
+    { demand: emptySharedEffect(0) },
+    { messages: [{ to: 1, message: heartbeat.message }] },
+  ]) {
     let calls = 0;
     const deliverAll = withAmpleDeliveries((_, { node: { term } }) => {
       calls += 1;
-      const move: Partial<MemberTransition> = { part: buildMember({ term: term + 1 }), demand: null, messages: [], ...(term === 7 && effect) };
+      const move: Partial<MemberTransition> = {
+        part: buildMember({ term: term + 1 }),
+        demand: null,
+        messages: [],
+        ...(term === 7 && effect),
+      };
       return { moves: [move as MemberTransition], ample: term < 9 ? 0 : null, refused: [] };
     }, memberKey);
-    assert.deepEqual([5, 6, 8].map((term) => deliverAll(0, buildMember({ term })).node.term), [7, 7, 9]);
+    assert.deepEqual(
+      [5, 6, 8].map((term) => deliverAll(0, buildMember({ term })).node.term),
+      [7, 7, 9],
+    );
     assert.equal(calls, 5);
   }
 });
 
 test("detects rules under which a stale member cannot win a pre-vote", () => {
-  assertPredicate((fields: Fields<Rules>) => rejectsStalePreVotes(buildRules({ preVote: true, ...fields })), {
-    yes: [{}, { members: [1, 2] }],
-    no: [{ preVote: false }, { members: [1] }, { bug: "minorityQuorum" }, { bug: "noLogComparisonInVotes" }, { preVoteNeeds: "noLeader" }],
-  });
+  assertPredicate(
+    (fields: Fields<Rules>) => rejectsStalePreVotes(buildRules({ preVote: true, ...fields })),
+    {
+      yes: [{}, { members: [1, 2] }],
+      no: [
+        { preVote: false },
+        { members: [1] },
+        { bug: "minorityQuorum" },
+        { bug: "noLogComparisonInVotes" },
+        { preVoteNeeds: "noLeader" },
+      ],
+    },
+  );
 });
 
 const stale = { lead: 0, log: buildLog("444") };
-const findStale = (members: MemberFields[]) => findStaleMembers(buildMembers(members).map(summarizeStaleness));
+const findStale = (members: MemberFields[]) =>
+  findStaleMembers(buildMembers(members).map(summarizeStaleness));
 
 test("a stale member is idle, leaderless and has no pre-vote but its own", () => {
   assert.deepEqual(findStale([{}, stale, {}]), [1]);
-  assertPredicate((fields: MemberFields) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0), {
-    yes: [{ role: "preCandidate", votes: [{ from: 1, granted: true }, { from: 2, granted: false }] }, { inbox: [heartbeat, inFlight("MsgPreVoteResp", { reject: true })] }],
-    no: [{ up: false }, { cut: true }, { owedTicks: 1 }, { role: "candidate" }, { lead: 2 }, { votes: [{ from: 2, granted: true }] }, { inbox: [inFlight("MsgPreVoteResp")] }],
-  });
+  assertPredicate(
+    (fields: MemberFields) => findStale([{ ...stale, ...fields }, {}, {}]).includes(0),
+    {
+      yes: [
+        {
+          role: "preCandidate",
+          votes: [
+            { from: 1, granted: true },
+            { from: 2, granted: false },
+          ],
+        },
+        { inbox: [heartbeat, inFlight("MsgPreVoteResp", { reject: true })] },
+      ],
+      no: [
+        { up: false },
+        { cut: true },
+        { owedTicks: 1 },
+        { role: "candidate" },
+        { lead: 2 },
+        { votes: [{ from: 2, granted: true }] },
+        { inbox: [inFlight("MsgPreVoteResp")] },
+      ],
+    },
+  );
 });
 
 test("every other member must hold a stale member's log and more, and keep it", () => {
-  const appends = (...indexes: number[]) => ({ inbox: indexes.map((index) => inFlight("MsgApp", { index })) });
+  const appends = (...indexes: number[]) => ({
+    inbox: indexes.map((index) => inFlight("MsgApp", { index })),
+  });
   assertPredicate((other: MemberFields) => findStale([stale, {}, other]).includes(0), {
     yes: [{ term: 4 }, { inbox: [heartbeat] }, appends(3, 6)],
     no: [{ term: 6 }, { log: stale.log }, { log: buildLog("4455") }, appends(6, 2)],
@@ -121,8 +214,21 @@ test("every other member must hold a stale member's log and more, and keep it", 
 });
 
 test("drops the pre-vote traffic of stale members only", () => {
-  const inbox = [inFlight("MsgPreVote"), inFlight("MsgPreVote", { from: 3 }), heartbeat, inFlight("MsgPreVoteResp")];
-  const member = buildMember({ ...running, role: "preCandidate", votes: [{ from: 1, granted: true }], inbox });
-  assert.deepEqual(dropStalePreVotes(0, member, [0], rules), buildMember({ inbox: inbox.slice(0, 3) }));
+  const inbox = [
+    inFlight("MsgPreVote"),
+    inFlight("MsgPreVote", { from: 3 }),
+    heartbeat,
+    inFlight("MsgPreVoteResp"),
+  ];
+  const member = buildMember({
+    ...running,
+    role: "preCandidate",
+    votes: [{ from: 1, granted: true }],
+    inbox,
+  });
+  assert.deepEqual(
+    dropStalePreVotes(0, member, [0], rules),
+    buildMember({ inbox: inbox.slice(0, 3) }),
+  );
   assert.deepEqual(dropStalePreVotes(0, member, [1], rules), { ...member, inbox: inbox.slice(1) });
 });

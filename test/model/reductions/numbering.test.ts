@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { committedEntryInCurrentTerm, computeRenumbering, createSignatureFunction, emptySignature, serializeSignature } from "../../../model/reductions/numbering.ts";
+import {
+  committedEntryInCurrentTerm,
+  computeRenumbering,
+  createSignatureFunction,
+  emptySignature,
+  serializeSignature,
+} from "../../../model/reductions/numbering.ts";
 import type { NumberingSignature } from "../../../model/reductions/numbering.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
 import { buildLeader, buildLog, buildMember, buildNode, inFlight } from "../../support/builders.ts";
@@ -10,14 +16,39 @@ import type { MemberFields } from "../../support/builders.ts";
 /** The length that every gap of two or more positions gets. */
 const far = 2 ** 20;
 const serialize = (fields: Partial<NumberingSignature>, areTermsFar = false) =>
-  serializeSignature({ liveTerms: [1], extents: [], boundaries: [], positions: [], commits: [], appends: [], appending: [], ...fields }, areTermsFar);
-const renumber = (fields: Partial<NumberingSignature>, { forgets = false, areTermsFar = false, isNear = false } = {}) =>
-  computeRenumbering([serialize(fields, areTermsFar), emptySignature], forgets, areTermsFar, isNear)!;
+  serializeSignature(
+    {
+      liveTerms: [1],
+      extents: [],
+      boundaries: [],
+      positions: [],
+      commits: [],
+      appends: [],
+      appending: [],
+      ...fields,
+    },
+    areTermsFar,
+  );
+const renumber = (
+  fields: Partial<NumberingSignature>,
+  { forgets = false, areTermsFar = false, isNear = false } = {},
+) =>
+  computeRenumbering(
+    [serialize(fields, areTermsFar), emptySignature],
+    forgets,
+    areTermsFar,
+    isNear,
+  )!;
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
-function readSignature(fields: MemberFields, ...options: Parameters<typeof createSignatureFunction>) {
+function readSignature(
+  fields: MemberFields,
+  ...options: Parameters<typeof createSignatureFunction>
+) {
   const text = createSignatureFunction(...options)(buildMember(fields));
-  const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(text) as number[][];
+  const [liveTerms, extents, boundaries, positions, commits, appends, appending] = JSON.parse(
+    text,
+  ) as number[][];
   return { liveTerms, extents, boundaries, positions, commits, appends, appending };
 }
 
@@ -35,17 +66,28 @@ test("shifts live terms, and merges dead terms whose entries do not overlap", ()
   const numbering = renumber({ liveTerms: [9, 20], extents });
   assert.deepEqual([0, 2, 4, 5, 9].map(numbering.entryTermOf), [0, 1, 1, 2, 3]);
   assert.deepEqual([0, 9, 20].map(numbering.termOf), [0, 3, 14]);
-  assert.equal(renumber({ liveTerms: [9], extents, appending: [10] }, { forgets: true }).entryTermOf(9), 2);
-  assert.equal(renumber({ liveTerms: [9], extents, appending: [10, 9] }, { forgets: true }).entryTermOf(9), 3);
+  assert.equal(
+    renumber({ liveTerms: [9], extents, appending: [10] }, { forgets: true }).entryTermOf(9),
+    2,
+  );
+  assert.equal(
+    renumber({ liveTerms: [9], extents, appending: [10, 9] }, { forgets: true }).entryTermOf(9),
+    3,
+  );
 });
 
 test("dead terms stay distinct if they overlap across members", () => {
-  const signatures = [3, 5].map((end) => serialize({ liveTerms: [9], extents: [extent(2, 1, end), extent(4, end + 1, 8)] }));
+  const signatures = [3, 5].map((end) =>
+    serialize({ liveTerms: [9], extents: [extent(2, 1, end), extent(4, end + 1, 8)] }),
+  );
   assert.deepEqual([2, 4, 9].map(computeRenumbering(signatures)!.entryTermOf), [1, 2, 3]);
 });
 
 test("forgets gaps of three or more terms if terms may diverge", () => {
-  const numbering = renumber({ liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] }, { areTermsFar: true });
+  const numbering = renumber(
+    { liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] },
+    { areTermsFar: true },
+  );
   assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, far + 4, far + 5]);
   assert.equal(numbering.isWithinFarGap, false);
   assert.equal(renumber({ liveTerms: [1, far] }, { areTermsFar: true }).isWithinFarGap, true);
@@ -53,62 +95,128 @@ test("forgets gaps of three or more terms if terms may diverge", () => {
 
 test("keeps adjacent indexes adjacent and forgets longer gaps", () => {
   const numbering = renumber({ positions: [10, -1, 2, 4, 5] });
-  assert.deepEqual([0, 1, 2, 4, 5, 10].map(numbering.indexOf), [0, 1, 2, far + 2, far + 3, 2 * far + 3]);
+  assert.deepEqual([0, 1, 2, 4, 5, 10].map(numbering.indexOf), [
+    0,
+    1,
+    2,
+    far + 2,
+    far + 3,
+    2 * far + 3,
+  ]);
   assert.deepEqual([3, 4, 6].map(numbering.ceilingOf), [4, 4, 10].map(numbering.indexOf));
   assert.throws(() => numbering.indexOf(3), /index 3/);
 });
 
 test("keeps a boundary between runs only if their terms stay distinct", () => {
   const numbering = renumber({
-    liveTerms: [5], extents: [extent(2, 1, 3), extent(3, 4, 7)],
-    boundaries: [{ at: 3, before: 2, after: 3 }, { at: 7, before: 3, after: 5 }],
+    liveTerms: [5],
+    extents: [extent(2, 1, 3), extent(3, 4, 7)],
+    boundaries: [
+      { at: 3, before: 2, after: 3 },
+      { at: 7, before: 3, after: 5 },
+    ],
   });
   assert.deepEqual([7, 8].map(numbering.indexOf), [far + 1, far + 2]);
 });
 
 test("reports a far gap that a step has shortened", () => {
   assertFields(renumber({ positions: [far] }), { isWithinFarGap: true, mayBeNear: true });
-  for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]]) assertFields(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
-  for (const positions of [[far + 2], [far - 1024]]) assertFields(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
+  for (const positions of [[far - 1], [far - 1023], [far, 2 * far - 1]])
+    assertFields(renumber({ positions }), { isWithinFarGap: true, mayBeNear: false });
+  for (const positions of [[far + 2], [far - 1024]])
+    assertFields(renumber({ positions }), { isWithinFarGap: false, mayBeNear: false });
   assert.equal(renumber({ positions: [far] }, { areTermsFar: true }).mayBeNear, false);
   assert.equal(computeRenumbering([serialize({ positions: [far] })])!.indexOf(far), far + 1);
-  assert.deepEqual([far, far + 5].map(renumber({ positions: [far, far + 5] }, { isNear: true }).indexOf), [2, far + 2]);
+  assert.deepEqual(
+    [far, far + 5].map(renumber({ positions: [far, far + 5] }, { isNear: true }).indexOf),
+    [2, far + 2],
+  );
 });
 
 test("forgets commit indexes unless an append starts below one", () => {
   assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
   assert.equal(renumber({ positions: [4] }).commitOf(4), far + 1);
-  const numbering = computeRenumbering([serialize({ commits: [0, 4], appends: [9] }), serialize({ appends: [3, 8] })])!;
+  const numbering = computeRenumbering([
+    serialize({ commits: [0, 4], appends: [9] }),
+    serialize({ appends: [3, 8] }),
+  ])!;
   assert.deepEqual([4, 5].map(numbering.commitOf), [far + 1, far + 2]);
 });
 
 test("different renumberings have different keys", () => {
-  const cases = [{}, { liveTerms: [6] }, { liveTerms: [5, 9] }, { positions: [4] }, { commits: [1] }, { extents: [extent(2, 1, 1)] }, { extents: [extent(3, 1, 1)] }];
-  const keys = cases.map((fields) => renumber({ liveTerms: [5], ...fields }, { areTermsFar: true }).key);
+  const cases = [
+    {},
+    { liveTerms: [6] },
+    { liveTerms: [5, 9] },
+    { positions: [4] },
+    { commits: [1] },
+    { extents: [extent(2, 1, 1)] },
+    { extents: [extent(3, 1, 1)] },
+  ];
+  const keys = cases.map(
+    (fields) => renumber({ liveTerms: [5], ...fields }, { areTermsFar: true }).key,
+  );
   assert.equal(new Set(keys).size, cases.length);
 });
 
 test("a signature lists the terms and indexes of the log and the inbox", () => {
-  const entries = [{ term: 3, last: 22, change: { kind: "remove", member: 3 } }, { term: 5, last: 25 }] as const;
-  const inbox = [inFlight("MsgApp", { term: 7, logTerm: 2, index: 10, commit: 30, rejectHint: 40, entries }), inFlight("MsgProp", { term: 0 })];
+  const entries = [
+    { term: 3, last: 22, change: { kind: "remove", member: 3 } },
+    { term: 5, last: 25 },
+  ] as const;
+  const inbox = [
+    inFlight("MsgApp", { term: 7, logTerm: 2, index: 10, commit: 30, rejectHint: 40, entries }),
+    inFlight("MsgProp", { term: 0 }),
+  ];
   assert.deepEqual(readSignature({ role: "candidate", inbox }), {
     liveTerms: [5],
-    extents: [[2, 10, 10], [3, 11, 22], [4, 1, 3], [5, 4, 25]],
-    boundaries: [[22, 3, 5], [3, 4, 5]],
+    extents: [
+      [2, 10, 10],
+      [3, 11, 22],
+      [4, 1, 3],
+      [5, 4, 25],
+    ],
+    boundaries: [
+      [22, 3, 5],
+      [3, 4, 5],
+    ],
     positions: [0, 1, 3, 4, 6, 7, 8, 10, 11, 22, 23, 25, 26, 30, 31, 40, 41],
-    commits: [], appends: [], appending: [],
+    commits: [],
+    appends: [],
+    appending: [],
   });
   assertFields(readSignature({ inbox }, "termsAndCommits", false, true), {
-    liveTerms: [5, 7], positions: [0, 1, 6, 7, 10, 11, 22, 23, 25, 26, 40, 41], commits: [0, 3, 30], appends: [10], appending: [],
+    liveTerms: [5, 7],
+    positions: [0, 1, 6, 7, 10, 11, 22, 23, 25, 26, 40, 41],
+    commits: [0, 3, 30],
+    appends: [10],
+    appending: [],
   });
-  assertFields(readSignature({ log: buildLog("444|"), role: "candidate" }, "terms"), { extents: [[4, 3, 3]], positions: [3, 4, 5], appending: [5] });
+  assertFields(readSignature({ log: buildLog("444|"), role: "candidate" }, "terms"), {
+    extents: [[4, 3, 3]],
+    positions: [3, 4, 5],
+    appending: [5],
+  });
 });
 
 test("a leader's signature lists its progress, reads and applied index", () => {
-  const reads = { pending: [{ context: "a", from: 0, index: 80, acks: [], number: 0 }], postponed: [], count: 0 };
-  const leader = buildLeader({ applied: 60, pendingConfIndex: 70, reads }, { match: 10, next: 20, inflights: [30], sentCommit: 40, pendingSnapshot: 50 });
+  const reads = {
+    pending: [{ context: "a", from: 0, index: 80, acks: [], number: 0 }],
+    postponed: [],
+    count: 0,
+  };
+  const leader = buildLeader(
+    { applied: 60, pendingConfIndex: 70, reads },
+    { match: 10, next: 20, inflights: [30], sentCommit: 40, pendingSnapshot: 50 },
+  );
   assertFields(readSignature(leader, "termsAndCommits"), {
-    positions: [0, 1, 6, 7, 8, 10, 11, 19, 20, 30, 40, 50, 51, 60, 61, 70, 80], commits: [], appends: [19], appending: [5],
+    positions: [0, 1, 6, 7, 8, 10, 11, 19, 20, 30, 40, 50, 51, 60, 61, 70, 80],
+    commits: [],
+    appends: [19],
+    appending: [5],
   });
-  assertPredicate(committedEntryInCurrentTerm, { yes: [leader], no: [buildLeader({ commit: 3 }), buildNode({ commit: 6 })] });
+  assertPredicate(committedEntryInCurrentTerm, {
+    yes: [leader],
+    no: [buildLeader({ commit: 3 }), buildNode({ commit: 6 })],
+  });
 });

@@ -4,29 +4,68 @@ import test from "node:test";
 import { faultBudgetDescriptions, readBudgetDescriptions } from "../../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
-import { mutationNames, nonEtcdRuleDefinitions, optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
+import {
+  mutationNames,
+  nonEtcdRuleDefinitions,
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+} from "../../../model/raft/rules.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { findUnsupportedRule, isReductionApplicable } from "../../../model/reductions/applicability.ts";
+import {
+  findUnsupportedRule,
+  isReductionApplicable,
+} from "../../../model/reductions/applicability.ts";
 import type { ReductionArgument } from "../../../model/reductions/applicability.ts";
-import { mayTermsDiverge, reductionRegistry, selectReductions } from "../../../model/reductions/registry.ts";
+import {
+  mayTermsDiverge,
+  reductionRegistry,
+  selectReductions,
+} from "../../../model/reductions/registry.ts";
 import type { ReductionName } from "../../../model/reductions/registry.ts";
 import { assertPredicate } from "../../support/assertions.ts";
 import { buildConfig, buildRules, buildScenario } from "../../support/builders.ts";
 import type { Fields, ScenarioFields } from "../../support/builders.ts";
 
 const allArguments: ReductionArgument[] = ["numbers", "names", "ample", "timers", "messages"];
-const listExcluded = (rules: Fields<Rules>, scenario: ScenarioFields = {}, config: ConfigOverrides = {}) =>
-  allArguments.filter((argument) => !isReductionApplicable(argument, [buildRules(), buildRules(rules)], buildScenario(scenario), buildConfig(config)));
-const select = (config: ConfigOverrides, scenario: ScenarioFields = {}) => selectReductions(buildRules(), buildScenario(scenario), buildConfig(config));
+const listExcluded = (
+  rules: Fields<Rules>,
+  scenario: ScenarioFields = {},
+  config: ConfigOverrides = {},
+) =>
+  allArguments.filter(
+    (argument) =>
+      !isReductionApplicable(
+        argument,
+        [buildRules(), buildRules(rules)],
+        buildScenario(scenario),
+        buildConfig(config),
+      ),
+  );
+const select = (config: ConfigOverrides, scenario: ScenarioFields = {}) =>
+  selectReductions(buildRules(), buildScenario(scenario), buildConfig(config));
 const links = [{ from: 1, to: 2, oneWay: false }];
-const lastingFaults: ScenarioFields[] = [{ broken: links }, { flappingLinks: links }, { pauseTicks: 2 }, { memberOverrides: { 1: {} } }];
-const withCondition = (condition: string) => ({ cluster: [{ condition: "up" }, { condition }] as InitialMemberSpec[] });
+const lastingFaults: ScenarioFields[] = [
+  { broken: links },
+  { flappingLinks: links },
+  { pauseTicks: 2 },
+  { memberOverrides: { 1: {} } },
+];
+const withCondition = (condition: string) => ({
+  cluster: [{ condition: "up" }, { condition }] as InitialMemberSpec[],
+});
 
 test("every argument covers etcd's rules, and all but the timer argument cover other libraries", () => {
-  for (const [name, { values }] of Object.entries({ ...requiredRuleDefinitions, ...optionalRuleDefinitions })) {
+  for (const [name, { values }] of Object.entries({
+    ...requiredRuleDefinitions,
+    ...optionalRuleDefinitions,
+  })) {
     for (const [i, value] of values.entries()) {
       const isForeign = name in nonEtcdRuleDefinitions ? i > 0 : value === "never";
-      assert.deepEqual(listExcluded({ [name]: value }), isForeign ? ["timers"] : [], `${name}: ${value}`);
+      assert.deepEqual(
+        listExcluded({ [name]: value }),
+        isForeign ? ["timers"] : [],
+        `${name}: ${value}`,
+      );
     }
     assert.deepEqual(listExcluded({ [name]: "new" }), allArguments);
     assert.deepEqual(listExcluded({ [name]: undefined }), []);
@@ -35,9 +74,17 @@ test("every argument covers etcd's rules, and all but the timer argument cover o
 });
 
 test("bugs that lower a term or move an entry disable the arguments about numbers", () => {
-  const renumbering = ["termNotKeptOverRestart", "truncatesCommittedEntries", "appendWithoutConsistencyCheck"];
+  const renumbering = [
+    "termNotKeptOverRestart",
+    "truncatesCommittedEntries",
+    "appendWithoutConsistencyCheck",
+  ];
   for (const bug of mutationNames) {
-    assert.deepEqual(listExcluded({ bug }), renumbering.includes(bug) ? ["numbers", "timers", "messages"] : ["timers"], bug);
+    assert.deepEqual(
+      listExcluded({ bug }),
+      renumbering.includes(bug) ? ["numbers", "timers", "messages"] : ["timers"],
+      bug,
+    );
   }
 });
 
@@ -47,18 +94,29 @@ test("only term normalization covers a variant module", () => {
 });
 
 test("faults, budgets and networks disable exactly the arguments that do not cover them", () => {
-  for (const fault of [...lastingFaults, { unlimitedFaults: true } as const]) assert.deepEqual(listExcluded({}, fault), ["timers"]);
+  for (const fault of [...lastingFaults, { unlimitedFaults: true } as const])
+    assert.deepEqual(listExcluded({}, fault), ["timers"]);
   assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["names", "timers"]);
   assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["names", "timers"]);
   for (const name of Object.keys({ ...faultBudgetDescriptions, ...readBudgetDescriptions })) {
-    assert.deepEqual(listExcluded({}, { budgets: { [name]: 1 } }), name === "heartbeats" ? ["ample", "timers"] : ["timers"], name);
+    assert.deepEqual(
+      listExcluded({}, { budgets: { [name]: 1 } }),
+      name === "heartbeats" ? ["ample", "timers"] : ["timers"],
+      name,
+    );
   }
   assert.deepEqual(listExcluded({}, {}, { delay: "lockstep" }), allArguments.slice(1));
   assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["ample", "timers"]);
 });
 
 test("each reduction is described, can be selected, and is disabled by its option", () => {
-  const off = { timeouts: "eager", termNormalization: false, por: false, symmetry: false, abstraction: "none" } as const;
+  const off = {
+    timeouts: "eager",
+    termNormalization: false,
+    por: false,
+    symmetry: false,
+    abstraction: "none",
+  } as const;
   const requests: Record<ReductionName, [ConfigOverrides, ScenarioFields?]> = {
     "lazy timeouts": [{}],
     "term normalization": [{}],
@@ -87,17 +145,38 @@ test("a requested reduction is not selected unless its preconditions hold", () =
   assert.ok(select({ ...progress, loss: 3 }).includes("stable leader"));
   assert.ok(!select({ ...progress, delay: 2 }).includes("stable leader"));
   assert.ok(!select(progress, withCondition("down")).includes("stable leader"));
-  assert.ok(!select({ ...progress, termNormalization: false }, withCondition("down")).includes("down members"));
-  assertPredicate((fields: ScenarioFields) => select(progress, { ...withCondition("down"), ...fields }).includes("down members"), {
-    yes: [{}],
-    no: [withCondition("up"), { budgets: { crashes: 1, restarts: 1 } }, { budgets: { restarts: 1 }, steps: ["add"] }],
-  });
+  assert.ok(
+    !select({ ...progress, termNormalization: false }, withCondition("down")).includes(
+      "down members",
+    ),
+  );
+  assertPredicate(
+    (fields: ScenarioFields) =>
+      select(progress, { ...withCondition("down"), ...fields }).includes("down members"),
+    {
+      yes: [{}],
+      no: [
+        withCondition("up"),
+        { budgets: { crashes: 1, restarts: 1 } },
+        { budgets: { restarts: 1 }, steps: ["add"] },
+      ],
+    },
+  );
 });
 
 test("terms may diverge if a member can stay out of touch", () => {
-  assertPredicate((fields: ScenarioFields) => mayTermsDiverge(buildRules(), buildScenario(fields)), {
-    yes: [...lastingFaults, { steps: ["add"] }, { budgets: { crashes: 1 } }, withCondition("down"), withCondition("isolated")],
-    no: [{}, { budgets: { crashes: 1, restarts: 1 } }, withCondition("restarted")],
-  });
+  assertPredicate(
+    (fields: ScenarioFields) => mayTermsDiverge(buildRules(), buildScenario(fields)),
+    {
+      yes: [
+        ...lastingFaults,
+        { steps: ["add"] },
+        { budgets: { crashes: 1 } },
+        withCondition("down"),
+        withCondition("isolated"),
+      ],
+      no: [{}, { budgets: { crashes: 1, restarts: 1 } }, withCondition("restarted")],
+    },
+  );
   assert.ok(mayTermsDiverge(buildRules({ answersOldLeader: "never" }), buildScenario()));
 });

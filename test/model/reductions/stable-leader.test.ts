@@ -6,18 +6,35 @@ import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { InFlightMessage } from "../../../model/cluster/member.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { createStableLeaderReduction, isInStableCluster } from "../../../model/reductions/stable-leader.ts";
+import {
+  createStableLeaderReduction,
+  isInStableCluster,
+} from "../../../model/reductions/stable-leader.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
-import { buildConfig, buildLeader, buildLog, buildMember, buildMembers, buildProgress, buildRules, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLeader,
+  buildLog,
+  buildMember,
+  buildMembers,
+  buildProgress,
+  buildRules,
+  inFlight,
+} from "../../support/builders.ts";
 import type { Fields, MemberFields } from "../../support/builders.ts";
 
-const createReduction = (config: ConfigOverrides = {}, rules: Fields<Rules> = {}, maxLosses?: number) =>
-  createStableLeaderReduction(buildRules(rules), buildConfig(config), noFaults, maxLosses);
+const createReduction = (
+  config: ConfigOverrides = {},
+  rules: Fields<Rules> = {},
+  maxLosses?: number,
+) => createStableLeaderReduction(buildRules(rules), buildConfig(config), noFaults, maxLosses);
 
 /** With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. */
 const delayed = createReduction({ delay: 1 })!;
-const mayBeStable = (fields: MemberFields, reduction = delayed) => reduction.localView(buildMember(fields)) !== "";
-const findLeader = (members: MemberFields[], reduction = delayed) => reduction.leaderOf(buildMembers(members).map(reduction.localView));
+const mayBeStable = (fields: MemberFields, reduction = delayed) =>
+  reduction.localView(buildMember(fields)) !== "";
+const findLeader = (members: MemberFields[], reduction = delayed) =>
+  reduction.leaderOf(buildMembers(members).map(reduction.localView));
 const heartbeat = inFlight("MsgHeartbeat");
 const leader = buildLeader();
 
@@ -27,20 +44,43 @@ test("applies only if heartbeats and their responses arrive within an election t
     no: [{ dup: 1 }, { delay: "async" }, { skew: "async" }, { skew: 3 }, { loss: 3 }, { delay: 2 }],
   });
   assert.equal(createReduction({ loss: 1 }, { heartbeatTick: 2 }), null);
-  assert.equal(createStableLeaderReduction(buildRules(), buildConfig(), { ...noFaults, crashes: 1 }), null);
+  assert.equal(
+    createStableLeaderReduction(buildRules(), buildConfig(), { ...noFaults, crashes: 1 }),
+    null,
+  );
 });
 
 test("a stable follower is healthy and can wait for the next heartbeat", () => {
   assertPredicate(mayBeStable, {
     yes: [{}, { electionElapsed: 1 }, { electionElapsed: 2, timeout: 6 }],
-    no: [{ electionElapsed: 2 }, { up: false }, { cut: true }, { owedTicks: 1 }, { advancing: true }, { lead: 0 }, { lead: 1 }, { role: "preCandidate" }],
+    no: [
+      { electionElapsed: 2 },
+      { up: false },
+      { cut: true },
+      { owedTicks: 1 },
+      { advancing: true },
+      { lead: 0 },
+      { lead: 1 },
+      { role: "preCandidate" },
+    ],
   });
 });
 
 test("no message in flight may raise the term or start a campaign", () => {
   assertPredicate((item: InFlightMessage) => mayBeStable({ inbox: [heartbeat, item] }), {
-    yes: [inFlight("MsgVote"), inFlight("MsgVote", { term: 4 }), inFlight("MsgPreVote", { term: 6 }), inFlight("MsgPreVoteResp", { term: 6 })],
-    no: [inFlight("MsgProp"), inFlight("MsgTransferLeader"), inFlight("MsgTimeoutNow"), inFlight("MsgVote", { term: 6 }), inFlight("MsgPreVoteResp", { term: 6, reject: true })],
+    yes: [
+      inFlight("MsgVote"),
+      inFlight("MsgVote", { term: 4 }),
+      inFlight("MsgPreVote", { term: 6 }),
+      inFlight("MsgPreVoteResp", { term: 6 }),
+    ],
+    no: [
+      inFlight("MsgProp"),
+      inFlight("MsgTransferLeader"),
+      inFlight("MsgTimeoutNow"),
+      inFlight("MsgVote", { term: 6 }),
+      inFlight("MsgPreVoteResp", { term: 6, reject: true }),
+    ],
   });
   assert.ok(!mayBeStable({ ...leader, inbox: [inFlight("MsgApp", { term: 6 })] }));
 });
@@ -48,36 +88,68 @@ test("no message in flight may raise the term or start a campaign", () => {
 test("the oldest message of the latest leader must arrive before the timeout", () => {
   const due = inFlight("MsgApp", {}, 1);
   const newer = inFlight("MsgApp", { term: 6 });
-  assertPredicate((inbox: InFlightMessage[]) => mayBeStable({ lead: 0, electionElapsed: 4, inbox }), {
-    yes: [[due], [heartbeat, due], [due, heartbeat], [heartbeat, { ...newer, age: 1 }]],
-    no: [[heartbeat], [newer, due], [due, newer], [inFlight("MsgApp", { term: 4 }, 1)], [inFlight("MsgVote", {}, 1)]],
-  });
+  assertPredicate(
+    (inbox: InFlightMessage[]) => mayBeStable({ lead: 0, electionElapsed: 4, inbox }),
+    {
+      yes: [[due], [heartbeat, due], [due, heartbeat], [heartbeat, { ...newer, age: 1 }]],
+      no: [
+        [heartbeat],
+        [newer, due],
+        [due, newer],
+        [inFlight("MsgApp", { term: 4 }, 1)],
+        [inFlight("MsgVote", {}, 1)],
+      ],
+    },
+  );
   const waiting = { electionElapsed: 3, inbox: [heartbeat] };
   assert.ok(mayBeStable(waiting));
   assert.ok(!mayBeStable(waiting, createReduction({ loss: 1 })!));
 });
 
 test("an election that may be decided before the leader's message arrives prevents stability", () => {
-  assertPredicate((item: InFlightMessage) => mayBeStable({ role: "preCandidate", term: 4, inbox: [heartbeat, item] }), {
-    yes: [inFlight("MsgVote"), inFlight("MsgVoteResp", { term: 4, reject: true }), inFlight("MsgAppResp", { term: 4 }), inFlight("MsgPreVoteResp", { reject: true })],
-    no: [inFlight("MsgVote", { term: 4 }), inFlight("MsgVoteResp", { term: 4 }), inFlight("MsgPreVoteResp")],
-  });
+  assertPredicate(
+    (item: InFlightMessage) =>
+      mayBeStable({ role: "preCandidate", term: 4, inbox: [heartbeat, item] }),
+    {
+      yes: [
+        inFlight("MsgVote"),
+        inFlight("MsgVoteResp", { term: 4, reject: true }),
+        inFlight("MsgAppResp", { term: 4 }),
+        inFlight("MsgPreVoteResp", { reject: true }),
+      ],
+      no: [
+        inFlight("MsgVote", { term: 4 }),
+        inFlight("MsgVoteResp", { term: 4 }),
+        inFlight("MsgPreVoteResp"),
+      ],
+    },
+  );
 });
 
 test("after a loss, the leader needs an active quorum or time for a round trip", () => {
   const late = buildLeader({ electionElapsed: 1 });
-  assertPredicate((node: MemberFields) => mayBeStable(node, createReduction({ delay: 1 }, {}, 1)!), {
-    yes: [leader, { ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) }],
-    no: [late],
-  });
+  assertPredicate(
+    (node: MemberFields) => mayBeStable(node, createReduction({ delay: 1 }, {}, 1)!),
+    {
+      yes: [
+        leader,
+        { ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) },
+      ],
+      no: [late],
+    },
+  );
   assert.ok(mayBeStable(late));
   assert.ok(mayBeStable(late, createReduction({ delay: 1 }, { checkQuorum: false }, 1)!));
 });
 
 test("all members must agree on the leader and the term", () => {
   assert.equal(findLeader([leader, {}, {}]), 1);
-  assert.equal(findLeader([{ lead: 2 }, { ...leader, lead: 2 }, { term: 4, inbox: [heartbeat] }]), 2);
-  for (const third of [{ lead: 2 }, { term: 4 }, { up: false }]) assert.equal(findLeader([leader, {}, third]), null);
+  assert.equal(
+    findLeader([{ lead: 2 }, { ...leader, lead: 2 }, { term: 4, inbox: [heartbeat] }]),
+    2,
+  );
+  for (const third of [{ lead: 2 }, { term: 4 }, { up: false }])
+    assert.equal(findLeader([leader, {}, third]), null);
   assert.equal(findLeader([{ lead: 2 }, {}, {}]), null);
 });
 
@@ -86,23 +158,47 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
   const preCandidate: MemberFields = { role: "preCandidate", inbox: [fromLeader] };
   const asked = (fields: Fields<Message> = {}, age = 0) => ({
     timeout: 9,
-    inbox: [fromLeader, inFlight("MsgPreVote", { from: 3, term: 6, logTerm: 5, index: 6, ...fields }, age)],
+    inbox: [
+      fromLeader,
+      inFlight("MsgPreVote", { from: 3, term: 6, logTerm: 5, index: 6, ...fields }, age),
+    ],
   });
   const leaseEnding = { electionElapsed: 4 };
   assertPredicate((voter: MemberFields) => findLeader([leader, voter, preCandidate]) === 1, {
-    yes: [{ ...asked(), electionElapsed: 3 }, { ...asked({}, 1), ...leaseEnding }, { ...asked({ index: 5 }), ...leaseEnding }, { ...asked({ term: 4 }), ...leaseEnding }, { ...asked({ term: 5 }), vote: 1 }, asked({ type: "MsgVote", term: 5 })],
-    no: [{ ...asked(), ...leaseEnding }, asked({ term: 5 }), { ...asked({ term: 5 }), vote: 3 }, { ...asked(), lead: 0 }, { ...asked(), term: 4 }],
+    yes: [
+      { ...asked(), electionElapsed: 3 },
+      { ...asked({}, 1), ...leaseEnding },
+      { ...asked({ index: 5 }), ...leaseEnding },
+      { ...asked({ term: 4 }), ...leaseEnding },
+      { ...asked({ term: 5 }), vote: 1 },
+      asked({ type: "MsgVote", term: 5 }),
+    ],
+    no: [
+      { ...asked(), ...leaseEnding },
+      asked({ term: 5 }),
+      { ...asked({ term: 5 }), vote: 3 },
+      { ...asked(), lead: 0 },
+      { ...asked(), term: 4 },
+    ],
   });
   assert.equal(findLeader([leader, asked({ term: 5 }), {}]), 1);
   assert.equal(findLeader([{ ...leader, ...asked(), ...leaseEnding }, {}, preCandidate]), 1);
-  assert.equal(findLeader([leader, asked(), preCandidate], createReduction({}, { checkQuorum: false })!), null);
+  assert.equal(
+    findLeader([leader, asked(), preCandidate], createReduction({}, { checkQuorum: false })!),
+    null,
+  );
 });
 
 test("the representative of a stable cluster is fully replicated", () => {
   const common = { term: 1, lead: 2, commit: 1, log: buildLog("1") };
   const peer = { match: 1, recentActive: true };
   assertFields(delayed.memberOf(0, 2).node, { ...common, id: 1, role: "follower" });
-  assertFields(delayed.memberOf(1, 2).node, { ...common, id: 2, role: "leader", progress: [peer, { match: 1 }, peer] });
+  assertFields(delayed.memberOf(1, 2).node, {
+    ...common,
+    id: 2,
+    role: "leader",
+    progress: [peer, { match: 1 }, peer],
+  });
 });
 
 test("removing the timers marks a member as stable", () => {

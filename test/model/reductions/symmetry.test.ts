@@ -1,31 +1,71 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { computeMemberSortKey, computeSymmetryClasses, createMemberPermuter, findSortingPermutation, listSymmetryPermutations, sortKeyWithoutTimer } from "../../../model/reductions/symmetry.ts";
+import {
+  computeMemberSortKey,
+  computeSymmetryClasses,
+  createMemberPermuter,
+  findSortingPermutation,
+  listSymmetryPermutations,
+  sortKeyWithoutTimer,
+} from "../../../model/reductions/symmetry.ts";
 import type { MemberSortKey } from "../../../model/reductions/symmetry.ts";
 import { assertFields } from "../../support/assertions.ts";
-import { buildConfig, buildLog, buildMember, buildProgress, buildScenario, inFlight } from "../../support/builders.ts";
+import {
+  buildConfig,
+  buildLog,
+  buildMember,
+  buildProgress,
+  buildScenario,
+  inFlight,
+} from "../../support/builders.ts";
 import type { MemberFields, ScenarioFields } from "../../support/builders.ts";
 
 test("members are interchangeable unless the scenario tells them apart", () => {
-  const classify = (fields: ScenarioFields) => computeSymmetryClasses(4, buildScenario({ targets: [1, 3], ...fields }));
-  const byTarget = [[0, 2], [1, 3]];
+  const classify = (fields: ScenarioFields) =>
+    computeSymmetryClasses(4, buildScenario({ targets: [1, 3], ...fields }));
+  const byTarget = [
+    [0, 2],
+    [1, 3],
+  ];
   assert.deepEqual(classify({ budgets: { proposals: 1 } }), [[0, 1, 2, 3]]);
-  for (const name of ["crashes", "restarts", "partitions", "heals"]) assert.deepEqual(classify({ budgets: { [name]: 1 } }), byTarget);
+  for (const name of ["crashes", "restarts", "partitions", "heals"])
+    assert.deepEqual(classify({ budgets: { [name]: 1 } }), byTarget);
   assert.deepEqual(classify({ unlimitedFaults: true }), byTarget);
   assert.deepEqual(classify({ unlimitedFaults: true, memberOverrides: { 1: {} } }), [[1, 3]]);
   assert.deepEqual(classify({ flappingLinks: [{ from: 1, to: 4, oneWay: true }] }), [[1, 2]]);
 });
 
 test("sort keys distinguish states, but not names", () => {
-  const keyOf = (fields: MemberFields, isFiner = true) => computeMemberSortKey(buildMember(fields), isFiner);
-  const countKeys = (list: MemberFields[], isFiner: boolean) => new Set(list.map((fields) => JSON.stringify(keyOf(fields, isFiner)))).size;
+  const keyOf = (fields: MemberFields, isFiner = true) =>
+    computeMemberSortKey(buildMember(fields), isFiner);
+  const countKeys = (list: MemberFields[], isFiner: boolean) =>
+    new Set(list.map((fields) => JSON.stringify(keyOf(fields, isFiner)))).size;
   const inbox = [inFlight("MsgVote"), inFlight("MsgApp")];
-  const coarse = [{}, { vote: 1 }, { vote: 2 }, { lead: 0 }, { up: false }, { cut: true }, { term: 6 }, { electionElapsed: 1 }, { inbox: inbox.slice(1) }];
-  const all = [...coarse, { commit: 4 }, { log: buildLog("444") }, { reading: { count: 1, waiting: [] } }, { inbox: inbox.slice(0, 1) }];
+  const coarse = [
+    {},
+    { vote: 1 },
+    { vote: 2 },
+    { lead: 0 },
+    { up: false },
+    { cut: true },
+    { term: 6 },
+    { electionElapsed: 1 },
+    { inbox: inbox.slice(1) },
+  ];
+  const all = [
+    ...coarse,
+    { commit: 4 },
+    { log: buildLog("444") },
+    { reading: { count: 1, waiting: [] } },
+    { inbox: inbox.slice(0, 1) },
+  ];
   assert.equal(countKeys(all, false), coarse.length);
   assert.equal(countKeys(all, true), all.length);
-  assert.deepEqual(keyOf({ id: 3, vote: 3, lead: 1, inbox }), keyOf({ vote: 1, inbox: inbox.toReversed() }));
+  assert.deepEqual(
+    keyOf({ id: 3, vote: 3, lead: 1, inbox }),
+    keyOf({ vote: 1, inbox: inbox.toReversed() }),
+  );
   assert.deepEqual(sortKeyWithoutTimer(keyOf({ electionElapsed: 2 })), keyOf({}));
   assert.deepEqual(keyOf({}).numbers, [0, 5, 6, 3]);
 });
@@ -40,7 +80,13 @@ test("sorts each class by text, then by numbers, and leaves ties in place", () =
 });
 
 test("lists every permutation within the classes except the identity", () => {
-  assert.deepEqual(listSymmetryPermutations(5, [[0, 1], [3, 4]]).map((slots) => slots.join("")), ["01243", "10234", "10243"]);
+  assert.deepEqual(
+    listSymmetryPermutations(5, [
+      [0, 1],
+      [3, 4],
+    ]).map((slots) => slots.join("")),
+    ["01243", "10234", "10243"],
+  );
   assert.equal(listSymmetryPermutations(3, [[0, 1, 2]]).length, 5);
 });
 
@@ -49,13 +95,26 @@ test("renames every reference to a member and restores the order of lists", () =
     const peers = [a, b].sort();
     const request = { from: a, context: `${a}.1` };
     return buildMember({
-      id: self, vote: a, lead: b, leadTransferee: a,
+      id: self,
+      vote: a,
+      lead: b,
+      leadTransferee: a,
       votes: peers.map((from) => ({ from, granted: from === a })),
       progress: peers.map((id) => buildProgress(id, { paused: id === a })),
       broken: peers.map((to) => ({ to, oneWay: to === a })),
       reading: { count: 1, waiting: [`${self}.2`] },
-      reads: { pending: [{ ...request, index: 3, acks: peers, number: 1 }], postponed: [request, { from: 0, context: "12" }], count: 1 },
-      inbox: peers.map((from) => inFlight("MsgHeartbeat", { from, to: self, context: from === a ? request.context : "2" }, 1)),
+      reads: {
+        pending: [{ ...request, index: 3, acks: peers, number: 1 }],
+        postponed: [request, { from: 0, context: "12" }],
+        count: 1,
+      },
+      inbox: peers.map((from) =>
+        inFlight(
+          "MsgHeartbeat",
+          { from, to: self, context: from === a ? request.context : "2" },
+          1,
+        ),
+      ),
     });
   };
   assertFields(createMemberPermuter([1, 2, 0], buildConfig())(build(1, 2, 3)), build(2, 3, 1));

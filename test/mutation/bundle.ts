@@ -1,0 +1,47 @@
+/** Bundles test files with the instrumented sources, so that each run can load a fresh copy. */
+
+import { readFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { pathToFileURL } from "node:url";
+
+import { build } from "esbuild";
+import type { Plugin } from "esbuild";
+
+import type { Sample } from "./sample.ts";
+
+/** Replaces node:test by the registry that worker.ts provides. */
+const testModule = `
+  export const { test, describe, before, after } = globalThis.testRegistry;
+  export { test as default, test as it };`;
+
+/** Returns where `bundleTests` writes the bundle of a source file. */
+export const bundlePath = (folder: string, file: string) =>
+  join(folder, file.replace(/\.ts$/, ".mjs"));
+
+/** Writes one bundle per file. Packages stay external, so a worker loads them only once. */
+export async function bundleTests(files: string[], sample: Sample, folder: string): Promise<void> {
+  const plugin: Plugin = {
+    name: "mutants",
+    setup(builder) {
+      builder.onResolve({ filter: /^node:test$/ }, ({ path }) => ({ path, namespace: "test" }));
+      builder.onLoad({ filter: /./, namespace: "test" }, () => ({ contents: testModule }));
+      builder.onLoad({ filter: /\.tsx?$/ }, ({ path }) => {
+        const source = sample.sources[relative(".", path)] ?? readFileSync(path, "utf8");
+        const url = JSON.stringify(pathToFileURL(path));
+        return { contents: source.replace(/(?<!")import\.meta\.url/g, url), loader: "default" };
+      });
+    },
+  };
+  await build({
+    entryPoints: files,
+    outbase: ".",
+    outdir: folder,
+    outExtension: { ".js": ".mjs" },
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    packages: "external",
+    logLevel: "error",
+    plugins: [plugin],
+  });
+}

@@ -1,0 +1,144 @@
+/** Mutation testing: `npm run mutation -- [--seed S] [--size N] [--resume] [PATH_SUBSTRING…]`. */
+
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { parseArgs } from "node:util";
+
+import { chunk, sortBy } from "es-toolkit";
+
+import { bundlePath, bundleTests } from "./bundle.ts";
+import { readCpuSeconds, TestRunner } from "./runner.ts";
+import { drawSample, formatMutant, mutatedFolders } from "./sample.ts";
+import type { Sample } from "./sample.ts";
+
+interface Progress {
+  readonly sample: Sample;
+  /** The test that killed each mutant, by the mutant's index. */
+  readonly killedBy: Record<number, string>;
+  readonly finishedFiles: string[];
+  /** Tests that fail or time out in this runner without any mutant. They kill nothing. */
+  readonly unusableTests: string[];
+}
+
+/** A test that runs longer than this is timed without mutants, to see whether they are the cause. */
+const suspiciousCpuSeconds = 4;
+const maxTestCpuSeconds = 15;
+const workerFile = "test/mutation/worker.ts";
+
+function exitWithUsageError(message: string): never {
+  console.error(message);
+  process.exit(2);
+}
+
+const { values: options, positionals: filters } = parseArgs({
+  allowPositionals: true,
+  options: {
+    seed: { type: "string", default: "1" },
+    size: { type: "string", default: "200" },
+    resume: { type: "boolean", default: false },
+  },
+});
+for (const name of ["seed", "size"] as const) {
+  if (!/^[1-9]\d*$/.test(options[name]))
+    exitWithUsageError(`--${name}: expected a positive integer`);
+}
+const folder = resolve("coverage", `mutation-${options.seed}-${options.size}`);
+const progressPath = join(folder, "progress.json");
+if (options.resume && !existsSync(progressPath))
+  exitWithUsageError(`--resume: ${progressPath} does not exist`);
+
+const testFiles = readdirSync("test", { recursive: true, encoding: "utf8" })
+  .map((file) => join("test", file))
+  .filter((file) => file.endsWith(".test.ts") && !/node_modules|integration|\.slow\./.test(file))
+  .filter((file) => filters.length === 0 || filters.some((text) => file.includes(text)));
+if (testFiles.length === 0) exitWithUsageError(`No fast test file matches "${filters.join(" ")}".`);
+
+const progress: Progress = options.resume
+  ? (JSON.parse(readFileSync(progressPath, "utf8")) as Progress)
+  : {
+      sample: await drawSample(options.seed, Number(options.size)),
+      killedBy: {},
+      finishedFiles: [],
+      unusableTests: [],
+    };
+const { mutants, population } = progress.sample;
+const runner = new TestRunner(bundlePath(folder, workerFile), mutants.length);
+const listSurvivors = () => [...mutants.keys()].filter((index) => !(index in progress.killedBy));
+const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress));
+
+/**
+ * Finds by bisection the mutants that one test kills. A kill counts only if the test passes with no
+ * mutant and fails with that mutant alone.
+ *
+ * @returns Whether the test passes with no mutant.
+ */
+async function findKills(bundleUrl: string, index: number, label: string): Promise<boolean> {
+  const request = { bundleUrl, from: index, to: index + 1 };
+  const baseline = await runner.run({ ...request, active: [] }, maxTestCpuSeconds);
+  if (baseline.outcome !== "passed") return false;
+  const halve = (group: readonly number[]) => chunk(group, Math.ceil(group.length / 2) || 1);
+  const groups = halve(listSurvivors().filter((mutant) => baseline.reached.has(mutant)));
+  for (const active of groups) {
+    const { outcome } = await runner.run({ ...request, active }, 4 * baseline.cpuSeconds + 1);
+    if (outcome === "passed") continue;
+    if (active.length === 1) progress.killedBy[active[0]!] = `${label} (${outcome})`;
+    else groups.push(...halve(active));
+  }
+  return true;
+}
+
+/** Runs a file with all survivors active at once, so that a test which kills none runs only once. */
+async function runFile(file: string): Promise<void> {
+  const bundleUrl = pathToFileURL(bundlePath(folder, file)).href;
+  for (let from = 0; ;) {
+    const active = listSurvivors();
+    const { outcome, test } = await runner.run(
+      { bundleUrl, active, from, to: Infinity },
+      suspiciousCpuSeconds,
+    );
+    if (outcome === "passed") return;
+    const label = `${file}: ${test.title}`;
+    if (!(await findKills(bundleUrl, test.index, label))) progress.unusableTests.push(label);
+    saveProgress();
+    if (test.index >= 0) from = test.index + 1;
+    else if (listSurvivors().length === active.length) return;
+  }
+}
+
+function printReport(): void {
+  for (const label of progress.unusableTests) console.log(`Not usable: ${label}`);
+  const survivors = listSurvivors().map((index) => mutants[index]!);
+  for (const mutant of survivors) console.log(`Survived: ${formatMutant(mutant)}`);
+  for (const prefix of [...mutatedFolders, ""]) {
+    const count = (list: typeof mutants) =>
+      list.filter(({ fileName }) => fileName.startsWith(prefix)).length;
+    console.log(
+      `${prefix || "Total"}: ${count(mutants) - count(survivors)} of ${count(mutants)} killed`,
+    );
+  }
+}
+
+console.log(`Seed ${options.seed}: ${mutants.length} of ${population} mutants`);
+const pendingFiles = testFiles.filter((file) => !progress.finishedFiles.includes(file));
+await bundleTests([workerFile, ...pendingFiles], progress.sample, folder);
+saveProgress();
+const bundles = pendingFiles.map((file) => ({
+  file,
+  code: readFileSync(bundlePath(folder, file), "utf8"),
+}));
+// Unit tests, whose folders mirror the sources, kill most cheaply. Then small bundles go first.
+const rankFile = (file: string) =>
+  mutatedFolders.some((name) => file.startsWith(`test/${name}`)) ? 0 : 1;
+for (const { file, code } of sortBy(bundles, [
+  ({ file }) => rankFile(file),
+  ({ code }) => code.length,
+])) {
+  if (!listSurvivors().some((index) => code.includes(`isMutantActive(${index})`))) continue;
+  await runFile(file);
+  progress.finishedFiles.push(file);
+  saveProgress();
+  console.log(`${file}: ${listSurvivors().length} left after ${readCpuSeconds().toFixed(0)} CPU s`);
+}
+await runner.stop();
+printReport();

@@ -1,0 +1,82 @@
+/** Runs tests in a worker thread under a limit on CPU time, which does not depend on system load. */
+
+import { Worker } from "node:worker_threads";
+
+import type { RunRequest, WorkerMessage } from "./worker.ts";
+
+export interface RunResult {
+  readonly outcome: "passed" | "failed" | "timeout";
+  /** The last test that started. Its index is -1 if none did. */
+  readonly test: { readonly index: number; readonly title: string };
+  /** The mutants whose switch was evaluated. */
+  readonly reached: ReadonlySet<number>;
+  readonly cpuSeconds: number;
+}
+
+/** Modules are never unloaded, so a worker is replaced once the process has grown to this size. */
+const maxResidentBytes = 1.5e9;
+const pollMs = 100;
+
+/** Returns the CPU time of this process, including its threads. */
+export function readCpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1e6;
+}
+
+export class TestRunner {
+  private worker: Worker | undefined;
+  private readonly reached: Uint8Array;
+
+  constructor(
+    private readonly workerPath: string,
+    mutantCount: number,
+  ) {
+    this.reached = new Uint8Array(new SharedArrayBuffer(mutantCount));
+  }
+
+  /** Runs the requested tests, allowing `maxCpuSeconds` for each. */
+  async run(request: RunRequest, maxCpuSeconds: number): Promise<RunResult> {
+    const worker = (this.worker ??= this.start());
+    this.reached.fill(0);
+    const startedAt = readCpuSeconds();
+    // A new worker has to load packages first.
+    let deadline = startedAt + maxCpuSeconds + 2;
+    let test = { index: -1, title: "loading the file" };
+    let timer: NodeJS.Timeout | undefined;
+    let onExit = () => {};
+    const outcome = await new Promise<RunResult["outcome"]>((resolve) => {
+      timer = setInterval(() => {
+        if (readCpuSeconds() > deadline) resolve("timeout");
+      }, pollMs);
+      onExit = () => resolve("failed");
+      worker.on("exit", onExit).on("message", (message: WorkerMessage) => {
+        if (message.kind !== "started") return resolve(message.kind);
+        test = message;
+        deadline = readCpuSeconds() + maxCpuSeconds;
+      });
+      worker.postMessage(request);
+    });
+    clearInterval(timer);
+    worker.off("exit", onExit).removeAllListeners("message");
+    if (outcome === "timeout" || process.memoryUsage.rss() > maxResidentBytes) await this.stop();
+    const reached = new Set([...this.reached.keys()].filter((index) => this.reached[index] === 1));
+    return { outcome, test, reached, cpuSeconds: readCpuSeconds() - startedAt };
+  }
+
+  async stop(): Promise<void> {
+    await this.worker?.terminate();
+  }
+
+  private start(): Worker {
+    const worker = new Worker(this.workerPath, {
+      workerData: this.reached,
+      execArgv: [],
+      stdout: true,
+      stderr: true,
+    });
+    worker.stdout.resume();
+    worker.stderr.resume();
+    // An uncaught error ends the worker, which fails the current run.
+    return worker.on("error", () => {}).on("exit", () => (this.worker = undefined));
+  }
+}

@@ -1,0 +1,75 @@
+/** The thread that runs bundled tests with some mutants switched on. */
+
+import childProcess from "node:child_process";
+import { syncBuiltinESMExports } from "node:module";
+import { parentPort, workerData } from "node:worker_threads";
+
+export interface RunRequest {
+  readonly bundleUrl: string;
+  /** Indices of the mutants to switch on. */
+  readonly active: readonly number[];
+  /** The tests from index `from` up to, but excluding, `to` run until one fails. */
+  readonly from: number;
+  readonly to: number;
+}
+
+export type WorkerMessage =
+  | { readonly kind: "started"; readonly index: number; readonly title: string }
+  | { readonly kind: "passed" | "failed" };
+
+type Hook = () => unknown;
+type TestBody = (context: object) => unknown;
+
+/** Flags the mutants whose code ran. It is shared memory, so it outlives an endless loop. */
+const reached = workerData as Uint8Array;
+const switches = new Uint8Array(reached.length);
+const post = (message: WorkerMessage) => parentPort!.postMessage(message);
+let runCount = 0;
+
+function isMutantActive(index: number): boolean {
+  reached[index] = 1;
+  return switches[index] === 1;
+}
+
+async function runTests({ bundleUrl, active, from, to }: RunRequest): Promise<void> {
+  switches.fill(0);
+  for (const index of active) switches[index] = 1;
+  const tests: { title: string; body: TestBody }[] = [];
+  const setups: Hook[] = [];
+  const cleanups: Hook[] = [];
+  const testRegistry = {
+    test: (title: string, ...rest: unknown[]) =>
+      tests.push({ title, body: rest.at(-1) as TestBody }),
+    describe: (_title: string, body: Hook) => body(),
+    before: (hook: Hook) => setups.push(hook),
+    after: (hook: Hook) => cleanups.push(hook),
+  };
+  Object.assign(globalThis, { testRegistry, isMutantActive });
+  try {
+    // A new URL evaluates the bundle again, so no cache holds results of other mutants.
+    await import(`${bundleUrl}?run=${runCount++}`);
+    for (const hook of setups) await hook();
+    for (const [index, { title, body }] of tests.entries()) {
+      if (index < from || index >= to) continue;
+      post({ kind: "started", index, title });
+      await body({ diagnostic() {}, after: testRegistry.after });
+    }
+  } finally {
+    for (const hook of cleanups) await hook();
+  }
+}
+
+// A child process would load the original sources, so tests that start one are left out.
+for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as const) {
+  childProcess[name] = (() => {
+    throw new Error("Mutants do not reach child processes.");
+  }) as never;
+}
+syncBuiltinESMExports();
+
+parentPort!.on("message", (request: RunRequest) => {
+  runTests(request).then(
+    () => post({ kind: "passed" }),
+    () => post({ kind: "failed" }),
+  );
+});
