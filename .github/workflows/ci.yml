@@ -1,4 +1,3 @@
-# The same as .ci/run on any machine. Debian has the programs that some tests need.
 name: ci
 on: [push, pull_request]
 permissions:
@@ -6,8 +5,16 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    container: node:22-bookworm
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 22]
+    container:
+      # Debian packages etcd's Raft library. Partitions of real servers need network namespaces.
+      image: node:${{ matrix.node }}-bookworm
+      options: --privileged
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
