@@ -1,138 +1,186 @@
 /**
- * The search beside Spin on REJOIN-T, a model on whose counts four checkers agree: `npm run bench`, or
- * `npm run bench -- "2 3 1 3"`. Both run in turn, as the machine may be busy: compare ratios.
+ * Measures the CPU time and peak memory of typical checks, each in its own process: `npm run bench -- --help`.
+ * CPU time varies with the machine and its load, so compare with a baseline measured in the same run.
  */
 
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { explore, noLimits } from "../../checker/explore/explore.ts";
-import type { Property } from "../../checker/explore/system.ts";
-import { boundsOf, knownCounts, knownParameters } from "../checker/searches/toys/rejoin-t-counts.ts";
-import type { Parameters } from "../checker/searches/toys/rejoin-t-counts.ts";
-import { rejoinT } from "../checker/searches/toys/rejoin-t.ts";
+import { program } from "commander";
 
-const runs = 3;
+import { integerParser } from "../../checker/commands/options.ts";
 
-interface Run {
-  readonly states: number;
-  readonly transitions: number;
-  readonly cpuSeconds: number;
-  readonly bytesPerState: number;
+interface Benchmark {
+  readonly name: string;
+  readonly target: string;
+  /** The arguments of `quorate check`. */
+  readonly args: readonly string[];
+  /** The closest equivalent in checkouts that predate `--network`. */
+  readonly legacyArgs: readonly string[];
 }
 
-/** Spin's model checks it in every state, so ours has the same to do. */
-const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number }, unknown> = {
-  name: "ElectionSafety",
-  description: "At most one node leads in any one term.",
-  source: "Raft §5.2, Figure 3",
-  checkState: ({ parts }) => {
-    const terms = parts.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
-    return new Set(terms).size < terms.length ? "two leaders of one term" : null;
-  },
-  checkTransition: null,
-  relevant: ({ parts }) => parts.some(({ role }) => role === "leader"),
-};
+const words = (text: string): string[] => text.split(" ");
 
-async function ourRun(parameters: Parameters): Promise<Run> {
-  const before = process.cpuUsage();
-  const { states, transitions, bytes } = await explore(rejoinT(boundsOf(parameters)), {
-    properties: [oneLeaderPerTerm],
-    limits: noLimits,
-    keepsGraph: false,
-    exploresAll: true,
-    nowMs: () => performance.now(),
-    isInterrupted: () => false,
-    onProgress: () => undefined,
-  });
-  const { user, system } = process.cpuUsage(before);
-  return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
-}
+const defaultCheck = (variant: string): Benchmark => ({
+  name: `default check, ${variant}`,
+  target: "8 s, 400 MB",
+  args: [variant],
+  legacyArgs: [variant],
+});
 
-/** In a process of its own, which has compiled nothing yet. */
-function ours(parameters: Parameters): Run {
-  const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--one"];
-  return JSON.parse(ran(process.execPath, command, process.cwd()).stdout) as Run;
-}
+const asyncSafety = (members: number, entries: number, target: string): Benchmark => ({
+  name: `safety on any network, ${members} members, ${entries} entries`,
+  target,
+  args: words(
+    `etcd-3.5 --network async --property safety --members ${members} --max-entries ${entries}`,
+  ),
+  legacyArgs: words(`etcd-3.5 --delay async --members ${members}`),
+});
 
-function ran(
-  program: string,
-  args: readonly string[],
-  cwd: string,
-): { stdout: string; stderr: string } {
-  const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
-  if (status !== 0)
-    throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
-  return { stdout, stderr };
-}
-
-/** Exact, depth first, its steps in embedded C: Spin at its fastest. */
-function buildSpin(parameters: Parameters, folder: string): void {
-  cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
-  const { electionTick, termMax, capacity, inFlightMax } = boundsOf(parameters);
-  const model = [
-    `-DET=${electionTick}`,
-    `-DTMAX=${termMax}`,
-    `-DCAP=${capacity}`,
-    `-DKMAX=${inFlightMax}`,
-  ];
-  ran("spin", [...model, "-a", "rejoin-t.pml"], folder);
-  const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];
-  ran("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
-}
-
-/** Its own start counts as one state and two transitions. */
-function spin(parameters: Parameters, folder: string): Run {
-  const tableBits = Math.ceil(Math.log2(knownCounts[parameters].states)) + 1;
-  const { stdout, stderr } = ran(
-    "bash",
-    ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
-    folder,
+function prevention(heartbeat: string, timeout: string): Benchmark {
+  const model = words(
+    `etcd-3.4+prevote --scenario partition --delay 1 --heartbeat-interval ${heartbeat} --election-timeout ${timeout}`,
   );
-  const read = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? NaN);
-  const states = read(stdout, /(\d+) states, stored/) - 1;
   return {
-    states,
-    transitions: read(stdout, /(\d+) transitions/) - 2,
-    cpuSeconds: read(stderr, /user (\S+)/) + read(stderr, /sys (\S+)/),
-    bytesPerState: (read(stdout, /(\S+)\s+total actual memory usage/) * 2 ** 20) / states,
+    name: `PreVote from partition, delay 1, ${heartbeat}/${timeout}`,
+    target: "2 s",
+    args: [...model, "--property", "EventuallyStableLeader,StepDowns,ElectionRounds"],
+    legacyArgs: [...model, "--property", "AF stable,Depositions,Rounds"],
   };
 }
 
-function compare(parameters: Parameters): void {
-  const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
-  try {
-    buildSpin(parameters, folder);
-    const { states, transitions } = knownCounts[parameters];
-    const ratios: number[] = [];
-    for (let run = 1; run <= runs; run += 1) {
-      const both = [ours(parameters), spin(parameters, folder)] as const;
-      for (const one of both) {
-        if (one.states === states && one.transitions === transitions) continue;
-        throw new Error(`other counts than are known: ${JSON.stringify(one)}`);
-      }
-      ratios.push(both[1].cpuSeconds / both[0].cpuSeconds);
-      const [own, spins] = both.map(
-        ({ cpuSeconds, bytesPerState }) =>
-          `${cpuSeconds.toFixed(2)} s, ${bytesPerState.toFixed(1)} bytes a state`,
-      );
-      console.log(`quorate ${own}; Spin ${spins}`);
-    }
-    const median = ratios.toSorted((one, other) => one - other)[Math.floor(runs / 2)] ?? NaN;
-    console.log(
-      `${states} states, ${transitions} transitions: ${median.toFixed(1)} times as fast as Spin`,
+const benchmarks: readonly Benchmark[] = [
+  ...["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5", "etcd-3.6"].map(defaultCheck),
+  asyncSafety(3, 3, "30 s"),
+  asyncSafety(5, 2, "60 s, 1 GB"),
+  prevention("300ms", "1.5s"),
+  prevention("100ms", "1s"),
+  {
+    name: "LinearizableReads, etcd-3.4.42",
+    target: "10 s",
+    args: words("etcd-3.4.42 --property LinearizableReads"),
+    legacyArgs: words("etcd-3.4.42 --property FreshReads"),
+  },
+];
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const checkCommand = ["--import", "tsx", "checker/cli.ts", "check"];
+const outcomeByExitCode: Readonly<Record<number, string>> = {
+  0: "holds",
+  1: "violated",
+  3: "unknown",
+};
+
+/** Preloaded into the measured process, to write the resource usage of all its threads to descriptor 3. */
+const usageReporter = `data:text/javascript,${encodeURIComponent(`
+  import { writeSync } from "node:fs";
+  import { isMainThread } from "node:worker_threads";
+  if (isMainThread) process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));
+`)}`;
+
+/** Runs `check` in a checkout under a CPU limit, and returns the cell for the table. */
+function measure(checkout: string, args: readonly string[], maxCpuSeconds: number): string {
+  const out = mkdtempSync(join(tmpdir(), "quorate-bench-"));
+  const command = [
+    process.execPath,
+    "--import",
+    usageReporter,
+    ...checkCommand,
+    ...args,
+    "--quiet",
+    "--out",
+    out,
+  ];
+  const script = `ulimit -c 0; ulimit -S -t ${maxCpuSeconds}; exec "$@"`;
+  const { status, signal, stderr, output } = spawnSync("sh", ["-c", script, "sh", ...command], {
+    cwd: checkout,
+    encoding: "utf8",
+    stdio: ["ignore", "ignore", "pipe", "pipe"],
+  });
+  rmSync(out, { recursive: true });
+  if (signal === "SIGXCPU") return `stopped at ${maxCpuSeconds} s`;
+  const outcome = status === null ? undefined : outcomeByExitCode[status];
+  if (outcome === undefined || !output[3])
+    throw new Error(
+      `check ${args.join(" ")} failed in ${checkout} (${signal ?? status}): ${stderr}`,
     );
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const usage = JSON.parse(output[3]) as NodeJS.ResourceUsage;
+  const seconds = (usage.userCPUTime + usage.systemCPUTime) / 1e6;
+  return `${seconds.toFixed(1)} s, ${Math.round(usage.maxRSS / 1024)} MB, ${outcome}`;
 }
 
-const asked = process.argv[2] ?? "2 3 1 6";
-const parameters = knownParameters.find((one) => one === asked);
-if (parameters === undefined)
-  throw new Error(`"${asked}" is not known. Known: ${knownParameters.join("; ")}`);
-if (process.argv.includes("--one")) console.log(JSON.stringify(await ourRun(parameters)));
-else compare(parameters);
+function isLegacyCheckout(checkout: string): boolean {
+  const { status, stdout } = spawnSync(process.execPath, [...checkCommand, "--help"], {
+    cwd: checkout,
+    encoding: "utf8",
+  });
+  if (status !== 0)
+    program.error(`--baseline ${checkout}: expected a checkout of quorate after npm ci`, {
+      exitCode: 2,
+    });
+  return !stdout.includes("--network");
+}
+
+function compareWithSpin(): void {
+  const missing = ["spin", "gcc"].filter(
+    (name) => spawnSync("sh", ["-c", `command -v ${name}`]).status !== 0,
+  );
+  if (missing.length > 0) {
+    console.log(`Not compared with Spin: install ${missing.join(" and ")}.`);
+    return;
+  }
+  const { status } = spawnSync(process.execPath, ["--import", "tsx", "test/bench/spin.ts"], {
+    cwd: root,
+    stdio: "inherit",
+  });
+  if (status !== 0) process.exitCode = 1;
+}
+
+const {
+  baseline,
+  only = "",
+  limit,
+  baselineLimit,
+} = program
+  .name("npm run bench --")
+  .option(
+    "--only <text>",
+    'run the benchmarks whose name contains this text; "Spin" is the last one',
+  )
+  .option("--baseline <dir>", "also measure another checkout")
+  .option("--limit <seconds>", "CPU limit per run", integerParser(1), 180)
+  .option("--baseline-limit <seconds>", "CPU limit per run of the baseline", integerParser(1), 90)
+  .parse()
+  .opts<{ baseline?: string; only?: string; limit: number; baselineLimit: number }>();
+
+const selected = benchmarks.filter(({ name }) => name.includes(only));
+const includesSpin = "Spin".includes(only);
+if (selected.length === 0 && !includesSpin)
+  program.error(`--only ${only}: no benchmark has such a name`, { exitCode: 2 });
+const isLegacy = baseline !== undefined && isLegacyCheckout(baseline);
+
+const columnWidths = [43, 11, 24, 24];
+const printRow = (cells: readonly string[]): void =>
+  console.log(`| ${cells.map((cell, i) => cell.padEnd(columnWidths[i] ?? 0)).join(" | ")} |`);
+
+if (selected.length > 0) {
+  const headings = ["benchmark (CPU time, peak memory)", "target", "this checkout"];
+  if (baseline !== undefined) headings.push("baseline");
+  printRow(headings);
+  printRow(headings.map(() => "---"));
+  for (const { name, target, args, legacyArgs } of selected) {
+    const cells = [name, target, measure(root, args, limit)];
+    if (baseline !== undefined)
+      cells.push(measure(baseline, isLegacy ? legacyArgs : args, baselineLimit));
+    printRow(cells);
+  }
+  if (isLegacy)
+    console.log(
+      "\nThe baseline's default is safety alone with --delay 0, and its async search does not bound logs.",
+    );
+  console.log();
+}
+if (includesSpin) compareWithSpin();

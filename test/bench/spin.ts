@@ -1,0 +1,131 @@
+/**
+ * Compares the search kernel with Spin on REJOIN-T, a model on whose state counts four checkers agree.
+ * `npm run bench` runs this file; `npx tsx test/bench/spin.ts "2 3 1 3"` selects other parameters.
+ */
+
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { explore, noLimits } from "../../checker/explore/explore.ts";
+import type { Property } from "../../checker/explore/system.ts";
+import {
+  boundsOf,
+  knownCounts,
+  knownParameters,
+} from "../checker/searches/toys/rejoin-t-counts.ts";
+import type { Parameters } from "../checker/searches/toys/rejoin-t-counts.ts";
+import { rejoinT } from "../checker/searches/toys/rejoin-t.ts";
+
+interface Run {
+  readonly states: number;
+  readonly transitions: number;
+  readonly cpuSeconds: number;
+  readonly bytesPerState: number;
+}
+
+/** Spin's model checks it in every state, so ours has the same to do. */
+const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number }, unknown> = {
+  name: "ElectionSafety",
+  description: "At most one node leads in any one term.",
+  source: "Raft §5.2, Figure 3",
+  checkState: ({ parts }) => {
+    const terms = parts.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
+    return new Set(terms).size < terms.length ? "two leaders of one term" : null;
+  },
+  checkTransition: null,
+  relevant: ({ parts }) => parts.some(({ role }) => role === "leader"),
+};
+
+async function ourRun(parameters: Parameters): Promise<Run> {
+  const before = process.cpuUsage();
+  const { states, transitions, bytes } = await explore(rejoinT(boundsOf(parameters)), {
+    properties: [oneLeaderPerTerm],
+    limits: noLimits,
+    keepsGraph: false,
+    exploresAll: true,
+    nowMs: () => performance.now(),
+    isInterrupted: () => false,
+    onProgress: () => undefined,
+  });
+  const { user, system } = process.cpuUsage(before);
+  return { states, transitions, cpuSeconds: (user + system) / 1e6, bytesPerState: bytes / states };
+}
+
+/** In a process of its own, which has compiled nothing yet. */
+function ours(parameters: Parameters): Run {
+  const command = ["--import", "tsx", fileURLToPath(import.meta.url), parameters, "--one"];
+  return JSON.parse(ran(process.execPath, command, process.cwd()).stdout) as Run;
+}
+
+function ran(
+  program: string,
+  args: readonly string[],
+  cwd: string,
+): { stdout: string; stderr: string } {
+  const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
+  if (status !== 0)
+    throw new Error(`${program} ${args.join(" ")}: ${error?.message ?? stdout + stderr}`);
+  return { stdout, stderr };
+}
+
+/** Exact, depth first, its steps in embedded C: Spin at its fastest. */
+function buildSpin(parameters: Parameters, folder: string): void {
+  cpSync(fileURLToPath(new URL("./peers/", import.meta.url)), folder, { recursive: true });
+  const { electionTick, termMax, capacity, inFlightMax } = boundsOf(parameters);
+  const model = [
+    `-DET=${electionTick}`,
+    `-DTMAX=${termMax}`,
+    `-DCAP=${capacity}`,
+    `-DKMAX=${inFlightMax}`,
+  ];
+  ran("spin", [...model, "-a", "rejoin-t.pml"], folder);
+  const exact = ["-O3", "-march=native", "-DNOREDUCE", "-DSAFETY", "-DNOFAIR"];
+  ran("gcc", [...exact, ...model, "-w", "-o", "pan", "pan.c"], folder);
+}
+
+/** Its own start counts as one state and two transitions. */
+function spin(parameters: Parameters, folder: string): Run {
+  const tableBits = Math.ceil(Math.log2(knownCounts[parameters].states)) + 1;
+  const { stdout, stderr } = ran(
+    "bash",
+    ["-c", `time -p ./pan -E -m100000 -w${tableBits}`],
+    folder,
+  );
+  const read = (text: string, pattern: RegExp): number => Number(pattern.exec(text)?.[1] ?? NaN);
+  const states = read(stdout, /(\d+) states, stored/) - 1;
+  return {
+    states,
+    transitions: read(stdout, /(\d+) transitions/) - 2,
+    cpuSeconds: read(stderr, /user (\S+)/) + read(stderr, /sys (\S+)/),
+    bytesPerState: (read(stdout, /(\S+)\s+total actual memory usage/) * 2 ** 20) / states,
+  };
+}
+
+function compare(parameters: Parameters): void {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-bench-"));
+  try {
+    buildSpin(parameters, folder);
+    const { states, transitions } = knownCounts[parameters];
+    const runs = { quorate: ours(parameters), Spin: spin(parameters, folder) };
+    console.log(`REJOIN-T: ${states} states, ${transitions} transitions`);
+    for (const [name, run] of Object.entries(runs)) {
+      if (run.states !== states || run.transitions !== transitions)
+        throw new Error(`${name} found other counts: ${JSON.stringify(run)}`);
+      console.log(
+        `  ${name}: ${run.cpuSeconds.toFixed(1)} CPU s, ${run.bytesPerState.toFixed(0)} bytes per state`,
+      );
+    }
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const asked = process.argv[2] ?? "2 3 1 6";
+const parameters = knownParameters.find((one) => one === asked);
+if (parameters === undefined)
+  throw new Error(`"${asked}" is not known. Known: ${knownParameters.join("; ")}`);
+if (process.argv.includes("--one")) console.log(JSON.stringify(await ourRun(parameters)));
+else compare(parameters);
