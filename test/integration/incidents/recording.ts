@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 import type { Fault, Schedule } from "./schedule.ts";
 
@@ -74,4 +75,15 @@ export function readRecording(folder: string): Recording {
     truth: JSON.parse(read("truth.json")) as Truth,
     logs: names.sort().map((name) => ({ name, text: read(name) })),
   };
+}
+
+const corpusFile = new URL("../../traces/logs/samples/incidents.json.br", import.meta.url);
+
+/** Returns the recordings that are committed as regression tests. */
+export function readCorpus(): Recording[] {
+  return JSON.parse(brotliDecompressSync(readFileSync(corpusFile)).toString()) as Recording[];
+}
+
+export function addToCorpus(recordings: readonly Recording[]): void {
+  writeFileSync(corpusFile, brotliCompressSync(JSON.stringify([...readCorpus(), ...recordings])));
 }

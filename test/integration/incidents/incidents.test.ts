@@ -1,0 +1,58 @@
+/** Kills the leader of each product. No assertion depends on how fast the machine is. */
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { TestContext } from "node:test";
+
+import { AmbiguousRunError } from "./cluster.ts";
+import { recordIncident } from "./record.ts";
+import { findOutages } from "./recording.ts";
+import type { Recording } from "./recording.ts";
+import type { Schedule } from "./schedule.ts";
+import { explainLogs, scoreExplanation } from "./score.ts";
+
+const releases = [
+  ["etcd", "3.1.12"],
+  ["consul", "1.7.3"],
+  ["nomad", "1.11.3"],
+  ["vault", "1.21.4"],
+] as const;
+
+/** Repeats a discarded run with a longer election timeout, which a busy machine can meet. */
+async function recordPatiently(schedule: Schedule, context: TestContext): Promise<Recording> {
+  try {
+    return await recordIncident(schedule);
+  } catch (error) {
+    if (!(error instanceof AmbiguousRunError) || schedule.electionMs >= 8000) throw error;
+    context.diagnostic(`discarded a run: ${error.message}`);
+    return recordPatiently({ ...schedule, electionMs: 2 * schedule.electionMs }, context);
+  }
+}
+
+describe("explain on real servers", { concurrency: true }, () => {
+  for (const [product, version] of releases) {
+    it(`names the killed leader of ${product} ${version} and its successor`, async (context) => {
+      const { truth, logs } = await recordPatiently(
+        {
+          seed: 1,
+          product,
+          version,
+          size: 3,
+          logFormat: "text",
+          electionMs: 2000,
+          preVote: false,
+          faults: [{ kind: "kill", target: "leader" }],
+        },
+        context,
+      );
+      assert.notEqual(truth.leader, null);
+      assert.notEqual(truth.leader, truth.faults[0]!.leaderBefore);
+      assert.notDeepEqual(findOutages(truth), []);
+
+      const explanation = await explainLogs(logs);
+      const { leader, cause, culprit } = scoreExplanation(explanation, truth);
+      const details = [...truth.journal, JSON.stringify(explanation.answer)].join("\n");
+      assert.deepEqual([leader, cause, culprit], ["right", "right", "right"], details);
+    });
+  }
+});

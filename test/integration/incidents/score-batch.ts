@@ -1,0 +1,69 @@
+/** Scores `explain` on recorded incidents, and exits with 1 if it misses the target. See README.md. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+
+import { Command } from "commander";
+
+import { checkExcerpt, generateExcerpts } from "./excerpts.ts";
+import { formatIncidentName, readRecording } from "./recording.ts";
+import { explainLogs, findFalseStatements, scoreExplanation, worstGrade } from "./score.ts";
+
+const command = new Command("incidents:score")
+  .argument("<folders...>", "one folder per incident")
+  .option("--excerpts", "also score truncated logs")
+  .option("--verbose", "print the answer and the truth for each incident that is not right")
+  .parse();
+const options = command.opts<{ excerpts?: true; verbose?: true }>();
+
+const createRow = () => ({ right: 0, unknown: 0, false: 0, excerpts: 0, falseExcerpts: 0 });
+const table = {
+  etcd: createRow(),
+  consul: createRow(),
+  nomad: createRow(),
+  vault: createRow(),
+  all: createRow(),
+};
+
+for (const folder of command.args) {
+  if (!existsSync(join(folder, "truth.json")))
+    command.error(`${folder}: no truth.json; expected the folder of one incident`, { exitCode: 2 });
+  const recording = readRecording(folder);
+  const { truth, logs } = recording;
+  const name = formatIncidentName(truth.schedule);
+  const count = (column: keyof typeof table.all): void => {
+    table[truth.schedule.product][column]++;
+    table.all[column]++;
+  };
+  const explanation = await explainLogs(logs);
+  const score = scoreExplanation(explanation, truth);
+  count(worstGrade(Object.values(score)));
+  const misses = Object.entries(score).filter(([, grade]) => grade !== "right");
+  if (misses.length > 0) console.log(`${name}: ${misses.map((miss) => miss.join(" ")).join(", ")}`);
+  if (misses.length > 0 && options.verbose) {
+    const { cause, outage, summary } = explanation.answer;
+    const journal = truth.journal.slice(truth.schedule.size);
+    const details = [
+      JSON.stringify({ ...cause, outage }),
+      summary.status,
+      summary.cause,
+      ...findFalseStatements(explanation, truth),
+      ...journal,
+    ];
+    for (const line of details) console.log(`    ${line}`);
+  }
+  if (!options.excerpts) continue;
+  for (const excerpt of generateExcerpts(recording)) {
+    count("excerpts");
+    const problem = await checkExcerpt(excerpt, truth);
+    if (problem === null) continue;
+    count("falseExcerpts");
+    console.log(`${name}, ${excerpt.label}: ${problem}`);
+  }
+}
+
+console.table(table, options.excerpts ? undefined : ["right", "unknown", "false"]);
+const { all } = table;
+const hasTooManyFalseExcerpts = all.falseExcerpts > 0 && all.falseExcerpts >= 0.01 * all.excerpts;
+if (all.false > 0 || all.right < 0.9 * command.args.length || hasTooManyFalseExcerpts)
+  process.exitCode = 1;

@@ -1,0 +1,281 @@
+/** Grades an answer of `explain` against the ground truth. README.md defines the grades. */
+
+import { explain, parseLogs } from "../../../checker/api.ts";
+import type { Answer, Explanation } from "../../../traces/schema/explanation.ts";
+import { findOutages } from "./recording.ts";
+import type { InjectedFault, Interval, Log, Truth } from "./recording.ts";
+import type { Fault } from "./schedule.ts";
+
+/** `unknown` covers every answer that is true but incomplete. */
+export type Grade = "right" | "unknown" | "false";
+
+/** `statements` covers the other findings, the timelines, the advice and the invariant checks. */
+export type Score = Record<"leader" | "cause" | "culprit" | "duration" | "statements", Grade>;
+
+type Claim = Answer["cause"];
+
+/** These describe an election, not what started it, so they may name healthy members. */
+const symptomKinds: readonly Claim["kind"][] = ["lostQuorum", "splitVote", "falseLeadLivelock"];
+
+export async function explainLogs(logs: readonly Log[]): Promise<Explanation> {
+  return explain(await parseLogs(logs), { model: false });
+}
+
+export function worstGrade(grades: readonly Grade[]): Grade {
+  if (grades.includes("false")) return "false";
+  return grades.includes("unknown") ? "unknown" : "right";
+}
+
+function bestGrade(grades: readonly Grade[]): Grade {
+  if (grades.includes("right")) return "right";
+  return grades.includes("unknown") ? "unknown" : "false";
+}
+
+/** Maps a name, address or Raft ID in an answer to the member's name. */
+export function resolveMember(label: string, { aliases }: Truth): string {
+  const bare = label.replace(/\.global$|:\d+$/, "");
+  return Object.keys(aliases).find((name) => aliases[name]!.includes(bare)) ?? bare;
+}
+
+export const isAllClear = ({ kind }: Claim): boolean => kind === "none" || kind === "bootstrap";
+const toleranceOf = (truth: Truth): number => 2 * truth.schedule.electionMs;
+const lengthOf = ({ startMs, endMs }: Interval): number => endMs - startMs;
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
+
+function isLasting(fault: Fault): boolean {
+  return (
+    fault.kind === "kill" ||
+    fault.kind === "stop" ||
+    (fault.kind === "partition" && fault.holdMs === null)
+  );
+}
+
+/** Tells how a fault ends a process, or returns null if it does not. */
+function classifyExit(fault: Fault): "killed" | "stopped" | null {
+  if (fault.kind === "kill" || (fault.kind === "restart" && fault.signal === "SIGKILL"))
+    return "killed";
+  return ["stop", "restart", "rollingRestart", "removeMember"].includes(fault.kind)
+    ? "stopped"
+    : null;
+}
+
+function isPlanned(fault: Fault): boolean {
+  return (
+    fault.kind === "transfer" ||
+    fault.kind === "addMember" ||
+    (classifyExit(fault) === "stopped" && !isLasting(fault))
+  );
+}
+
+/** Returns the lengths of the outages between a fault and the next one, in order. */
+function measureOutages(injected: InjectedFault, truth: Truth): number[] {
+  const untilMs = truth.faults[truth.faults.indexOf(injected) + 1]?.startMs ?? Infinity;
+  return findOutages(truth)
+    .filter(({ endMs }) => endMs > injected.startMs && endMs <= untilMs)
+    .map(lengthOf);
+}
+
+/**
+ * Returns the faults that an answer should put first: the one that ended the service, or else those
+ * that last, or else the one with the longest outage. Outages within the tolerance are tied.
+ */
+function findWorstFaults(truth: Truth): InjectedFault[] {
+  if (truth.leader === null) return truth.faults.slice(-1);
+  const lasting = truth.faults.filter(({ fault }) => isLasting(fault));
+  if (lasting.length > 0) return lasting;
+  const longestMs = Math.max(0, ...findOutages(truth).map(lengthOf));
+  return truth.faults.filter(
+    (injected) => sum(measureOutages(injected, truth)) >= longestMs - toleranceOf(truth),
+  );
+}
+
+/** Grades a kind of cause as a description of one fault. A true consequence of the fault is `unknown`. */
+function gradeKind({ kind, reason }: Claim, injected: InjectedFault, truth: Truth): Grade {
+  const { fault, members, leaderBefore } = injected;
+  const { product } = truth.schedule;
+  const exit = classifyExit(fault);
+  const wasAbsent = exit !== null || fault.kind === "pause" || fault.kind === "partition";
+  const hitLeader = members.includes(leaderBefore);
+  const grade = (isRight: boolean, isTrue = false): Grade => {
+    if (isRight) return "right";
+    return isTrue ? "unknown" : "false";
+  };
+  if ((reason === "killed" || reason === "stopped") && reason !== exit) return "false";
+  const hadOutage = measureOutages(injected, truth).length > 0;
+  const returned = wasAbsent && !isLasting(fault);
+  const hasAutopilotCleanup = product === "consul" || product === "nomad";
+  const grades: Partial<Record<Claim["kind"], Grade>> = {
+    memberDown: grade(exit !== null && fault.kind !== "removeMember", exit !== null),
+    processPaused: grade(fault.kind === "pause"),
+    slowLeader: grade(false, fault.kind === "pause" && hitLeader && reason !== "disk"),
+    slowFollower: grade(false, fault.kind === "pause" && !hitLeader && reason !== "disk"),
+    peersUnreachable: grade(fault.kind === "partition", wasAbsent),
+    linkLost: grade(fault.kind === "partition", wasAbsent),
+    rejoinerWithHigherTerm: grade(
+      returned && hadOutage && fault.kind === "partition",
+      returned && hadOutage,
+    ),
+    staleCandidate: grade(false, returned),
+    plannedTransfer: grade(hitLeader && isPlanned(fault), hitLeader && exit === "stopped"),
+    memberRemoved: grade(fault.kind === "removeMember", wasAbsent && hasAutopilotCleanup),
+    sealed: grade(false, product === "vault" && exit !== null),
+  };
+  return grades[kind] ?? "false";
+}
+
+/** Returns the faults that the claim truthfully describes for at least one of its members. */
+function matchFaults(claim: Claim, truth: Truth): InjectedFault[] {
+  const names = claim.members.map((label) => resolveMember(label, truth));
+  return truth.faults.filter(
+    (injected) =>
+      gradeKind(claim, injected, truth) !== "false" &&
+      (names.length === 0 || names.some((name) => injected.members.includes(name))),
+  );
+}
+
+/** Tells whether a claim says that something happened to a member to which it did not happen. */
+export function isFalseClaim(claim: Claim, truth: Truth): boolean {
+  if (claim.kind === "unknown" || isAllClear(claim) || symptomKinds.includes(claim.kind))
+    return false;
+  const affected = matchFaults(claim, truth).flatMap(({ members }) => members);
+  return (
+    affected.length === 0 ||
+    claim.members.some((label) => !affected.includes(resolveMember(label, truth)))
+  );
+}
+
+function gradeLeader({ state, member }: Answer["leader"], truth: Truth): Grade {
+  if (state === "unknown") return "unknown";
+  const claimed = state === "none" ? null : resolveMember(String(member), truth);
+  return claimed === truth.leader ? "right" : "false";
+}
+
+function gradeCause(claim: Claim, truth: Truth): Pick<Score, "cause" | "culprit"> {
+  const both = (grade: Grade) => ({ cause: grade, culprit: grade });
+  if (isAllClear(claim)) {
+    if (truth.faults.every(({ fault }) => fault.kind === "addMember")) return both("right");
+    return both(truth.faults.every(({ fault }) => isPlanned(fault)) ? "unknown" : "false");
+  }
+  if (symptomKinds.includes(claim.kind))
+    return both(findOutages(truth).length > 0 ? "unknown" : "false");
+  const names = claim.members.map((label) => resolveMember(label, truth));
+  if (isFalseClaim(claim, truth)) {
+    const affected = truth.faults.flatMap(({ members }) => members);
+    return {
+      cause: "false",
+      culprit: names.every((name) => affected.includes(name)) ? "unknown" : "false",
+    };
+  }
+  if (claim.certainty === "unknown") return both("unknown");
+  const worst = matchFaults(claim, truth).filter((injected) =>
+    findWorstFaults(truth).includes(injected),
+  );
+  // A rolling restart is a series of restarts, any of which may be named.
+  const namesAll = ({ fault, members }: InjectedFault): boolean =>
+    fault.kind === "rollingRestart"
+      ? names.length > 0
+      : members.every((name) => names.includes(name));
+  return {
+    cause: worst.some((injected) => gradeKind(claim, injected, truth) === "right")
+      ? "right"
+      : "unknown",
+    culprit: worst.some(namesAll) ? "right" : "unknown",
+  };
+}
+
+/**
+ * Compares an outage with those that followed the fault that it is attributed to. Where a fault
+ * caused several, the longest and the total are right, and any other one is incomplete.
+ */
+function gradeDuration(outage: Answer["outage"], claim: Claim, truth: Truth): Grade {
+  const toleranceMs = toleranceOf(truth);
+  const all = findOutages(truth).map(lengthOf);
+  if (outage?.ongoing && truth.leader !== null) return "false";
+  const matched = matchFaults(claim, truth);
+  const candidates =
+    matched.length > 0 ? matched.map((injected) => measureOutages(injected, truth)) : [all];
+  if (outage !== null && !outage.ongoing) {
+    const isInBounds = (realMs: number): boolean =>
+      realMs >= outage.minMs - toleranceMs && realMs <= (outage.maxMs ?? Infinity) + toleranceMs;
+    if (!candidates.some((lengths) => [...lengths, sum(lengths)].some(isInBounds))) return "false";
+  }
+  const claimedMs = outage === null ? 0 : outage.durationMs;
+  if (claimedMs === null) return "unknown";
+  const isClose = (realMs: number): boolean => Math.abs(claimedMs - realMs) <= toleranceMs;
+  if (outage?.ongoing) {
+    if (isClose(all.at(-1)!)) return "right";
+    // The duration of an outage that has not ended is a lower bound.
+    return claimedMs < all.at(-1)! ? "unknown" : "false";
+  }
+  return bestGrade(
+    candidates.map((lengths) => {
+      if (isClose(Math.max(0, ...lengths)) || isClose(sum(lengths)))
+        return truth.leader === null ? "unknown" : "right";
+      return outage !== null && lengths.some(isClose) ? "unknown" : "false";
+    }),
+  );
+}
+
+/** Lists members that appear twice, and states that a member was never in. */
+function findFalseStates(timelines: Explanation["timelines"], truth: Truth): string[] {
+  const statements: string[] = [];
+  const seen = new Set<string>();
+  for (const { member, periods } of timelines) {
+    const name = resolveMember(member, truth);
+    if (seen.has(name)) statements.push(`two timelines for ${name}`);
+    seen.add(name);
+    const faults = truth.faults.filter(({ members }) => members.includes(name));
+    const happened = {
+      running: true,
+      unknown: true,
+      stopping: faults.some(({ fault }) => classifyExit(fault) === "stopped"),
+      down: faults.some(({ fault }) => classifyExit(fault) !== null),
+      paused: faults.some(({ fault }) => fault.kind === "pause"),
+      partitioned: faults.some(({ fault }) => fault.kind === "partition"),
+    };
+    for (const { state } of periods) {
+      if (!happened[state]) statements.push(`timeline: ${name} ${state}`);
+    }
+  }
+  return statements;
+}
+
+/** Lists what is false in an explanation of complete logs, apart from its leader and first finding. */
+export function findFalseStatements(
+  { answer, checks, timelines }: Explanation,
+  truth: Truth,
+): string[] {
+  const statements = checks.filter(({ holds }) => !holds).map(({ name }) => `violation of ${name}`);
+  statements.push(...findFalseStates(timelines, truth));
+  for (const finding of answer.findings.slice(1)) {
+    if (isAllClear(finding)) continue;
+    const hasFalseOutage =
+      finding.outage !== null && gradeDuration(finding.outage, finding, truth) === "false";
+    if (isFalseClaim(finding, truth) || hasFalseOutage)
+      statements.push(`finding ${JSON.stringify(finding)}`);
+  }
+  const has = (...kinds: Fault["kind"][]): boolean =>
+    truth.faults.some(({ fault }) => kinds.includes(fault.kind));
+  const isWarranted: Partial<Record<Answer["actions"][number]["kind"], boolean>> = {
+    fixNetwork: has("partition"),
+    startPeers: has("kill", "stop"),
+    removeAndAddMember: has("kill", "stop", "removeMember"),
+    recoverPeers: truth.leader === null,
+    none: !truth.faults.some(({ fault }) => isLasting(fault)),
+  };
+  for (const { kind } of answer.actions) {
+    if (isWarranted[kind] === false) statements.push(`advice ${kind}`);
+  }
+  return statements;
+}
+
+/** Grades the explanation of an incident's complete logs. */
+export function scoreExplanation(explanation: Explanation, truth: Truth): Score {
+  const { leader, cause, outage } = explanation.answer;
+  return {
+    leader: gradeLeader(leader, truth),
+    ...gradeCause(cause, truth),
+    duration: gradeDuration(outage, cause, truth),
+    statements: findFalseStatements(explanation, truth).length > 0 ? "false" : "right",
+  };
+}
