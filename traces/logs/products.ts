@@ -1,5 +1,6 @@
 /** What differs between the supported servers: timing, and the commands that advice refers to. */
 
+
 export interface ProductProfile {
   readonly name: Product;
   readonly library: "etcd" | "hashicorp";

@@ -86,7 +86,7 @@ export function defineCause<Found extends Detection>({
     });
 }
 
-const sortByName = (ids: readonly string[], { formatNames }: LogAnalysis): string[] =>
+export const sortByName = (ids: readonly string[], { formatNames }: LogAnalysis): string[] =>
   [...new Set(ids)].sort((a, b) => (formatNames([a]) < formatNames([b]) ? -1 : 1));
 
 /** Returns a detection that spans the given lines, or none if there are no lines. */

@@ -13,7 +13,7 @@ import { quorumOf } from "../ingest/members.ts";
 const dataCauses: ReadonlySet<CauseKind> = new Set([
   "dataCorrupt",
   "logLost",
-  "memberRemoved",
+  
   "clusterIdMismatch",
 ]);
 
@@ -34,7 +34,7 @@ export function describeDataSafety(
   if (profile.library !== "etcd" || kinds[0] === "none" || kinds[0] === "bootstrap") return null;
   const positions = findLoggedPositions(analysis);
   if (!kinds.some((kind) => dataCauses.has(kind))) {
-    const couldShowLoss =
+    const couldShowLoss = !kinds.includes("memberRemoved") &&
       positions.size > 1 && positions.size >= quorumOf(history.clusterSize ?? Infinity);
     return couldShowLoss ? "No sign of lost or conflicting entries." : null;
   }

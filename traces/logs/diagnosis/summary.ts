@@ -21,7 +21,7 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
   const cause = findings[0]!;
   const others = findings.slice(1).filter(({ severity }) => severity !== "routine");
   const violations = findHistoryViolations(history);
-  const actions = listActions(cause, violations.length > 0, analysis);
+  const actions = listActions([cause, ...others.filter(({ severity, certainty, priority }) => severity === "fault" && certainty !== "unknown" && priority <= causePriorities.indexOf("network"))], violations.length > 0, analysis);
   const settledBy = listDecisiveLogs(cause, analysis);
   const nameOf = (id: string): string => formatNames([id]);
   const toCause = ({ kind, members, reason, certainty }: CauseFinding) => ({
@@ -103,12 +103,12 @@ const toSentence = (text: string): string =>
     letter.toUpperCase(),
   );
 
-function listActions(
-  cause: CauseFinding,
+/** Returns the advice of the first finding that has any. */
+function listActions(findings: readonly CauseFinding[],
   hasViolation: boolean,
   { history, profile, leader }: LogAnalysis,
 ): Advice[] {
-  const actions = cause.advise();
+  const actions = findings.find(({ advise }) => advise().length > 0)?.advise() ?? [];
   if (profile.library === "etcd") {
     if (hasViolation && !actions.some(({ kind }) => kind === "removeAndAddMember"))
       actions.unshift(
@@ -144,7 +144,7 @@ function listDecisiveLogs(
   { certainty, members, outages, severity, startMs }: CauseFinding,
   analysis: LogAnalysis,
 ): string[] {
-  if (certainty === "confirmed" || severity !== "fault") return [];
+  if (certainty === "confirmed" || severity !== "fault" || (certainty === "likely" && members.length === 0)) return [];
   const isMissing = (id: string): boolean =>
     (ownEventsOf(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
   const suspects =
@@ -232,7 +232,7 @@ function describeOtherFindings(
     const isRepeat = mentioned.some(
       (other) =>
         overlaps(other, finding, analysis.electionMs) &&
-        finding.members.every((id) => other.members.includes(id)),
+        (finding.members.length > 0 || other.members.length === 0) && finding.members.every((id) => other.members.includes(id)),
     );
     if (!isRepeat || hasOwnOutage(finding)) mentioned.push(finding);
   }

@@ -367,8 +367,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/,
   ],
   [
-    ({ why = "" }) => ({ kind: "panic", of: "stopped", why }),
-    /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
+    ({ why = "" }) => ({ kind: "panic", of: "exited", why }), /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [
@@ -376,7 +375,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed at step EXEC/,
   ],
   [
-    () => ({ kind: "panic", of: "stopped", why: unitFailedMessage }),
+    () => ({ kind: "panic", of: "exited", why: unitFailedMessage }),
     /^Unit \S*(?:etcd|k3s|rke2)\S*\.service entered failed state|^\S*(?:etcd|k3s|rke2)\S*\.service failed\.$/,
     /^\S*(?:etcd|k3s|rke2)\S*\.service: Failed with result/,
     /^Job for \S*etcd\S*\.service failed because the control/,

@@ -192,10 +192,11 @@ export type ServerEvent =
  * `logLost`: entries or a data directory are gone that others know of. `replaced`: peers know its address
  * under another id. `unknownPeer`: it calls, and is no member. `changeRefused`: no member is added or removed,
  * as others are down. `stopped`: the process ends for a reason outside its code. `crash`: in its own code.
+ * `exited`: a supervisor reports the exit without its reason.
  */
 export type FatalErrorKind =
   | "corrupt"
-  | "hashMismatch"
+  | "exited" | "hashMismatch"
   | "diskFull"
   | "loopbackAddress"
   | "peersUnavailable"

@@ -14,15 +14,7 @@ import { groupToMap, quorumOf } from "../ingest/members.ts";
 import { pickMostSpecificError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
-import {
-  byStartTime,
-  containsTime,
-  firstAfter,
-  isOngoing,
-  lastUpTo,
-  overlaps,
-  sliceByTime,
-} from "./intervals.ts";
+import { byStartTime, containsTime, firstAfter, isOngoing, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
 import { findExits, findRemovals, findSealedPeriods } from "./lifecycle.ts";
 import type { PeerReport } from "./member-summary.ts";

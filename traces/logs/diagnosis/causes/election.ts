@@ -122,7 +122,7 @@ const rejoinerWithHigherTerm = defineCause({
           ?.leaderless.some(
             ({ campaigns: [campaign], endMs }) =>
               campaign !== undefined &&
-              campaign.timeMs < first.timeMs &&
+              campaign.timeMs < first.timeMs - electionMs / 2 &&
               endMs > (outage.previous?.startMs ?? -Infinity),
           );
         const wasAway = faults.some(
@@ -133,7 +133,7 @@ const rejoinerWithHigherTerm = defineCause({
             overlaps(fault, outage, profile.reportDelayMs),
         );
         // Every election raises the term by one, so that alone does not identify a disruptive server.
-        const skippedTerms = first.newTerm > first.term + 1;
+        const skippedTerms = profile.library === "etcd" && first.newTerm > first.term + 1;
         const isTransfer = filterByKind("campaign", events)[0]?.by === "transfer";
         if (!isTransfer && (skippedTerms || (type !== "MsgVote" && (wasAlone || wasAway))))
           return detectInOutage(

@@ -74,6 +74,7 @@ const fatalError = defineCause({
   priority: "error",
   detect: (analysis) => [
     ...detectErrors("stopped", analysis),
+...detectErrors("exited", analysis).map((found) => ({ ...found, certainty: "unknown" as const })),
     // A refused change and a failed join follow from unreachable members, if the logs show any.
     ...(analysis.faults.some(({ error }) => error != null)
       ? []
@@ -109,13 +110,12 @@ const otherError = defineCause({
     const event = known ?? lines.at(-1);
     if (event === undefined) return [];
     const text = event.line.event.message;
-    const isExit = analysis.faults.some(
-      (fault) => fault.state === "down" && fault.reason === "crashed",
-    );
+    const panics = analysis.serverEvents("panic");
+const isExit = panics.length > 0 && panics.every(({ line }) => line.event.of === "exited");
     return detectFromLines(
       [event.member.id],
       [event],
-      known === undefined ? "unknown" : "likely",
+      known === undefined && !isExit ? "unknown" : "likely",
     ).map((found) => ({
       ...found,
       text,

@@ -9,13 +9,7 @@ import type { MemberSummary } from "../../history/member-summary.ts";
 import { isNewMember } from "../../history/observations.ts";
 import { groupToMap } from "../../ingest/members.ts";
 import { recommend } from "../advice.ts";
-import {
-  combineFaults,
-  conjugate,
-  defineCause,
-  detectFromFaults,
-  detectInOutage,
-} from "../cause.ts";
+import { combineFaults, conjugate, defineCause, detectFromFaults, detectInOutage, sortByName } from "../cause.ts";
 
 type DownPeriod = Extract<FaultPeriod, { state: "down" }>;
 
@@ -144,7 +138,7 @@ const memberDown = defineCause({
     const sentences = [
       ...groupToMap(periods, (period) => `${period.reason} ${isOngoing(period)}`).values(),
     ].map((group) => {
-      const members = [...new Set(group.map(({ member }) => member))];
+      const members = sortByName(group.map(({ member }) => member), context);
       const [first] = group as [DownPeriod];
       const exit = `${context.formatNames(members)} ${conjugate(members, ...exitDescriptions[first.reason])}`;
       if (isOngoing(first))
@@ -174,10 +168,7 @@ const memberDown = defineCause({
         ? "with the --initial-cluster that etcdctl member add printed"
         : "again";
     const isOrderly = isHandover || periods.every(({ reason }) => reason === "stopped");
-    const lostLeader = outages.some(
-      ({ previous, startMs, endMs }) =>
-        endMs - startMs > electionMs && periods.some(({ member }) => member === previous?.leader),
-    );
+    const causedOutage = outages.some(({ startMs, endMs }) => endMs - startMs > electionMs);
     return [
       periods.some(({ reason }) => reason === "outOfMemory") &&
         recommend("lessLoad", `Give ${who} more memory, or reduce the load.`),
@@ -189,11 +180,11 @@ const memberDown = defineCause({
           `If this was not intended, check the host logs of ${who} (OOM killer, probes, systemd).`,
         ),
       isOrderly &&
-        lostLeader &&
+        causedOutage &&
         history.clusterSize !== 1 &&
         recommend(
           "moveLeaderBeforeStop",
-          `Stop one member at a time, and transfer leadership first (${profile.transferLeadership}).`,
+          `Before a planned stop, check that the other members form a quorum, and transfer leadership (${profile.transferLeadership}).`,
         ),
     ];
   },

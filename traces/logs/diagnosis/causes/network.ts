@@ -33,7 +33,7 @@ function describeError(error: NetworkError | null): string {
     return "the other side rejected this member's certificate";
   return error.problem === "schemeMismatch"
     ? "one side uses HTTPS and the other HTTP"
-    : `TLS failed (${quoteError(error.text)})`;
+    : `TLS error (${quoteError(error.text)})`;
 }
 
 const wrongNameAdvice = recommend(
@@ -100,9 +100,8 @@ const partition = defineCause({
     ),
   describe(found, { who }) {
     const extent = isOngoing(found)
-      ? "until the end of the logs"
-      : `for about ${formatDuration(found.endMs - found.startMs)}`;
-    return `${who} ${conjugate(found.members, "was", "were")} running but partitioned ${extent}: ${describeError(found.error)}.`;
+      ? "No log shows a reconnection" : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
+    return `${who} ${conjugate(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
   },
   advise: ({ error }, { who }) => [adviseOnError(error, who)],
 });
