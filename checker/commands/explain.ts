@@ -5,7 +5,11 @@ import { fstatSync } from "node:fs";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { Explanation, ModelOdds } from "../../traces/schema/explanation.ts";
 import type { RejoinModel, RejoinQuery } from "../../traces/logs/diagnosis/what-if.ts";
-import { answerLines, explanationLines, markdownOf } from "../../traces/logs/diagnosis/render.ts";
+import {
+  renderAnswer,
+  renderFullReport,
+  renderExplanationMarkdown,
+} from "../../traces/logs/diagnosis/render.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { parseMemberAlias } from "../../traces/logs/ingest/members.ts";
 import { discoverLocalLogs } from "../../traces/logs/ingest/discover.ts";
@@ -59,11 +63,11 @@ export async function runExplainCommand(
       out(await htmlOf(history, explanation));
       break;
     case "md":
-      out(markdownOf(explanation));
+      out(renderExplanationMarkdown(explanation));
       break;
     case "text":
       out(
-        (options.full === true ? explanationLines(explanation) : shortLines(explanation)).join(
+        (options.full === true ? renderFullReport(explanation) : shortLines(explanation)).join(
           "\n",
         ),
       );
@@ -144,7 +148,7 @@ async function ownHistory(reading: ReadFilesOptions, progress: ProgressReporter)
 const widest = 100;
 
 const shortLines = (explanation: Explanation): readonly string[] =>
-  answerLines(explanation, Math.min(getTerminalWidth(), widest), colours.bold);
+  renderAnswer(explanation, Math.min(getTerminalWidth(), widest), colours.bold);
 
 /** What the model is asked: how much the advice gains, and the odds of each episode, which takes longer. */
 interface ModelUse {

@@ -1,6 +1,5 @@
 /** Classifies the connection errors of Go's `net` and `crypto/tls` packages. */
 
-
 /** Most specific first. When a peer fails in several ways, the first match describes it. */
 const reasonPatterns = [
   [

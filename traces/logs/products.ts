@@ -1,6 +1,5 @@
 /** What differs between the supported servers: timing, and the commands that advice refers to. */
 
-
 export interface ProductProfile {
   readonly name: Product;
   readonly library: "etcd" | "hashicorp";

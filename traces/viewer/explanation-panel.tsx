@@ -6,7 +6,7 @@ import type {
   Explanation,
   ModelOdds,
 } from "../schema/explanation.ts";
-import { worstFirst } from "../logs/diagnosis/render.ts";
+import { compareEpisodesBySeverity } from "../logs/diagnosis/render.ts";
 import { pluralize } from "../timeline/narrate.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
@@ -28,7 +28,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   );
   const { answer, checks, episodes, finding } = explanation;
   const isMain = ({ number }: ExplainedEpisode): boolean => number === finding?.episode;
-  const others = episodes.filter((episode) => !isMain(episode)).toSorted(worstFirst);
+  const others = episodes.filter((episode) => !isMain(episode)).toSorted(compareEpisodesBySeverity);
   const ranked = [...episodes.filter(isMain), ...others];
   const [shown, rest] = [ranked.slice(0, maxExpandedEpisodes), ranked.slice(maxExpandedEpisodes)];
   const violated = checks.filter(({ holds }) => !holds);

@@ -3,7 +3,7 @@
 import { useState } from "preact/hooks";
 
 import type { Explanation } from "../schema/explanation.ts";
-import { markdownOf } from "../logs/diagnosis/render.ts";
+import { renderExplanationMarkdown } from "../logs/diagnosis/render.ts";
 import type { RunPageData } from "./page-data.ts";
 import { buildPageHeader } from "./page-data.ts";
 import { ToolbarButton } from "./shell.tsx";
@@ -12,7 +12,7 @@ import { ToolbarButton } from "./shell.tsx";
 function formatBugReport(explanation: Explanation): string {
   const { episodes, finding } = explanation;
   const mainEpisodes = episodes.filter(({ number }) => number === finding?.episode);
-  return markdownOf({ ...explanation, episodes: mainEpisodes });
+  return renderExplanationMarkdown({ ...explanation, episodes: mainEpisodes });
 }
 
 export function CopyButton({ explanation }: { readonly explanation: Explanation }) {

@@ -1,7 +1,7 @@
 /** The data that an HTML report embeds, and the header derived from it. */
 
 import type { Explanation } from "../schema/explanation.ts";
-import { sentencesOf } from "../logs/diagnosis/render.ts";
+import { listAnswerParagraphs } from "../logs/diagnosis/render.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
@@ -90,7 +90,7 @@ export const buildPageHeader = (data: RunPageData): PageHeader =>
 
 function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
-  const [first, ...says] = sentencesOf(explanation);
+  const [first, ...says] = listAnswerParagraphs(explanation);
   const names = members.map(({ name, version }) =>
     version === null ? name : `${name} (etcd ${version})`,
   );

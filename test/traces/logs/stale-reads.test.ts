@@ -1,4 +1,4 @@
-/** What `explain` says of reads that may have returned old data. */
+/** What `explain` says of reads that may have been stale. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -46,11 +46,11 @@ async function saidOf({
   return findStaleReadRisk(read.value);
 }
 
-test("a read that was asked for again before another member led may have returned old data", async () => {
+test("a read that was asked for again before another member led may have been stale", async () => {
   const found = await saidOf({});
   assert.equal(
     found?.message,
-    "A linearizable read may have returned old data at 04:00:10 (etcd 3.5.9; mended in 3.5.28).",
+    "A linearizable read may have been stale at 04:00:10 (etcd 3.5.9; fixed in 3.5.28).",
   );
   assert.deepEqual(
     found.evidence.map(({ line }) => line),
@@ -59,7 +59,7 @@ test("a read that was asked for again before another member led may have returne
 });
 
 const silent: Readonly<Record<string, Told>> = {
-  "the version is mended": { version: "3.5.28" },
+  "the version is fixed": { version: "3.5.28" },
   "the version asks only once": { version: "3.4.19" },
   "no request was repeated": { asks: "no" },
   "the leader stays the same": { then: old },

@@ -17,7 +17,7 @@ export interface Citation {
   readonly membersIn: (file: string) => readonly string[];
 }
 
-export function citationFor(explanation: Explanation): Citation {
+export function createCitationFormatter(explanation: Explanation): Citation {
   const { members, absent, episodes, checks } = explanation;
   const evidence = [
     ...checks.flatMap(({ violations }) => violations),

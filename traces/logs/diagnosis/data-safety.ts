@@ -10,12 +10,7 @@ import type { HistoryViolation } from "../history/invariants.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 import { quorumOf } from "../ingest/members.ts";
 
-const dataCauses: ReadonlySet<CauseKind> = new Set([
-  "dataCorrupt",
-  "logLost",
-  
-  "clusterIdMismatch",
-]);
+const dataCauses: ReadonlySet<CauseKind> = new Set(["dataCorrupt", "logLost", "clusterIdMismatch"]);
 
 /**
  * Returns a sentence about the data, or null if the logs allow no statement.
@@ -34,8 +29,10 @@ export function describeDataSafety(
   if (profile.library !== "etcd" || kinds[0] === "none" || kinds[0] === "bootstrap") return null;
   const positions = findLoggedPositions(analysis);
   if (!kinds.some((kind) => dataCauses.has(kind))) {
-    const couldShowLoss = !kinds.includes("memberRemoved") &&
-      positions.size > 1 && positions.size >= quorumOf(history.clusterSize ?? Infinity);
+    const couldShowLoss =
+      !kinds.includes("memberRemoved") &&
+      positions.size > 1 &&
+      positions.size >= quorumOf(history.clusterSize ?? Infinity);
     return couldShowLoss ? "No sign of lost or conflicting entries." : null;
   }
   const clusterIds = findClusterIds(history);

@@ -7,7 +7,13 @@ import { findEventAt } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { minEventSpacingMs } from "../history/causal-order.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
-import { byStartTime, containsTime, isOngoing, overlaps, sliceByTime } from "../history/intervals.ts";
+import {
+  byStartTime,
+  containsTime,
+  isOngoing,
+  overlaps,
+  sliceByTime,
+} from "../history/intervals.ts";
 import type { Interval } from "../history/intervals.ts";
 import type { Outage } from "../history/leadership.ts";
 import type { LoggedElectionEvent } from "../history/member-summary.ts";

@@ -1,8 +1,8 @@
-/** Errors with which a member does not start, or refuses a change: what each means, and what helps. */
+/** The meaning of etcd's startup errors and refused membership changes, with advice for each. */
 
 import type { ErrorCatalog } from "./advice.ts";
 
-const ofFileSystem = new RegExp(
+const fileSystemError = new RegExp(
   "input/output error|operation not supported|read-only file system|structure needs clean|stale .*handle|" +
     "bad file descriptor",
 );
@@ -15,7 +15,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /not ready in time/,
     (who) => ({
-      message: `systemd ended etcd on ${who}: it is ready only when there is a leader, and none was found in time.`,
+      message: `systemd stopped etcd on ${who}: it is ready only when there is a leader, and none was found in time.`,
       advice: [
         "startPeers",
         "Start all members at the same time. If that does not help, read journalctl -u etcd.",
@@ -26,10 +26,10 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /if this node was removed from the cluster/,
     (who) => ({
-      message: `etcd on ${who} ended; k3s does not know why.`,
+      message: `etcd on ${who} exited; k3s does not know why.`,
       advice: [
         "seeOtherLogs",
-        `See on another server whether ${who} is still a member, and read the lines before this one.`,
+        `Check on another server whether ${who} is still a member, and read the lines before this one.`,
       ],
     }),
   ],
@@ -46,7 +46,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /^the container ends/,
     (who) => ({
-      message: `etcd's container on ${who} ends again and again, and kubelet does not know why.`,
+      message: `etcd's container on ${who} keeps exiting, and kubelet does not know why.`,
       advice: [
         "seeOtherLogs",
         "Read the container's own last lines: crictl ps -a --name etcd, then crictl logs with its id.",
@@ -56,7 +56,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /^code=\w+, status=\S+|^the unit failed$/,
     (who, [exit]) => ({
-      message: `etcd on ${who} ended (${exit}), and systemd does not know why.`,
+      message: `etcd on ${who} exited (${exit}), and systemd does not know why.`,
       advice: [
         "seeOtherLogs",
         `Read etcd's own last lines before that: journalctl -u etcd on ${who}.`,
@@ -66,7 +66,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /(?:verifying|verify) flags,?:? (.*?)(?:\. See 'etcd --help'.*)?$/,
     (who, [, error = ""]) => ({
-      message: `${who} does not start, as etcd refuses its options: ${error}.`,
+      message: `${who} cannot start because etcd refuses its options: ${error}.`,
       advice: [
         "startPeers",
         "Correct them on its command line or in its environment, then start it again.",
@@ -76,15 +76,15 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /version (?:in)?compatib|is not compatible|running cluster version|ignored by peer/,
     () => ({
-      message: "Members refuse each other, as their versions of etcd are too far apart.",
+      message: "Members refuse each other because their versions of etcd are too far apart.",
       advice: ["upgrade", "Upgrade all members by one minor version, then by the next."],
     }),
   ],
   [
-    ofFileSystem,
+    fileSystemError,
     (who, [error]) => ({
       message: `The disk or the file system of ${who} fails: ${error}.`,
-      advice: ["seeOtherLogs", `Read dmesg on ${who}, and mend that before etcd starts again.`],
+      advice: ["seeOtherLogs", `Read dmesg on ${who}, and fix the fault before etcd starts again.`],
     }),
   ],
   [
@@ -100,7 +100,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /downgrade(?:.*determined cluster version: (\d+\.\d+))?/,
     (who, [, version = null]) => ({
-      message: `The data of ${who} are of a newer etcd than the one that was started.`,
+      message: `The data of ${who} was written by a newer etcd than the one that was started.`,
       advice: [
         "upgrade",
         `Start ${who} with etcd ${version ?? "of the version that it had before"} or later.`,
@@ -110,7 +110,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /discovery token .* was used|registered with discovery/,
     (who) => ({
-      message: `${who} does not start: its discovery token has been used before.`,
+      message: `${who} cannot start: its discovery token has been used before.`,
       advice: [
         "fixInitialCluster",
         "Get a new discovery token, and give it to all members of the new cluster.",
@@ -121,7 +121,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
     /(?:another etcd process is using|flocked by)/,
     (who) => ({
       message: `${who} waits for its database file: it is large, or another etcd process has it open.`,
-      advice: ["seeOtherLogs", `See whether a second etcd runs on ${who}. If not, wait.`],
+      advice: ["seeOtherLogs", `Check whether a second etcd runs on ${who}. If not, wait.`],
     }),
   ],
   [
@@ -130,24 +130,24 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `The data directory of ${who} is locked: another etcd uses it.`,
       advice: [
         "seeOtherLogs",
-        `See whether a second etcd runs on ${who}. On NFS, a host that died may still have the lock.`,
+        `Check whether a second etcd runs on ${who}. On NFS, a host that died may still have the lock.`,
       ],
     }),
   ],
   [
     /address already in use/,
     (who, { input }) => ({
-      message: `A port that etcd needs on ${who} is taken (${addressIn(input)}).`,
+      message: `A port that etcd needs on ${who} is in use (${parseListenAddress(input)}).`,
       advice: [
         "seeOtherLogs",
-        "See who listens there (ss -ltnp). If it is etcd itself, this second start can be ignored.",
+        "Find the process that listens there (ss -ltnp). If it is etcd itself, this second start can be ignored.",
       ],
     }),
   ],
   [
     /cannot assign requested address|address family not supported/,
     (who, { input }) => ({
-      message: `The host of ${who} does not have the address on which etcd is to listen (${addressIn(input)}).`,
+      message: `The host of ${who} does not have the address on which etcd is to listen (${parseListenAddress(input)}).`,
       advice: ["fixNames", "Give the host that address, or change the URLs on which etcd listens."],
     }),
   ],
@@ -155,7 +155,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
     /(?:open|mkdir|stat) (\S+): permission denied/,
     (who, [, file = ""]) => ({
       message: `The user that runs etcd on ${who} may not open ${file}.`,
-      advice: ["startPeers", "Give that user the right to (chown, chmod), then start etcd again."],
+      advice: ["startPeers", "Grant that user access (chown, chmod), then start etcd again."],
     }),
   ],
   [
@@ -171,14 +171,14 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /out of memory/,
     (who) => ({
-      message: `etcd on ${who} ended, as it got no more memory.`,
+      message: `etcd on ${who} exited because it ran out of memory.`,
       advice: ["lessLoad", `Give etcd on ${who} more memory, or fewer and smaller requests.`],
     }),
   ],
   [
     /too many open files/,
     (who) => ({
-      message: `etcd on ${who} has no file descriptors left, and takes no new connections.`,
+      message: `etcd on ${who} has no file descriptors left, and accepts no new connections.`,
       advice: [
         "lessLoad",
         "Raise its limit (LimitNOFILE in the unit), and see which clients keep so many connections.",
@@ -189,8 +189,11 @@ export const etcdErrorCatalog: ErrorCatalog = [
   [
     /advertised? URLs|(?:from|given) --initial-advertise-peer-urls/,
     (who) => ({
-      message: `${who} does not start: --initial-cluster lacks it, or has another URL than --initial-advertise-peer-urls.`,
-      advice: ["fixInitialCluster", "Give it its name there, and the same peer URL in both."],
+      message: `${who} cannot start: --initial-cluster lacks it, or has another URL than --initial-advertise-peer-urls.`,
+      advice: [
+        "fixInitialCluster",
+        "List its name in --initial-cluster, and use the same peer URL in both options.",
+      ],
     }),
   ],
   [
@@ -216,14 +219,14 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: `${who} is not among the members of the cluster: it was removed, or has never joined.`,
       advice: [
         "seeOtherLogs",
-        "See in the other members' logs who removed it and why, before you change anything.",
+        "Check in the other members' logs who removed it and why, before you change anything.",
       ],
     }),
   ],
   [
     /too many colons in address/,
     (who) => ({
-      message: `${who} does not start: an IPv6 address in its URLs has no brackets.`,
+      message: `${who} cannot start: an IPv6 address in its URLs has no brackets.`,
       advice: ["fixNames", "Write such URLs as http://[2001:db8::1]:2380."],
     }),
   ],
@@ -233,7 +236,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       message: "No member can join before the one that is joining has caught up.",
       advice: [
         "seeOtherLogs",
-        "Wait, and try again. If it lasts, find the learner (etcdctl member list), and read its log.",
+        "Wait, and try again. If this persists, find the learner (etcdctl member list), and read its log.",
       ],
     }),
   ],
@@ -242,13 +245,13 @@ export const etcdErrorCatalog: ErrorCatalog = [
     () => ({
       message:
         "This member is a learner: it serves no clients before it has caught up with the leader.",
-      advice: ["seeOtherLogs", "Check its log, if that lasts."],
+      advice: ["seeOtherLogs", "Check its log, if this persists."],
     }),
   ],
   [
     /waiting to join the cluster/,
     (who) => ({
-      message: `etcd on ${who} waits to join the cluster, and has not got an answer from it yet.`,
+      message: `etcd on ${who} waits to join the cluster, and has had no answer yet.`,
       advice: [
         "fixNetwork",
         "Check that it reaches the other members, and that these have a leader. Never bootstrap a second time.",
@@ -259,14 +262,14 @@ export const etcdErrorCatalog: ErrorCatalog = [
     /promote (?:a )?learner/,
     () => ({
       message: "A learner was not promoted: it has not caught up with the leader.",
-      advice: ["seeOtherLogs", "Check the learner's log, if that lasts."],
+      advice: ["seeOtherLogs", "Check the learner's log, if this persists."],
     }),
   ],
   [
     /rejecting member|unhealthy cluster/,
     () => ({
       message:
-        "The cluster refuses to add or remove a member: one that it has is not connected, or has only just joined.",
+        "The cluster refuses to add or remove a member: an existing member is not connected, or has only just joined.",
       advice: [
         "startPeers",
         "Find it (etcdctl member list, endpoint health). Start it, or remove it if it is gone for good.",
@@ -275,4 +278,5 @@ export const etcdErrorCatalog: ErrorCatalog = [
   ],
 ];
 
-const addressIn = (error: string): string => /listen \w+ (\S+?):? /.exec(error)?.[1] ?? "its URL";
+const parseListenAddress = (error: string): string =>
+  /listen \w+ (\S+?):? /.exec(error)?.[1] ?? "its URL";

@@ -1,6 +1,11 @@
 /** Assembles the explanation document for a history. */
 
-import type { ExplainedClock, ExplainedSettings, Explanation, LeadershipPeriod } from "../../schema/explanation.ts";
+import type {
+  ExplainedClock,
+  ExplainedSettings,
+  Explanation,
+  LeadershipPeriod,
+} from "../../schema/explanation.ts";
 import { pluralize } from "../../timeline/narrate.ts";
 import { analyzeHistory, findEventAt, formatClock } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";

@@ -2,7 +2,7 @@
 
 import type { ErrorCatalog, ErrorMeaning } from "./advice.ts";
 
-/** The most telling one first. */
+/** The most informative error comes first. */
 export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /failed to parse peers\.json/,
@@ -51,15 +51,18 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: "Two nodes have the same id or the same name, so one of them cannot join.",
       advice: [
         "fixInitialCluster",
-        "See whether a host or a data directory was cloned: each node needs an id and a name of its own.",
+        "Check whether a host or a data directory was cloned: each node needs an id and a name of its own.",
       ],
     }),
   ],
   [
     /exceeding maximum RPC connections/,
     (who) => ({
-      message: `${who} refuses connections, as one address has too many.`,
-      advice: ["lessLoad", "See who keeps so many, or raise limits.rpc_max_conns_per_client."],
+      message: `${who} refuses connections because one address has too many.`,
+      advice: [
+        "lessLoad",
+        "Find the client that holds them, or raise limits.rpc_max_conns_per_client.",
+      ],
     }),
   ],
   [
@@ -76,7 +79,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
     /(?:open|mkdir) (\S+): permission denied/,
     (who, [, file = ""]) => ({
       message: `${who} may not open ${file}.`,
-      advice: ["startPeers", "Give its user the right to (chown, chmod), then start it again."],
+      advice: ["startPeers", "Grant its user access (chown, chmod), then start it again."],
     }),
   ],
   [
@@ -85,7 +88,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: `A part of the data directory of ${who} is gone: ${file}.`,
       advice: [
         "seeOtherLogs",
-        "Save a snapshot before you restart any server. Then see what took the files away.",
+        "Save a snapshot before you restart any server. Then find out what happened to the files.",
       ],
     }),
   ],
@@ -95,7 +98,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
       message: "The agents have different gossip keys, and cannot read each other.",
       advice: [
         "fixInitialCluster",
-        "Give all the same key. A keyring in the data directory counts before the option encrypt.",
+        "Give all the same key. A keyring in the data directory takes precedence over the encrypt option.",
       ],
     }),
   ],
@@ -119,7 +122,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /^failed to (?:restore|load any existing) snapshot/i,
     (who, { input }) => ({
-      message: `${who} cannot restore a snapshot${lastOf(input)}.`,
+      message: `${who} cannot restore a snapshot${formatInnermostError(input)}.`,
       advice: [
         "seeOtherLogs",
         "Copy its data directory. Then check that it runs the same version as the others, and its disk.",
@@ -129,7 +132,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /^failed to establish leadership/,
     (who, { input }) => ({
-      message: `${who} was elected, but cannot take up its work: ${input.replace(/^.*?: (?:error="?)?|"$/g, "").slice(0, 200)}.`,
+      message: `${who} was elected, but failed to establish leadership: ${input.replace(/^.*?: (?:error="?)?|"$/g, "").slice(0, 200)}.`,
       advice: [
         "seeOtherLogs",
         "Elections work, so leave the list of servers alone. Look for what that error names in the configuration.",
@@ -146,7 +149,7 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   [
     /^failed to (?:install|send) snapshot/i,
     (who, { input }) => ({
-      message: `A follower is too far behind for entries, and the snapshot of ${who} does not reach it${lastOf(input)}.`,
+      message: `A follower is too far behind for entries, and the snapshot of ${who} does not reach it${formatInnermostError(input)}.`,
       advice: [
         "fixNetwork",
         "Check that follower's log, disk and network. Stop no other server until it has caught up.",
@@ -155,20 +158,20 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   ],
   [
     /^(?:failed to get raft challenge|(?:retry )?join(?: LAN| cluster| attempt)? failed)/i,
-    notJoined,
+    describeJoinFailure,
   ],
-  [/join raft cluster/, notJoined],
+  [/join raft cluster/, describeJoinFailure],
   [
     /failed to get conn: dial tcp (?:\S+->)?(\S+): /,
     (who, { 1: address = "", input }) => ({
-      message: `${who} does not reach the server at ${address}${lastOf(input)}.`,
+      message: `${who} does not reach the server at ${address}${formatInnermostError(input)}.`,
       advice: ["startPeers", "Start it, if it is down; otherwise check the network, and its log."],
     }),
   ],
   [
     /not part of (?:a )?stable configuration/,
     (who) => ({
-      message: `${who} is no voter in its own list of servers: it was removed, is new, or has another address.`,
+      message: `${who} is not a voter in its own configuration: it was removed, is new, or has another address.`,
       advice: [
         "seeOtherLogs",
         "If the others have a leader, let it join them (retry_join). If not, explain the logs of all servers together.",
@@ -194,17 +197,17 @@ export const hashicorpErrorCatalog: ErrorCatalog = [
   ],
 ];
 
-function notJoined(who: string, { input }: RegExpExecArray): ErrorMeaning {
+function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorMeaning {
   const check =
     "Check that it reaches the address to join, and that a server runs there (Vault: unsealed).";
   return {
-    message: `${who} cannot join the cluster${lastOf(input)}.`,
+    message: `${who} cannot join the cluster${formatInnermostError(input)}.`,
     advice: ["fixNetwork", `${check} Never initialize a second cluster.`],
   };
 }
 
 /** The innermost of Go's wrapped errors. */
-function lastOf(error: string): string {
+function formatInnermostError(error: string): string {
   const last = /: (?:error="?)?([a-z][^:="]+?(?:: \W[^:]*?)?)\.?"?$/i.exec(error)?.[1];
   return last === undefined ? "" : `: ${last}`;
 }

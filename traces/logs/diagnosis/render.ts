@@ -1,6 +1,6 @@
 /** An explanation for people: text for a terminal, Markdown for a post-mortem. */
 
-import { citationFor } from "./citation.ts";
+import { createCitationFormatter } from "./citation.ts";
 import type { Citation } from "./citation.ts";
 import type {
   Evidence,
@@ -21,7 +21,7 @@ export interface Sentence {
  * The short answer: who leads, why, what to do and what that gains, whether data were lost, and whether a
  * read may have returned old data.
  */
-export function sentencesOf({
+export function listAnswerParagraphs({
   answer,
   expectedEffect,
   staleReads,
@@ -43,60 +43,60 @@ export function sentencesOf({
 const more = "More: --full (timeline, evidence)  --format html > page.html  --format md";
 
 /** The answer alone. */
-export const answerLines = (
+export const renderAnswer = (
   explanation: Explanation,
   columns: number,
   strong: (text: string) => string,
-): readonly string[] => [...labelled(explanation, columns, strong), more];
+): readonly string[] => [...renderParagraphs(explanation, columns, strong), more];
 
-const labelled = (
+const renderParagraphs = (
   explanation: Explanation,
   columns: number,
   strong: (text: string) => string,
 ): readonly string[] =>
-  sentencesOf(explanation).flatMap(({ label, text }) => {
+  listAnswerParagraphs(explanation).flatMap(({ label, text }) => {
     if (label === "") return wrapped(text, "", "", columns).map(strong);
     const [first = "", ...rest] = wrapped(text, `${label}: `, "  ", columns);
     return [strong(label) + first.slice(label.length), ...rest];
   });
 
 /** The answer with timeline, evidence and a summary of the logs, for a terminal. */
-export const explanationLines = (explanation: Explanation): readonly string[] => [
-  ...labelled(explanation, width, (text) => text),
-  ...reportOf(explanation).flatMap((part) => ["", ...inText(part)]),
+export const renderFullReport = (explanation: Explanation): readonly string[] => [
+  ...renderParagraphs(explanation, width, (text) => text),
+  ...buildReportParts(explanation).flatMap((part) => ["", ...renderTextPart(part)]),
 ];
 
 /** The same as Markdown. */
-export function markdownOf(explanation: Explanation): string {
+export function renderExplanationMarkdown(explanation: Explanation): string {
   const items = explanation.answer.actions.map(({ message }) => [message] as const);
-  const answer: readonly Part[] = [
+  const answer: readonly ReportPart[] = [
     { heading: "What happened" },
-    ...sentencesOf(explanation).map(({ label, text }) => {
+    ...listAnswerParagraphs(explanation).map(({ label, text }) => {
       if (label === "Action") return { title: label, items };
       return { message: label === "" ? text : `${label}: ${text}` };
     }),
   ];
-  return [...answer, ...reportOf(explanation)]
-    .flatMap((part) => [...inMarkdown(part), ""])
+  return [...answer, ...buildReportParts(explanation)]
+    .flatMap((part) => [...renderMarkdownPart(part), ""])
     .join("\n")
     .trimEnd();
 }
 
 /** A part of the report, in either format. */
-type Part =
+type ReportPart =
   | { readonly heading: string }
   | { readonly message: string }
   /** Each item is followed by its evidence. */
   | { readonly title: string; readonly items: readonly (readonly [string, ...string[]])[] }
   | { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] };
 
-function reportOf(explanation: Explanation): readonly Part[] {
+function buildReportParts(explanation: Explanation): readonly ReportPart[] {
   const { members, absent, settings, episodes, checks, clockDifferences, missing } = explanation;
   const { sources, unparsed, staleReads } = explanation;
-  const citation = citationFor(explanation);
+  const citation = createCitationFormatter(explanation);
   const broken = checks.flatMap(({ name, description, violations }) =>
     violations
-      .slice(0, breachesShown)
+      .slice(0, maxViolationsShown)
       .map(
         (breach) =>
           [
@@ -109,17 +109,17 @@ function reportOf(explanation: Explanation): readonly Part[] {
     const own = citation.membersIn(file);
     return own.length === 0 ? "" : ` (${own.join(", ")})`;
   };
-  const list = (title: string, items: readonly string[]): readonly Part[] =>
+  const list = (title: string, items: readonly string[]): readonly ReportPart[] =>
     items.length === 0 ? [] : [{ title, items: items.map((item) => [item] as const) }];
   return [
     {
       head: ["member", "id", "version"],
       rows: [
-        ...members.map(({ name, id, version }) => [name, id, version ?? "not known"]),
-        ...absent.map(({ name, id }) => [name, id, "no log of it here"]),
+        ...members.map(({ name, id, version }) => [name, id, version ?? "unknown"]),
+        ...absent.map(({ name, id }) => [name, id, "no log"]),
       ],
     },
-    { message: settingsText(settings) },
+    { message: describeSettings(settings) },
     ...list(
       "Member states",
       explanation.timelines.map(
@@ -134,7 +134,7 @@ function reportOf(explanation: Explanation): readonly Part[] {
           [`(${certainty}) ${message}`, ...evidence.map(cited(citation))] as const,
       ),
     },
-    ...episodes.flatMap((episode) => episodeParts(episode, citation)),
+    ...episodes.flatMap((episode) => buildEpisodeParts(episode, citation)),
     ...(staleReads === null
       ? []
       : [
@@ -144,7 +144,7 @@ function reportOf(explanation: Explanation): readonly Part[] {
           },
         ]),
     broken.length === 0
-      ? { message: "Safety: every check of the history holds." }
+      ? { message: "Safety: these logs violate none of the checked invariants." }
       : { title: "SAFETY VIOLATED", items: broken },
     ...list(
       "Clocks",
@@ -153,25 +153,25 @@ function reportOf(explanation: Explanation): readonly Part[] {
     ...list("Read", [
       ...sources.map(
         ({ file, lines, raft, server, noise, unknown }) =>
-          `${file}${whose(file)}: ${lines} lines: ${raft} of raft, ${server} of the server, ${noise} about other things` +
-          (unknown > 0 ? `, ${unknown} of raft in an unknown wording` : ""),
+          `${file}${whose(file)}: ${lines} lines: ${raft} Raft, ${server} server, ${noise} other` +
+          (unknown > 0 ? `, ${unknown} unparsed` : ""),
       ),
       ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}`)),
-      ...unparsed.slice(0, 10).map(({ file, line, text }) => `${file}:${line}: not read: ${text}`),
+      ...unparsed.slice(0, 10).map(({ file, line, text }) => `${file}:${line}: unparsed: ${text}`),
     ]),
     ...list("Not explained", missing),
   ];
 }
 
 /** For each check; the JSON has all. */
-const breachesShown = 10;
+const maxViolationsShown = 10;
 
 const cited =
   ({ named, place }: Citation) =>
   (evidence: Evidence): string =>
     `${named(evidence.message)} (${place(evidence)})`;
 
-function settingsText(settings: ExplainedSettings): string {
+function describeSettings(settings: ExplainedSettings): string {
   const { heartbeatMs, electionMs, electionTick, preVote, tickAdvance, estimated } = settings;
   const onOff = (value: boolean | null): string =>
     value === null ? "unknown" : value ? "on" : "off";
@@ -185,7 +185,7 @@ function settingsText(settings: ExplainedSettings): string {
   return `Settings: ${timing}; pre-vote ${onOff(preVote)}; tick advance at start ${onOff(tickAdvance)}.`;
 }
 
-function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly Part[] {
+function buildEpisodeParts(episode: ExplainedEpisode, citation: Citation): readonly ReportPart[] {
   const { number, message, began, causes, remedies } = episode;
   const at = began.timestamp === null ? "" : ` at ${began.timestamp}`;
   const now = remedies.find(({ model }) => model !== null)?.model?.now;
@@ -194,7 +194,7 @@ function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly P
       [
         model === null
           ? what
-          : `${what} If a higher term still comes back: ${oddsText(model.then)}.`,
+          : `${what} If a member still rejoins with a higher term: ${describeOdds(model.then)}.`,
       ] as const,
   );
   return [
@@ -202,49 +202,49 @@ function episodeParts(episode: ExplainedEpisode, citation: Citation): readonly P
     {
       message: `Began${at}: ${cited(citation)(began)}. Events are in causal order, with times from each member's own clock.`,
     },
-    { head: ["time", "line", "event"], rows: timelineRows(episode.timeline, citation) },
+    { head: ["time", "line", "event"], rows: buildTimelineRows(episode.timeline, citation) },
     ...(causes.length === 0
       ? []
       : [{ title: "Causes", items: causes.map((cause) => [cause.message] as const) }]),
     ...(helps.length === 0 ? [] : [{ title: "Actions", items: helps }]),
     ...(now === undefined
       ? []
-      : [{ message: `The model's odds for such a start, as it was: ${oddsText(now)}.` }]),
+      : [{ message: `The model, with the settings of that time: ${describeOdds(now)}.` }]),
   ];
 }
 
 /** Only the beginning and end of a long episode are shown. */
-const shownMax = 120;
+const maxTimelineRows = 120;
 
 type Rows = readonly (readonly string[])[];
 
-function timelineRows(timeline: readonly TimelineEntry[], { place }: Citation): Rows {
+function buildTimelineRows(timeline: readonly TimelineEntry[], { place }: Citation): Rows {
   const rows = timeline.map((entry) => [
     entry.timestamp?.replace(/^.*[T ](?=\d\d:)/, "") ?? "",
     place(entry),
     `${entry.member} ${entry.message}`,
   ]);
-  const left = rows.length - shownMax;
-  const half = shownMax / 2;
+  const left = rows.length - maxTimelineRows;
+  const half = maxTimelineRows / 2;
   return left <= 0
     ? rows
     : [...rows.slice(0, half), ["…", "", `${left} more lines, in the JSON`], ...rows.slice(-half)];
 }
 
 /** The episode in which most went wrong comes first. */
-export const worstFirst = (one: ExplainedEpisode, other: ExplainedEpisode): number =>
+export const compareEpisodesBySeverity = (one: ExplainedEpisode, other: ExplainedEpisode): number =>
   weightOf(other) - weightOf(one);
 
 const weightOf = ({ stepDowns, campaigns, timeToStableMs }: ExplainedEpisode): number =>
   stepDowns.length * 1e6 + campaigns.length * 1e4 + (timeToStableMs ?? 0) / 1e3;
 
-function oddsText(odds: ModelOdds): string {
+function describeOdds(odds: ModelOdds): string {
   const { variant, meanMs, p99Ms, expectedStepDowns, atLeastAsLong, electionTick, tickMs } = odds;
-  const mean = meanMs === null ? "not known" : seconds(meanMs);
+  const mean = meanMs === null ? "unknown" : seconds(meanMs);
   const most = p99Ms === null ? "" : `, 99 % within ${seconds(p99Ms)}`;
   const fallen = expectedStepDowns === null ? "" : `, ${expectedStepDowns.toFixed(1)} step-downs`;
   const share = atLeastAsLong === null ? null : `${Number((atLeastAsLong * 100).toPrecision(2))} %`;
-  const unlucky = share === null ? "" : `; so long or longer: ${share}`;
+  const unlucky = share === null ? "" : `; at least as long as observed: ${share}`;
   return `${variant}, ${electionTick} ticks of ${round(tickMs)} ms: mean ${mean}${most}${fallen}${unlucky}`;
 }
 
@@ -254,9 +254,9 @@ const seconds = (ms: number): string =>
 
 const width = 80;
 /** Longer cells do not move the other columns. */
-const cellMax = 30;
+const maxCellWidth = 30;
 
-function inText(part: Part): readonly string[] {
+function renderTextPart(part: ReportPart): readonly string[] {
   if ("heading" in part) return wrapped(part.heading, "", "   ");
   if ("message" in part) return wrapped(part.message, "", "  ");
   if ("items" in part) {
@@ -273,7 +273,7 @@ function inText(part: Part): readonly string[] {
   return part.rows.flatMap((row) => {
     const cells = row
       .slice(0, -1)
-      .map((cell, at) => cell.padEnd(Math.min(cellMax, widths[at] ?? 0)));
+      .map((cell, at) => cell.padEnd(Math.min(maxCellWidth, widths[at] ?? 0)));
     const before = cells.map((cell) => `${cell}  `).join("");
     return wrapped(row.at(-1) ?? "", before, " ".repeat(before.length));
   });
@@ -297,22 +297,22 @@ export function wrapped(
   return lines;
 }
 
-function inMarkdown(part: Part): readonly string[] {
-  if ("heading" in part) return [`## ${escaped(part.heading)}`];
-  if ("message" in part) return [escaped(part.message)];
+function renderMarkdownPart(part: ReportPart): readonly string[] {
+  if ("heading" in part) return [`## ${escapeMarkdown(part.heading)}`];
+  if ("message" in part) return [escapeMarkdown(part.message)];
   if ("items" in part) {
     const items = part.items.flatMap(([item, ...evidence]) => [
-      `- ${escaped(item)}`,
-      ...evidence.map((why) => `  - ${escaped(why)}`),
+      `- ${escapeMarkdown(item)}`,
+      ...evidence.map((why) => `  - ${escapeMarkdown(why)}`),
     ]);
     return [`**${part.title}:**`, "", ...items];
   }
-  const row = (cells: readonly string[]): string => `| ${cells.map(escaped).join(" | ")} |`;
+  const row = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(" | ")} |`;
   return [row(part.head), row(part.head.map(() => "---")), ...part.rows.map(row)];
 }
 
 /** Text from a file must add no markup, table cell or line. */
-const escaped = (text: string): string =>
+const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")
     .replaceAll(/[\\`*_[\]<>|#~&]/g, String.raw`\$&`);

@@ -1,29 +1,29 @@
-/** Reads that may have returned old data, by what they leave in logs. */
+/** Reads that may have been stale, by what they leave in logs. */
 
 import type { Evidence, StaleReadRisk } from "../../schema/explanation.ts";
 import type { History, HistoryLine, MemberHistory, RaftLine } from "../history/history.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
- * The first and the first mended patch of each version in which a server asks its leader again for a read
+ * The first and the first fixed patch of each version in which a server asks its leader again for a read
  * with the same id (etcd#20418). A late answer may then let a deposed leader answer a later read.
  */
-const affected: Readonly<Record<string, readonly [first: number, mended: number]>> = {
+const affected: Readonly<Record<string, readonly [first: number, fixed: number]>> = {
   "3.4": [20, 42],
   "3.5": [0, 28],
   "3.6": [0, 9],
 };
 
-/** The patch that mends this version; null: it is not affected, or not known to the patch. */
-function mendedIn({ version, versionFrom }: MemberHistory): string | null {
+/** The patch that fixes this version; null: it is not affected, or not known to the patch. */
+function findFixedRelease({ version, versionFrom }: MemberHistory): string | null {
   const [, minor = "", patch] = /^v?(3\.\d+)\.(\d+)$/.exec(version ?? "") ?? [];
-  const [first, mended] = affected[minor] ?? [0, 0];
-  const isAffected = versionFrom !== "wording" && Number(patch) >= first && Number(patch) < mended;
-  return isAffected ? `${minor}.${mended}` : null;
+  const [first, fixed] = affected[minor] ?? [0, 0];
+  const isAffected = versionFrom !== "wording" && Number(patch) >= first && Number(patch) < fixed;
+  return isAffected ? `${minor}.${fixed}` : null;
 }
 
 /** A server gives up a read after that time (`ReqTimeout`). */
-const patienceMs = 7000;
+const requestTimeoutMs = 7000;
 
 /**
  * The fingerprint: a follower asks its leader again for a read, and soon another member leads. It proves
@@ -31,14 +31,14 @@ const patienceMs = 7000;
  */
 export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
   const found = members.flatMap((member) => {
-    const mended = mendedIn(member);
-    const lines = mended === null ? null : repeatedBeforeChange(member);
-    return lines === null ? [] : [{ member, mended, ...lines }];
+    const fixed = findFixedRelease(member);
+    const lines = fixed === null ? null : findRetryBeforeLeaderChange(member);
+    return lines === null ? [] : [{ member, fixed, ...lines }];
   });
   const msOf = ({ changed }: RepeatedRead): number => changed.timestamp?.ms ?? 0;
   const [first] = found.toSorted((one, other) => msOf(one) - msOf(other));
   if (first === undefined) return null;
-  const { member, mended, repeated, changed } = first;
+  const { member, fixed, repeated, changed } = first;
   const evidence = (message: string, { place }: HistoryLine): Evidence => ({
     message,
     member: member.name,
@@ -46,9 +46,9 @@ export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
   });
   const time = formatTimeOfDay(changed.timestamp);
   const at = time === null ? "" : ` at ${time}`;
-  const versions = `etcd ${member.version ?? ""}; mended in ${mended ?? ""}`;
+  const versions = `etcd ${member.version ?? ""}; fixed in ${fixed ?? ""}`;
   return {
-    message: `A linearizable read may have returned old data${at} (${versions}).`,
+    message: `A linearizable read may have been stale${at} (${versions}).`,
     evidence: [
       evidence(`${member.name} asked its leader again for a read`, repeated),
       evidence("then another member led", changed),
@@ -62,7 +62,7 @@ interface RepeatedRead {
   readonly changed: HistoryLine;
 }
 
-function repeatedBeforeChange({ id, raft, server }: MemberHistory): RepeatedRead | null {
+function findRetryBeforeLeaderChange({ id, raft, server }: MemberHistory): RepeatedRead | null {
   const repeats = server.filter(({ text }) =>
     text.startsWith("waiting for ReadIndex response took too long"),
   );
@@ -87,6 +87,6 @@ function isSoonAfter(one: HistoryLine, other: HistoryLine): boolean {
     isSame &&
     one.timestamp !== null &&
     other.timestamp !== null &&
-    other.timestamp.ms - one.timestamp.ms <= patienceMs
+    other.timestamp.ms - one.timestamp.ms <= requestTimeoutMs
   );
 }

@@ -21,7 +21,19 @@ export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFindi
   const cause = findings[0]!;
   const others = findings.slice(1).filter(({ severity }) => severity !== "routine");
   const violations = findHistoryViolations(history);
-  const actions = listActions([cause, ...others.filter(({ severity, certainty, priority }) => severity === "fault" && certainty !== "unknown" && priority <= causePriorities.indexOf("network"))], violations.length > 0, analysis);
+  const actions = listActions(
+    [
+      cause,
+      ...others.filter(
+        ({ severity, certainty, priority }) =>
+          severity === "fault" &&
+          certainty !== "unknown" &&
+          priority <= causePriorities.indexOf("network"),
+      ),
+    ],
+    violations.length > 0,
+    analysis,
+  );
   const settledBy = listDecisiveLogs(cause, analysis);
   const nameOf = (id: string): string => formatNames([id]);
   const toCause = ({ kind, members, reason, certainty }: CauseFinding) => ({
@@ -104,7 +116,8 @@ const toSentence = (text: string): string =>
   );
 
 /** Returns the advice of the first finding that has any. */
-function listActions(findings: readonly CauseFinding[],
+function listActions(
+  findings: readonly CauseFinding[],
   hasViolation: boolean,
   { history, profile, leader }: LogAnalysis,
 ): Advice[] {
@@ -144,7 +157,12 @@ function listDecisiveLogs(
   { certainty, members, outages, severity, startMs }: CauseFinding,
   analysis: LogAnalysis,
 ): string[] {
-  if (certainty === "confirmed" || severity !== "fault" || (certainty === "likely" && members.length === 0)) return [];
+  if (
+    certainty === "confirmed" ||
+    severity !== "fault" ||
+    (certainty === "likely" && members.length === 0)
+  )
+    return [];
   const isMissing = (id: string): boolean =>
     (ownEventsOf(analysis, id)[0]?.timeMs ?? Infinity) > startMs;
   const suspects =
@@ -180,7 +198,17 @@ function describeOutage(outage: Outage, analysis: LogAnalysis): string | null {
   const resolutionMs =
     findEventAt(analysis, outage.startMs).line.timestamp?.resolutionMs ?? Infinity;
   if ((maxMs ?? minMs) < Math.max(1, resolutionMs) || outage.witnesses.length === 0) return null;
-  const subject = outage.isClusterWide ? "No" : `${analysis.formatNames(outage.witnesses)} had no`;
+  // A member's log speaks only for the time that it covers.
+  const witnesses = outage.witnesses.filter((id) => {
+    const own = ownEventsOf(analysis, id);
+    const slackMs = 10 * analysis.electionMs;
+    return (
+      own[0]!.timeMs <= outage.startMs + slackMs &&
+      own.at(-1)!.timeMs >= outage.startMs + minMs - slackMs
+    );
+  });
+  if (!outage.isClusterWide && witnesses.length === 0) return null;
+  const subject = outage.isClusterWide ? "No" : `${analysis.formatNames(witnesses)} had no`;
   const lack = `${subject} ${outage.unstableLeaders > 0 ? "stable " : ""}leader for`;
   if (durationMs === null && maxMs !== null)
     return `${lack} between ${formatDuration(minMs)} and ${formatDuration(maxMs)} (no log shows when it began)`;
@@ -232,7 +260,8 @@ function describeOtherFindings(
     const isRepeat = mentioned.some(
       (other) =>
         overlaps(other, finding, analysis.electionMs) &&
-        (finding.members.length > 0 || other.members.length === 0) && finding.members.every((id) => other.members.includes(id)),
+        (finding.members.length > 0 || other.members.length === 0) &&
+        finding.members.every((id) => other.members.includes(id)),
     );
     if (!isRepeat || hasOwnOutage(finding)) mentioned.push(finding);
   }

@@ -1,11 +1,23 @@
 /** Asks the model how a rejoin would go before and after the recommended actions. */
 
-import type { ActionKind, Answer, CauseKind, ExpectedEffect, ExplainedSettings, ModelOdds, Remedy } from "../../schema/explanation.ts";
+import type {
+  ActionKind,
+  Answer,
+  CauseKind,
+  ExpectedEffect,
+  ExplainedSettings,
+  ModelOdds,
+  Remedy,
+} from "../../schema/explanation.ts";
 import { formatDuration } from "../../timeline/narrate.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { History } from "../history/history.ts";
 import { filterByKind } from "../history/observations.ts";
-import { listRemainingLeaseTicks, toComparableVersion, variantNameForVersion } from "../ingest/versions.ts";
+import {
+  listRemainingLeaseTicks,
+  toComparableVersion,
+  variantNameForVersion,
+} from "../ingest/versions.ts";
 import type { CauseFinding } from "./cause.ts";
 
 export interface RejoinQuery {

@@ -367,7 +367,8 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     /^(?:Out of memory: |Memory cgroup out of memory: )?Killed process \d+ \((?:etcd|k3s)/,
   ],
   [
-    ({ why = "" }) => ({ kind: "panic", of: "exited", why }), /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
+    ({ why = "" }) => ({ kind: "panic", of: "exited", why }),
+    /^\S*(?:etcd|k3s|rke2)\S*\.service: [Mm]ain process exited, (?<why>code=\w+, status=(?!0|15\b)\S+)/,
     /^Process: \d+ ExecStart=\S*(?:etcd|k3s|rke2).* \((?<why>code=\w+, status=(?!0|15\b)[^\s)]+)/,
   ],
   [

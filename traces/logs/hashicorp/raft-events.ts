@@ -41,10 +41,9 @@ export function translateMemberLog(
     const { kind } = record.hashicorp;
     if (lineKindsWithOwnTerm.has(kind)) walk.term = context.terms.get(record) ?? walk.term;
     const isJoin = !walk.hasRun && isVaultJoin(record.hashicorp);
-const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
+    const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
-    const begins =
-      kind === "configuration" && isRaftStartProcessStart && !isJoin;
+    const begins = kind === "configuration" && isRaftStartProcessStart && !isJoin;
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): LogRecord => ({
       ...record,

@@ -196,7 +196,8 @@ export type ServerEvent =
  */
 export type FatalErrorKind =
   | "corrupt"
-  | "exited" | "hashMismatch"
+  | "exited"
+  | "hashMismatch"
   | "diskFull"
   | "loopbackAddress"
   | "peersUnavailable"

@@ -1,6 +1,5 @@
 /** Time intervals on the common clock of a history (`HistoryEvent.timeMs`). */
 
-
 export interface Interval {
   /** -Infinity if it began before the logs. */
   readonly startMs: number;

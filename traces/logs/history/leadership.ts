@@ -47,8 +47,13 @@ export function findTenures(observations: Observations, faults: readonly FaultPe
     if (!beginsTenure(claim, starts, observations)) continue;
     const { leader, term, event, kind } = claim;
     let startMs = event.timeMs;
-    const isMention = kind === "followed" && observations.profile.library === "hashicorp" && starts.length === 0 && !observations.leaderless.some(({ next }) => next === claim);
-if (kind === "initial" || isMention) startMs = starts.length === 0 ? -Infinity : startMs - minEventSpacingMs / 2;
+    const isMention =
+      kind === "followed" &&
+      observations.profile.library === "hashicorp" &&
+      starts.length === 0 &&
+      !observations.leaderless.some(({ next }) => next === claim);
+    if (kind === "initial" || isMention)
+      startMs = starts.length === 0 ? -Infinity : startMs - minEventSpacingMs / 2;
     starts.push({ leader, term, first: event, startMs, endMs: Infinity });
   }
   return starts.map((tenure, i) => {
@@ -160,7 +165,7 @@ function findTenureEnd(
     if (loss.member === leader || loss.isStart || loss.startMs < lastSignMs - 2 * electionMs)
       return false;
     if (loss.endMs === loss.startMs && loss.next !== null) return false;
-if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
+    if (loss.next?.leader === leader && loss.endMs < tenure.endMs) return false;
     return !faults.some(
       (fault) =>
         fault.member === loss.member &&
@@ -284,8 +289,11 @@ function describeOutage(
   // A member can only win with a current log, so no other leader has committed anything without it.
   const isElectionLogged = next !== null && next.first.member.id === next.leader;
   // Members that lacked a leader at different times say nothing about the cluster.
-const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
-const out = [...leaderless.filter((interval) => !interval.endedSilently && overlaps(interval, onset)).map(({ member }) => member),
+  const onset = { startMs, endMs: Math.min(gap.endMs, startMs + staleLogTimeouts * electionMs) };
+  const out = [
+    ...leaderless
+      .filter((interval) => !interval.endedSilently && overlaps(interval, onset))
+      .map(({ member }) => member),
     ...concurrent
       .filter(({ state, member }) => state === "down" && observations.summaries.has(member))
       .map(({ member }) => member),

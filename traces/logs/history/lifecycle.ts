@@ -74,9 +74,22 @@ export function findExits(
     const isFiltered = observations.profile.library === "etcd" && restart.some(isRaftEvent);
     const reason = isFragment || isFiltered ? "restarted" : "killed";
     const notice = findFirstReport(member.id, last.timeMs, endMs, observations);
-    if (exit !== undefined && exit.ms === null && exitReasonOf(exit) === "rebooted" && notice === undefined && restart.length > 0) {
-periods.push({ ...down, reason: "rebooted", earliestStartMs: last.timeMs, startMs: endMs, endMs, evidence: [exit, ...restart] });
-} else if (exit !== undefined) {
+    if (
+      exit !== undefined &&
+      exit.ms === null &&
+      exitReasonOf(exit) === "rebooted" &&
+      notice === undefined &&
+      restart.length > 0
+    ) {
+      periods.push({
+        ...down,
+        reason: "rebooted",
+        earliestStartMs: last.timeMs,
+        startMs: endMs,
+        endMs,
+        evidence: [exit, ...restart],
+      });
+    } else if (exit !== undefined) {
       // Panics and reboot markers have no timestamp of their own.
       const startMs = (exit.ms === null ? (notice ?? exit) : exit).timeMs;
       periods.push({

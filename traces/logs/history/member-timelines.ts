@@ -14,7 +14,15 @@ import { groupToMap, quorumOf } from "../ingest/members.ts";
 import { pickMostSpecificError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
-import { byStartTime, containsTime, firstAfter, isOngoing, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
+import {
+  byStartTime,
+  containsTime,
+  firstAfter,
+  isOngoing,
+  lastUpTo,
+  overlaps,
+  sliceByTime,
+} from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
 import { findExits, findRemovals, findSealedPeriods } from "./lifecycle.ts";
 import type { PeerReport } from "./member-summary.ts";
@@ -204,7 +212,9 @@ function describeRun(run: readonly PeerReport[]) {
 function inferDown(run: readonly PeerReport[], observations: Observations): FaultPeriod[] {
   const own = ownEventsOf(observations, run[0]!.peer);
   // Counter-evidence: a member that logs anything afterwards was running. Restarts are already known.
-  const lastLineMs = own.at(-1)?.timeMs ?? -Infinity;
+  const logStartMs = own[0]?.timeMs ?? Infinity;
+  const isBeforeLog = run.at(-1)!.timeMs < logStartMs - observations.profile.reportDelayMs;
+  const lastLineMs = isBeforeLog ? -Infinity : own.at(-1)!.timeMs;
   const first = run.findIndex(({ error, timeMs, event }) => {
     // hashicorp/raft pools connections, and may find one closed long after a restart.
     const isStreamClosed =
@@ -216,6 +226,7 @@ function inferDown(run: readonly PeerReport[], observations: Observations): Faul
   if (first === -1) return [];
   const period = describeRun(run.slice(first));
   if (period.error?.reason === "certificate") return [];
+  if (isBeforeLog) period.endMs = Math.min(period.endMs, logStartMs);
   const isRefused = run.some(({ error }) => error?.reason === "refused");
   const startMs =
     run.find(

@@ -9,7 +9,14 @@ import type { CausalOrder, HistoryEvent, ServerHistoryEvent } from "./causal-ord
 import type { History, MemberHistory, RaftLine, ServerEvent } from "./history.ts";
 import { byStartTime, firstAfter, lastUpTo } from "./intervals.ts";
 import { MemberSummarizer } from "./member-summary.ts";
-import type { LeaderClaim, LeaderlessInterval, LineInterpretations, LoggedElectionEvent, MemberSummary, PeerReport } from "./member-summary.ts";
+import type {
+  LeaderClaim,
+  LeaderlessInterval,
+  LineInterpretations,
+  LoggedElectionEvent,
+  MemberSummary,
+  PeerReport,
+} from "./member-summary.ts";
 import type { ElectionEvent } from "./raft-events.ts";
 
 export interface Observations {

@@ -65,7 +65,8 @@ export function findMeasuredStalls(
     const lostConnections =
       sliceByTime(summary.reports, endMs - electionMs, endMs + electionMs).length > 0;
     let reason: "disk" | "load" | "silent" = syncs.length > 0 ? "disk" : "load";
-    if (isSilent && (lostConnections || group.every(({ kind }) => kind === "heartbeat"))) reason = "silent";
+    if (isSilent && (lostConnections || group.every(({ kind }) => kind === "heartbeat")))
+      reason = "silent";
     return {
       member: summary.member.id,
       state: "paused",

@@ -1,7 +1,13 @@
 /** Reads a file line by line, and sorts the lines: raft, the server, unknown, or other things. */
 
 import { authorIdOf } from "../etcd/raft-lines.ts";
-import { crashLoopMessage, execFailedMessage, parseLocalMemberId, startTimeoutMessage, unitFailedMessage } from "../etcd/server-lines.ts";
+import {
+  crashLoopMessage,
+  execFailedMessage,
+  parseLocalMemberId,
+  startTimeoutMessage,
+  unitFailedMessage,
+} from "../etcd/server-lines.ts";
 import { etcdCallerPattern } from "../etcd/unclassified-errors.ts";
 import { isRepetitiveLine } from "../hashicorp/lines.ts";
 import type { SourceLocation, UnparsedLine } from "../history/history.ts";

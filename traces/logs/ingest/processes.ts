@@ -1,6 +1,13 @@
 /** Puts a member's lines from all files into one order, and numbers its processes. */
 
-import type { ProcessLifetime, RaftLine, ServerLine, SourceLocation, Timestamp, TimestampBasis } from "../history/history.ts";
+import type {
+  ProcessLifetime,
+  RaftLine,
+  ServerLine,
+  SourceLocation,
+  Timestamp,
+  TimestampBasis,
+} from "../history/history.ts";
 import type { LogRecord } from "../record.ts";
 import type { MemberLog } from "./members.ts";
 

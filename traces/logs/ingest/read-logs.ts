@@ -5,7 +5,13 @@ import type { Result } from "../../schema/parse-json.ts";
 import { formatValueForError } from "../../schema/read.ts";
 import { isMemberId } from "../etcd/server-lines.ts";
 import { detectProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";
-import type { FileParseReport, History, MemberAlias, MemberHistory, MemberWithoutLog } from "../history/history.ts";
+import type {
+  FileParseReport,
+  History,
+  MemberAlias,
+  MemberHistory,
+  MemberWithoutLog,
+} from "../history/history.ts";
 import type { Product } from "../products.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { createArchiveExtractor, createLineSplitter } from "./archives.ts";

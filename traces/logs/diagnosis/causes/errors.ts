@@ -74,7 +74,10 @@ const fatalError = defineCause({
   priority: "error",
   detect: (analysis) => [
     ...detectErrors("stopped", analysis),
-...detectErrors("exited", analysis).map((found) => ({ ...found, certainty: "unknown" as const })),
+    ...detectErrors("exited", analysis).map((found) => ({
+      ...found,
+      certainty: "unknown" as const,
+    })),
     // A refused change and a failed join follow from unreachable members, if the logs show any.
     ...(analysis.faults.some(({ error }) => error != null)
       ? []
@@ -111,7 +114,7 @@ const otherError = defineCause({
     if (event === undefined) return [];
     const text = event.line.event.message;
     const panics = analysis.serverEvents("panic");
-const isExit = panics.length > 0 && panics.every(({ line }) => line.event.of === "exited");
+    const isExit = panics.length > 0 && panics.every(({ line }) => line.event.of === "exited");
     return detectFromLines(
       [event.member.id],
       [event],

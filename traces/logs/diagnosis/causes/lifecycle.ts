@@ -9,7 +9,14 @@ import type { MemberSummary } from "../../history/member-summary.ts";
 import { isNewMember } from "../../history/observations.ts";
 import { groupToMap } from "../../ingest/members.ts";
 import { recommend } from "../advice.ts";
-import { combineFaults, conjugate, defineCause, detectFromFaults, detectInOutage, sortByName } from "../cause.ts";
+import {
+  combineFaults,
+  conjugate,
+  defineCause,
+  detectFromFaults,
+  detectInOutage,
+  sortByName,
+} from "../cause.ts";
 
 type DownPeriod = Extract<FaultPeriod, { state: "down" }>;
 
@@ -138,7 +145,10 @@ const memberDown = defineCause({
     const sentences = [
       ...groupToMap(periods, (period) => `${period.reason} ${isOngoing(period)}`).values(),
     ].map((group) => {
-      const members = sortByName(group.map(({ member }) => member), context);
+      const members = sortByName(
+        group.map(({ member }) => member),
+        context,
+      );
       const [first] = group as [DownPeriod];
       const exit = `${context.formatNames(members)} ${conjugate(members, ...exitDescriptions[first.reason])}`;
       if (isOngoing(first))

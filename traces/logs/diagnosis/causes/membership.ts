@@ -5,7 +5,13 @@ import { isOngoing, overlaps, sliceByTime } from "../../history/intervals.ts";
 import { groupToMap, quorumOf } from "../../ingest/members.ts";
 import { recommend } from "../advice.ts";
 import type { Advice } from "../advice.ts";
-import { combineFaults, conjugate, defineCause, detectFromLines, extendUntilRecovery } from "../cause.ts";
+import {
+  combineFaults,
+  conjugate,
+  defineCause,
+  detectFromLines,
+  extendUntilRecovery,
+} from "../cause.ts";
 import type { CauseContext, Detection } from "../cause.ts";
 import { findClusterIds } from "../data-safety.ts";
 import { buildPeersFile } from "../peers-file.ts";

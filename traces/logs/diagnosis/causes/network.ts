@@ -100,7 +100,8 @@ const partition = defineCause({
     ),
   describe(found, { who }) {
     const extent = isOngoing(found)
-      ? "No log shows a reconnection" : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
+      ? "No log shows a reconnection"
+      : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;
     return `${who} ${conjugate(found.members, "was", "were")} running but partitioned: ${describeError(found.error)}. ${extent}.`;
   },
   advise: ({ error }, { who }) => [adviseOnError(error, who)],
