@@ -16,7 +16,7 @@ import { createMessage } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
 import type { AmpleConditions } from "../../../model/reductions/partial-order.ts";
-import { forQuestions } from "./random-questions.ts";
+import { forRandomSetups } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
@@ -81,7 +81,7 @@ function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): st
 
 test("what comes first in a search commutes with every other step", async (context) => {
   let compared = 0;
-  await forQuestions(context, runs, async (question, random) => {
+  await forRandomSetups(context, runs, async (question, random) => {
     const cluster = createCluster(question);
     let state: State = cluster.initial[0];
     for (const number of random) {

@@ -15,8 +15,8 @@ import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Action } from "../../../model/cluster/environment.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { MemberTransition } from "../../../model/cluster/effect.ts";
+import { anySetup } from "../../support/random-config.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
-import { randomQuestion } from "./random-question.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
@@ -139,7 +139,7 @@ test("an ample delivery commutes with every other step", (context) => {
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;
   fc.assert(
-    fc.property(randomQuestion, budgets, faults, choices, (asked, own, network, some) => {
+    fc.property(anySetup, budgets, faults, choices, (asked, own, network, some) => {
       const scenario = {
         ...asked.scenario,
         targets: [1, 2, 3],

@@ -15,8 +15,8 @@ import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
+import { anySetup } from "../../support/random-config.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
-import { randomQuestion } from "./random-question.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
@@ -68,7 +68,7 @@ function walk(
 
 /** Long, with several campaigns and entries: terms and logs must come to differ. */
 const question = fc
-  .record({ asked: randomQuestion, proposals: fc.nat(3), crashes: fc.nat(2) })
+  .record({ asked: anySetup, proposals: fc.nat(3), crashes: fc.nat(2) })
   .map(({ asked, proposals, crashes }): ModelSetup => ({
     ...asked,
     scenario: {
@@ -109,8 +109,8 @@ test("a walk that begins at another term has the same canonical forms", (context
     fc.property(question, fc.integer({ min: 2, max: 300 }), choices, (asked, term, some) => {
       const { scenario } = asked;
       // A new member begins at term 0, wherever the others are.
-      fc.pre(scenario.steps === undefined && scenario.name !== "figure-8");
-      fc.pre(scenario.name !== "bootstrap" && scenario.term > 1);
+      fc.pre(scenario.steps === undefined && scenario.start !== "figure-8");
+      fc.pre(scenario.start !== "bootstrap" && scenario.term > 1 && scenario.cluster === undefined);
       const shifted = { ...asked, scenario: { ...scenario, term } };
       const [forms, others] = [asked, shifted].map((one) => {
         const keys: string[] = [];

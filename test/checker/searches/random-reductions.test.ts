@@ -15,8 +15,8 @@ import { noFaults } from "../../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { EnvironmentObservation } from "../../../model/cluster/environment.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
+import { forRandomSetups, withOverrides } from "../../support/random-config.ts";
 import { exploring } from "./exploring.ts";
-import { forQuestions, withRegime } from "./random-questions.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type ClusterProperty = Property<MemberObservation, EnvironmentObservation>;
@@ -98,10 +98,10 @@ const stepwise: readonly (readonly [string, ConfigOverrides, ConfigOverrides])[]
 for (const [name, on, off] of stepwise) {
   test(`${name}: every property is broken at the same depth with and without`, async (context) => {
     let broken = 0;
-    await forQuestions(context, times(5), async (given) => {
-      const question = withRegime(given, { por: false });
-      const reduced = await seen(withRegime(question, on), sizeMax);
-      const full = await seen(withRegime(question, off), sizeMax);
+    await forRandomSetups(context, times(5), async (given) => {
+      const question = withOverrides(given, { por: false });
+      const reduced = await seen(withOverrides(question, on), sizeMax);
+      const full = await seen(withOverrides(question, off), sizeMax);
       const to = Math.min(reduced.wholeTo, full.wholeTo);
       assert.deepEqual(upTo(reduced, to), upTo(full, to));
       broken += upTo(full, to).filter(([, depth]) => depth !== null).length;
@@ -141,8 +141,8 @@ function differences(one: Depths, other: Depths): readonly string[] {
 const comparable = { por: false, capacity: 8 } as const;
 
 test("with canonical labels a search finds the canonical form of each state, at its least depth", async (context) => {
-  await forQuestions(context, times(4), async (given) => {
-    const [reduced, full] = [createCluster(withRegime(given, comparable)), absoluteOf(given)];
+  await forRandomSetups(context, times(4), async (given) => {
+    const [reduced, full] = [createCluster(withOverrides(given, comparable)), absoluteOf(given)];
     const found = [
       await canonicalDepths(reduced, reduced),
       await canonicalDepths(full, reduced),
@@ -152,7 +152,7 @@ test("with canonical labels a search finds the canonical form of each state, at 
 });
 
 const absoluteOf = (question: ModelSetup): Cluster =>
-  createCluster(withRegime(question, { ...comparable, termNormalization: false }));
+  createCluster(withOverrides(question, { ...comparable, termNormalization: false }));
 
 /** Forgets who leads: members that a lease holds and members that it does not become one. */
 function leadless(cluster: Cluster): Cluster {
@@ -195,7 +195,7 @@ test("a planted bug that gives old entries other indexes is found as soon with c
   );
   assert.deepEqual(
     found.depths,
-    (await seen(withRegime(question, { termNormalization: false }), 4000)).depths,
+    (await seen(withOverrides(question, { termNormalization: false }), 4000)).depths,
   );
 });
 
@@ -215,7 +215,7 @@ async function progressIn(question: ModelSetup, maxStates: number): Promise<unkn
  * enough to tell?
  */
 async function isAsWithout(question: ModelSetup): Promise<boolean> {
-  const plain = withRegime(question, { por: false });
+  const plain = withOverrides(question, { por: false });
   const full = await seen(plain, 8 * sizeMax);
   if (full.wholeTo !== Infinity) return false;
   const reduced = await seen(question, 16 * sizeMax);
@@ -235,10 +235,10 @@ test("deliveries: the same properties are broken, none sooner, with the same wor
   const fixed = resolveSetup("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
   assert.ok(await isAsWithout(fixed), "too many states");
   let compared = 0;
-  await forQuestions(context, times(8), async (given) => {
+  await forRandomSetups(context, times(8), async (given) => {
     const delay = given.regime.network.delay === 1 ? 1 : "sync";
     const scenario = { ...given.scenario, ...options };
-    const question = withRegime({ ...given, scenario }, { ...regime, delay });
+    const question = withOverrides({ ...given, scenario }, { ...regime, delay });
     if (await isAsWithout(question)) compared += 1;
   });
   context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);

@@ -19,7 +19,7 @@ import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Log } from "../../../model/raft/node.ts";
 import { mutationNames } from "../../../model/raft/rules.ts";
-import { randomQuestion } from "./random-question.ts";
+import { anySetup } from "../../support/random-config.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
@@ -156,7 +156,7 @@ test("each property, told twice, is broken by the same states and steps", (conte
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   fc.assert(
     fc.property(
-      randomQuestion,
+      anySetup,
       fc.constantFrom(...mutationNames),
       choices,
       (question, bug, some) => {

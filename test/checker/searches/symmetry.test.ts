@@ -37,8 +37,8 @@ import {
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { replaySteps } from "../../../traces/trace/record.ts";
+import { forRandomSetups, withOverrides } from "../../support/random-config.ts";
 import { exploring } from "./exploring.ts";
-import { forQuestions, withRegime } from "./random-questions.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
 type State = Cluster["initial"][number];
@@ -46,7 +46,7 @@ type State = Cluster["initial"][number];
 const times = (runs: number): number => (isSlowSuite ? 12 * runs : runs);
 
 const symmetricOf = (question: ModelSetup): Cluster =>
-  createCluster(withRegime(question, { symmetry: true }));
+  createCluster(withOverrides(question, { symmetry: true }));
 
 /** What a state offers, without names: where each step leads, renamed as asked. */
 function offered(
@@ -65,7 +65,7 @@ function offered(
 
 test("renaming members commutes with every step of every variant, mutant, scenario and regime", async (context) => {
   let compared = 0;
-  await forQuestions(context, times(10), async (question, random) => {
+  await forRandomSetups(context, times(10), async (question, random) => {
     const cluster = symmetricOf(question);
     const symmetries = cluster.canonical?.symmetries ?? [];
     let state: State = cluster.initial[0];
@@ -145,8 +145,8 @@ function walked(
 
 test("with symmetry a search finds each class of states, at its least depth, and no other", async (context) => {
   let [classes, fewer] = [0, 0];
-  await forQuestions(context, times(8), async (given) => {
-    const question = withRegime(given, { por: false });
+  await forRandomSetups(context, times(8), async (given) => {
+    const question = withOverrides(given, { por: false });
     const [named, symmetric] = [createCluster(question), symmetricOf(question)];
     const orbitOf = orbitsIn(named, question);
     const [full, reduced] = [await orbitsOf(named, orbitOf), await orbitsOf(symmetric, orbitOf)];
@@ -332,7 +332,7 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
       evaluateInvariants(
-        withRegime(resolveSetup(name, { scenario: "bootstrap", regime: { por: false } }), {
+        withOverrides(resolveSetup(name, { scenario: "bootstrap", regime: { por: false } }), {
           symmetry,
         }),
         [property],

@@ -19,14 +19,20 @@ import type { Member } from "../../../model/cluster/member.ts";
 import { defaultSearchConfig, noFaults, overrideConfig } from "../../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import type { LinksTable } from "../../../traces/schema/documents.ts";
+import type { LinksTable, VariantFile } from "../../../traces/schema/documents.ts";
+import type { RandomConfig } from "../../support/random-config.ts";
+import { tryResolve, withOverrides } from "../../support/random-config.ts";
 import { exploring } from "../searches/exploring.ts";
 import { quorate } from "../commands/in-process.ts";
-import { setupIn } from "./any-question.ts";
-import type { LinksQuestion, Question } from "./any-question.ts";
 import { chanceError, differenceOf, simulated } from "./simulation.ts";
 
-export type Judge = (question: Question) => Promise<number>;
+interface LinksQuestion {
+ readonly variant: VariantFile;
+ readonly electionTick: number;
+ readonly broken: readonly string[];
+}
+
+export type Judge = (question: RandomConfig) => Promise<number>;
 
 interface Kind {
   readonly properties: readonly string[];
@@ -67,15 +73,14 @@ interface Answer {
   readonly worst: number | string | null;
 }
 
-/** By property, without open ones; every trace must replay. null: the files contradict themselves. */
+/** By property, without open ones; every trace must replay. */
 async function answersTo(
-  question: Question,
+  question: RandomConfig,
   { properties, bounds }: Kind,
   reductions: ConfigOverrides,
   maxStates: number,
-): Promise<ReadonlyMap<string, Answer> | null> {
-  const setup = setupIn({ ...question, regime: { ...question.regime, ...bounds, ...reductions } });
-  if (setup === null) return null;
+): Promise<ReadonlyMap<string, Answer>> {
+  const setup = withOverrides(tryResolve(question) ?? assert.fail("invalid configuration"), { ...bounds, ...reductions });
   const run = createSilentContext({ ...noLimits, maxStates });
   const { results } = await evaluateProperties(
     setup,
@@ -101,10 +106,10 @@ export const reductionsJudge =
   (kind: Kind, maxStates: number): Judge =>
   async (question) => {
     const reduced = await answersTo(question, kind, {}, maxStates);
-    if (reduced === null || reduced.size === 0) return 0;
+    if (reduced.size === 0) return 0;
     const whole = await answersTo(question, kind, kind.off, 8 * maxStates);
     const both = [...reduced].flatMap(([property, one]) => {
-      const other = whole?.get(property);
+      const other = whole.get(property);
       return other === undefined ? [] : [{ property, one, other }];
     });
     for (const { property, one, other } of both) {
@@ -119,7 +124,7 @@ export const reductionsJudge =
 export const oddsJudge =
   (runs: number): Judge =>
   async (question) => {
-    const asked = setupIn(question);
+    const asked = tryResolve(question);
     if (asked === null) return 0;
     // Odds refuse faults, so both sides start from the scenario's initial state without them.
     const setup = { ...asked, scenario: { ...asked.scenario, budgets: noFaults } };

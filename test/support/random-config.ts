@@ -1,0 +1,216 @@
+/**
+ * The generator of random model configurations. Most fields are absent most of the time, because each
+ * fault multiplies the state space, and so that fast-check shrinks a failure to the fields that matter.
+ */
+
+import type { TestContext } from "node:test";
+
+import fc from "fast-check";
+
+import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
+import { resolveModel } from "../../checker/check/resolve.ts";
+import type { ModelSetup } from "../../checker/check/setup.ts";
+import { UsageError } from "../../checker/usage-error.ts";
+import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
+import type { ConfigOverrides } from "../../model/cluster/config.ts";
+import { scenarioNames } from "../../model/cluster/scenarios.ts";
+import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
+import { mutationNames, optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
+import type { RuleDefinition } from "../../model/raft/rules.ts";
+import { seededRunOptions } from "./seeded.ts";
+
+/** Plain data that the public API accepts, so a printed failure can be pasted into `check`. */
+export interface RandomConfig extends ModelConfig {
+  readonly scenario: ScenarioFile;
+}
+
+export const memberNames = ["mn-0", "mn-1", "sn-2"] as const;
+const memberName = fc.constantFrom(...memberNames);
+
+/** Generates undefined `weight` times as often as a value. */
+const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Value | undefined> =>
+  fc.oneof({ arbitrary: fc.constant(undefined), weight }, { arbitrary: value, weight: 1 });
+
+const withoutUndefined = <Result>(value: object): Result => JSON.parse(JSON.stringify(value)) as Result;
+const merge = (parts: readonly (object | undefined)[]): object => Object.assign({}, ...parts) as object;
+
+const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.Arbitrary<object> =>
+  fc.constantFrom(
+    ...Object.entries(definitions).flatMap(([rule, { values }]) => values.map((value) => ({ [rule]: value }))),
+  );
+
+/** One rule with one of its values. */
+export const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
+
+/** A release with a few arbitrary rules changed, or with the rules of several releases mixed. */
+export const anyVariantFile = fc
+  .tuple(
+    fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
+    fc.oneof(fc.array(anyRuleChange, { minLength: 1, maxLength: 3 }), fc.array(ruleChange(requiredRuleDefinitions), { maxLength: 13 })),
+  )
+  .map(([base, changes]): VariantFile => ({ format: "quorate-variant", version: 2, name: "random", extends: base, rules: merge(changes) }));
+
+const variant = fc.oneof(
+  fc.constantFrom(...[...variants, ...nonEtcdVariants].map(({ name }) => name)),
+  anyVariantFile,
+  fc.constantFrom(...mutants.map(({ name }) => name)),
+);
+
+const budgets = fc
+  .tuple(
+    fc.oneof({ arbitrary: fc.constant(noFaults), weight: 4 }, { arbitrary: fc.constant({}), weight: 1 }),
+    rarely(fc.record({ crashes: fc.constant(1), restarts: fc.nat(1) })),
+    rarely(fc.record({ partitions: fc.constant(1), heals: fc.nat(1), soloCampaigns: rarely(fc.nat(1), 2) })),
+    rarely(fc.constant({ proposals: 1 })),
+    rarely(fc.constant({ transfers: 1 }), 9),
+    rarely(fc.record({ reads: fc.constant(1), readRetries: fc.nat(1) }), 9),
+  )
+  .map(merge);
+
+const link = fc
+  .tuple(memberName, fc.constantFrom("--", "->"), memberName)
+  .filter(([from, , to]) => from !== to)
+  .map((parts) => [parts.join("")]);
+
+const follower = (name: string) =>
+  fc.record({
+    name: fc.constant(name),
+    condition: rarely(fc.constantFrom("restarted", "down", "isolated"), 2),
+    term: fc.constantFrom(7, 7, 7, 8, 9),
+    log: fc.constantFrom(20, 20, 18).map((last) => [{ term: 7, last }]),
+    commit: fc.constant(18),
+  });
+
+const leader = fc
+  .constantFrom(18, 20)
+  .map((commit) => ({ name: "sn-2", role: "leader", term: 7, log: [{ term: 7, last: 20 }], commit }));
+
+const initialState = fc.oneof(
+  fc.record({ term: rarely(fc.constantFrom(1, 7), 2) }),
+  fc.record({ cluster: fc.tuple(follower("mn-0"), follower("mn-1"), leader), voters: rarely(fc.constant(["mn-0", "sn-2"])) }),
+);
+
+const memberOverrides = fc
+  .tuple(memberName, fc.oneof(anyRuleChange, fc.record({ electionTick: fc.constantFrom(3, 4) })))
+  .map(([member, rules]) => ({ [member]: rules }));
+
+const scenario = fc
+  .tuple(
+    fc.constant({ format: "quorate-scenario", version: 2, name: "random" }),
+    initialState,
+    fc.record({
+      extends: fc.constantFrom(...scenarioNames),
+      electionTick: fc.constantFrom(2, 2, 3, 3, 3, 4),
+      budgets,
+      targets: rarely(fc.subarray([...memberNames]), 1),
+      broken: rarely(link),
+      flappingLinks: rarely(link, 3),
+      pauseTicks: rarely(fc.constantFrom(1, 2, 4), 3),
+      unlimitedFaults: rarely(fc.constant(true), 12),
+      memberOverrides: rarely(memberOverrides, 3),
+      oneEntryPerAppend: rarely(fc.boolean()),
+    }),
+  )
+  .map(merge);
+
+/** Returns null if the resolver rejects the configuration. */
+export function tryResolve({ variant, ...options }: ModelConfig): ModelSetup | null {
+  try {
+    return resolveModel(variant, options);
+  } catch (error) {
+    if (error instanceof UsageError) return null;
+    throw error;
+  }
+}
+
+/** A valid configuration in which time is counted, so that every property can be checked. */
+export const anyConfig: fc.Arbitrary<RandomConfig> = fc
+  .record({
+    variant,
+    scenario,
+    delay: fc.constantFrom("sync", "sync", "sync", "sync", 0, 1),
+    order: rarely(fc.constant("any"), 4),
+    loss: rarely(fc.constant(1)),
+    dup: rarely(fc.constant(1)),
+    skew: rarely(fc.constant(2), 8),
+    capacity: rarely(fc.constantFrom(2, 1), 12),
+  })
+  .map(withoutUndefined<RandomConfig>)
+  .filter((config) => tryResolve(config) !== null);
+
+/** A valid configuration in which one client reads while a timer may expire at any time. */
+export const anyReadsConfig: fc.Arbitrary<RandomConfig> = fc
+  .record({
+    variant: fc.oneof(fc.constantFrom("etcd-3.1.1", "etcd-3.4.41", "etcd-3.5+lease-reads"), variant),
+    scenario: fc.record({
+      format: fc.constant("quorate-scenario"),
+      version: fc.constant(2),
+      name: fc.constant("random"),
+      extends: fc.constant("reads"),
+      budgets: fc.constant({ reads: 1, readRetries: 0 }),
+      broken: rarely(link, 1),
+      memberOverrides: rarely(memberOverrides, 1),
+    }),
+  })
+  .map(withoutUndefined<RandomConfig>)
+  .filter((config) => tryResolve(config) !== null);
+
+/** Returns the setup with some fields of its search configuration replaced. */
+export const withOverrides = (setup: ModelSetup, overrides: ConfigOverrides): ModelSetup => ({
+  ...setup,
+  regime: overrideConfig(setup.regime, overrides),
+});
+
+/**
+ * A resolved configuration with few campaigns, for tests of the explorer and the reductions. It also
+ * covers the async network, the step-down counter, and mutations of arbitrary rules.
+ */
+export const anySetup: fc.Arbitrary<ModelSetup> = fc
+  .tuple(
+    anyConfig,
+    rarely(fc.constantFrom(...mutationNames)),
+    rarely(fc.constantFrom<ConfigOverrides[]>({ delay: "async", skew: "async", capacity: 2 }, { delay: "async" })),
+    fc.record({ maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2, 2), countedStepDowns: fc.constantFrom(null, 1, 2) }),
+  )
+  .map(([{ variant, ...options }, bug, network, bounds]) => {
+    const setup = withOverrides(resolveModel(variant, options), { ...network, ...bounds });
+    if (bug === undefined) return setup;
+    return { ...setup, variant: { ...setup.variant, rules: { ...setup.variant.rules, bug } } };
+  });
+
+/** Asserts a claim for random setups. `choices` are random numbers with which it can walk the model. */
+export async function forRandomSetups(
+  context: TestContext,
+  numRuns: number,
+  assertClaim: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
+): Promise<void> {
+  const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
+  await fc.assert(fc.asyncProperty(anySetup, choices, assertClaim), { ...seededRunOptions(context, numRuns), endOnFailure: true, includeErrorInReport: true });
+}
+
+/**
+ * Runs a comparison on random inputs until `numRuns` of them were conclusive. QUORATE_RUNS overrides
+ * that number.
+ *
+ * @param compare - Asserts agreement and returns the number of results compared; 0 discards the input.
+ */
+export async function compareOnRandomInputs<Input>(
+  context: TestContext,
+  inputs: fc.Arbitrary<Input>,
+  numRuns: number,
+  compare: (input: Input) => Promise<number>,
+): Promise<void> {
+  const options = seededRunOptions(context, Number(process.env["QUORATE_RUNS"] ?? numRuns));
+  let cases = 0;
+  let results = 0;
+  const property = fc.asyncProperty(inputs, async (input) => {
+    const compared = await compare(input);
+    cases += 1;
+    results += compared;
+    fc.pre(compared > 0);
+  });
+  // Every attempt to shrink costs several searches, so that is done only on request.
+  const endOnFailure = process.env["QUORATE_SHRINK"] === undefined;
+  await fc.assert(property, { ...options, endOnFailure, includeErrorInReport: true });
+  context.diagnostic(`${options.numRuns} of ${cases} cases conclusive, ${results} results compared`);
+}
