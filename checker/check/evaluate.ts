@@ -303,11 +303,13 @@ function resultOf(
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
   let verdict: Verdict = isComplete ? "holds" : "unknown";
   if (vacuity !== null) verdict = "vacuous";
+  // Reads are checked for a stated number of timeouts. For other properties that number truncates the search.
+  if (regime.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [
     ...furtherNotes,
     ...(isBoundWithheld ? [omittedExecutionsNote] : []),
-    ...(verdict === "holds" ? describeTimerBounds(setup) : []),
+    ...(verdict !== "violated" ? describeTimerBounds(setup) : []),
     ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
   ];
   return {

@@ -3,7 +3,7 @@
  * differences that none of a search's properties can see.
  */
 
-import { overrideConfig } from "../../model/cluster/config.ts";
+import { overrideConfig, maxCampaignsWithConcreteTerms } from "../../model/cluster/config.ts";
 import type { ConfigOverrides, SearchConfig, Reductions } from "../../model/cluster/config.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { ReductionName } from "../../model/reductions/registry.ts";
@@ -28,25 +28,19 @@ export interface PlannedSearch extends RequestedProperties {
 
 /** Safety compares members only with each other, or with their own earlier state. */
 export const withSafetyReductions = (regime: SearchConfig): SearchConfig =>
-  reduced(regime, { symmetry: true, abstraction: "safety" });
+  enableReductions(regime, { symmetry: true, abstraction: "safety" });
 /** A count names no member. No other reduction is known to be sound for it. */
-const forCounts = (regime: SearchConfig): SearchConfig => reduced(regime, { symmetry: true });
-/**
- * Clients are told of positions in the log, and of no member. With free timers no delivery is ample: a
- * message that does nothing leaves at once.
- */
-const forReads = (regime: SearchConfig): SearchConfig =>
-  reduced(regime, {
-    symmetry: true,
-    abstraction: "reads",
-    por: regime.reductions.por && regime.network.timers !== "free",
-  });
+const withCounterReductions = (regime: SearchConfig): SearchConfig =>
+  enableReductions(regime, { symmetry: true });
+/** The read property compares log indexes and names no member. */
+const withReadReductions = (regime: SearchConfig): SearchConfig =>
+  enableReductions(regime, { symmetry: true, abstraction: "reads" });
 /** A cycle of representatives may return with its members exchanged, so members keep their names. */
 export const withProgressReductions = (regime: SearchConfig): SearchConfig =>
-  reduced(regime, { symmetry: false, abstraction: "progress" });
+  enableReductions(regime, { symmetry: false, abstraction: "progress" });
 
 /** A reduction that the user has switched off stays off. */
-const reduced = (regime: SearchConfig, reductions: ConfigOverrides): SearchConfig =>
+const enableReductions = (regime: SearchConfig, reductions: ConfigOverrides): SearchConfig =>
   overrideConfig(regime, {
     ...reductions,
     ...(regime.reductions.symmetry === false && { symmetry: false }),
@@ -57,7 +51,7 @@ const reduced = (regime: SearchConfig, reductions: ConfigOverrides): SearchConfi
 export const withConcreteTerms = (regime: SearchConfig): SearchConfig =>
   overrideConfig(regime, {
     termNormalization: false,
-    maxCampaigns: regime.bounds.maxCampaigns ?? 4,
+    maxCampaigns: regime.bounds.maxCampaigns ?? maxCampaignsWithConcreteTerms,
   });
 
 /** Counts one event more than the property allows. A lower `--max-campaigns` stays in force. */
@@ -85,7 +79,7 @@ export function planSearches(
   const aboutLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
 
   add({ properties: ofKind("safety") }, withSafetyReductions(regime));
-  add({ properties: ofKind("reads") }, forReads(regime));
+  add({ properties: ofKind("reads") }, withReadReductions(regime));
   add(
     { progress: progress.filter((property) => !aboutLogs.includes(property)) },
     withProgressReductions(regime),
@@ -98,7 +92,7 @@ export function planSearches(
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {
     if (property.bound !== undefined)
-      add({ properties: [property] }, withCounter(forCounts(regime), property.bound));
+      add({ properties: [property] }, withCounter(withCounterReductions(regime), property.bound));
   }
   add({ properties: ofKind("user") }, withoutReductions(regime));
   return searches;

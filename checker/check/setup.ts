@@ -1,4 +1,4 @@
-/** What is explored: rules, start and regime, from names, files and options. */
+/** Builds the model to explore from a variant, a scenario and a search configuration. */
 
 import { createReducedCluster } from "../../model/reductions/compose.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
@@ -9,13 +9,12 @@ import {
   variants,
   withLeaseReads,
 } from "../../model/cluster/variants.ts";
-import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
-import type {
-  Budgets,
-  ConfigOverrides,
-  ReplacementStep,
-  SearchConfig,
+import {
+  defaultSearchConfig,
+  overrideConfig,
+  maxCampaignsWithConcreteTerms,
 } from "../../model/cluster/config.ts";
+import type { Budgets, ConfigOverrides, SearchConfig } from "../../model/cluster/config.ts";
 import {
   defaultMemberIdentities,
   scenarioNames,
@@ -26,6 +25,7 @@ import {
 import type { FaultConfig, Link, Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
+import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
 import { isJsonEqual, formatUnknownName } from "../../traces/schema/parse-json.ts";
 import { UsageError } from "../usage-error.ts";
 import { currentVariantName } from "../../traces/schema/upgrade.ts";
@@ -47,51 +47,38 @@ export interface ModelSetup {
   readonly regime: SearchConfig;
 }
 
-/** Whatever is left out is as in the scenario and the regime. */
-export interface SetupOptions {
-  /** A name, a .json file, or the contents of one; default: rejoin. */
-  readonly scenario?: string | ScenarioFile | undefined;
-  /** 3 or 5. */
-  readonly members?: number | undefined;
-  /** The cluster's term at the start. */
-  readonly term?: number | undefined;
-  /** The election timeout. */
-  readonly electionTick?: number | undefined;
-  readonly tickMs?: number | undefined;
-  /** Milliseconds; `electionTick` wins over it. */
-  readonly electionTimeout?: number | undefined;
-  /** Absent: as the variant has it. */
-  readonly preVote?: boolean | undefined;
-  /** How often the environment may take each kind of step. */
+/** Model options with the budgets and the search configuration grouped. Omitted values come from the scenario. */
+export interface SetupOptions
+  extends
+    InitialStateOptions,
+    Pick<ModelOptions, "targets" | "broken" | "flapping" | "pauseTicks" | "changes"> {
   readonly budgets?: Partial<Budgets>;
-  /** Links that are broken from the start, and links that break and heal for ever; such as "1--2", "1->2". */
-  readonly broken?: readonly string[] | undefined;
-  readonly targets?: readonly string[] | undefined;
-  readonly flapping?: readonly string[] | undefined;
-  /** A target is stalled for so many ticks instead of cut off. */
-  readonly pauseTicks?: number | undefined;
-  /** The steps that replace a member, in order, in scenarios about that. */
-  readonly changes?: readonly ReplacementStep[] | undefined;
-  /** The network and the clocks; `{ delay: "sync" }` is a network without delay. */
   readonly regime?: ConfigOverrides;
 }
 
 export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVariants, ...mutants];
 
-/** `given`: a variant's name, its file, the contents of one, or the variant itself. */
+/**
+ * Applies trusted options to a variant and a scenario. User input must go through `resolveModel`,
+ * which also validates it.
+ *
+ * @param given - A variant's name, its file, the contents of one, or the variant itself.
+ * @param defaultDelay - Used unless the options or the scenario choose a network.
+ * @throws UsageError if a name is unknown or the options contradict the scenario.
+ */
 export function resolveSetup(
   given: string | VariantFile | Variant,
   options: SetupOptions = {},
   defaultDelay = defaultSearchConfig.network.delay,
 ): ModelSetup {
-  const variant = withPreVote(variantGiven(given), options.preVote);
-  const scenario = scenarioGiven(options.scenario ?? "rejoin");
+  const variant = withPreVote(toVariant(given), options.preVote);
+  const scenario = toScenario(options.scenario ?? "rejoin");
   const { members = scenario.members, term = scenario.term, tickMs = scenario.tickMs } = options;
   const { electionTimeout } = options;
   const ticks =
     electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
   const { electionTick = ticks } = options;
-  refuseNumbers(scenario, options, { members, term, electionTick });
+  validateScenarioOptions(scenario, options, { members, term, electionTick });
   if (electionTimeout !== undefined && electionTick !== ticks) {
     throw new UsageError(
       `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
@@ -109,7 +96,7 @@ export function resolveSetup(
       `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
     );
   }
-  // As hashicorp/raft has it, whose reads have other rules.
+  // This rule identifies hashicorp/raft, whose read protocol is not modeled.
   const allRules = [variant.rules, ...Object.values(scenario.memberOverrides ?? {})];
   if (
     allRules.some(({ followersTimer }) => followersTimer === "runsOn") &&
@@ -127,22 +114,22 @@ export function resolveSetup(
       budgets,
       targets: targets.filter((id) => id <= members),
       ...(options.changes && { steps: options.changes }),
-      ...breakagesAsked(options, members),
+      ...parseFaultOptions(options, members),
     },
     regime,
   };
 }
 
-function breakagesAsked(
+function parseFaultOptions(
   { broken, flapping, pauseTicks }: SetupOptions,
   members: number,
 ): FaultConfig {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
-  const linksIn = (links: readonly string[], flag: string): readonly Link[] =>
+  const parseLinks = (links: readonly string[], flag: string): readonly Link[] =>
     links.map((link) => parseLink(link, names, flag));
   return {
-    ...(broken && { broken: linksIn(broken, "--broken") }),
-    ...(flapping && { flappingLinks: linksIn(flapping, "--flapping"), unlimitedFaults: true }),
+    ...(broken && { broken: parseLinks(broken, "--broken") }),
+    ...(flapping && { flappingLinks: parseLinks(flapping, "--flapping"), unlimitedFaults: true }),
     ...(pauseTicks !== undefined && { pauseTicks }),
   };
 }
@@ -157,13 +144,13 @@ export function createCluster({ variant, scenario, regime }: ModelSetup): Cluste
   );
 }
 
-function variantGiven(given: string | VariantFile | Variant): Variant {
+function toVariant(given: string | VariantFile | Variant): Variant {
   if (typeof given === "string") return resolveVariant(given);
   return "format" in given ? parseVariant(given, "variant") : given;
 }
 
-const scenarioGiven = (given: string | ScenarioFile): Scenario =>
-  typeof given === "string" ? scenarioNamed(given) : parseScenario(given, "scenario");
+const toScenario = (given: string | ScenarioFile): Scenario =>
+  typeof given === "string" ? findScenario(given) : parseScenario(given, "scenario");
 
 /** A variant or mutant by its name, a version of etcd such as 3.5.9, or the variant in a JSON file. */
 export function resolveVariant(name: string): Variant {
@@ -189,7 +176,7 @@ export function resolveVariant(name: string): Variant {
   );
 }
 
-function scenarioNamed(name: string): Scenario {
+function findScenario(name: string): Scenario {
   const found = scenarios.find((scenario) => scenario.name === name);
   if (found !== undefined) return found;
   if (isJsonFile(name)) return readScenarioFile(name);
@@ -197,7 +184,7 @@ function scenarioNamed(name: string): Scenario {
   throw new UsageError(`${unknown} List them: quorate list scenarios. Your own is a .json file.`);
 }
 
-/** The variant with pre-vote on or off: a built-in one, if one has these rules. */
+/** Switches PreVote on or off. Returns the built-in variant with the resulting rules, if there is one. */
 function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
@@ -205,7 +192,7 @@ function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
 
-function refuseNumbers(
+function validateScenarioOptions(
   scenario: Scenario,
   given: SetupOptions,
   { members, term, electionTick }: Pick<Scenario, "members" | "term" | "electionTick">,
@@ -252,11 +239,8 @@ function refuseNumbers(
   }
 }
 
-/** With absolute labels terms grow without end, so campaigns are bounded by default. */
-const campaignsOfAbsoluteLabels = 4;
-
 function buildSearchConfig(given: ConfigOverrides, { expiries }: Budgets): SearchConfig {
-  const maxCampaigns = given.termNormalization === false ? campaignsOfAbsoluteLabels : null;
+  const maxCampaigns = given.termNormalization === false ? maxCampaignsWithConcreteTerms : null;
   const skew = given.skew ?? (given.delay === "async" ? "async" : 1);
   const config = overrideConfig(defaultSearchConfig, { maxCampaigns, ...given, skew });
   // Free timers bound the number of timeouts, so they are used only if that bound was stated.
@@ -264,7 +248,7 @@ function buildSearchConfig(given: ConfigOverrides, { expiries }: Budgets): Searc
   return hasFreeTimers ? overrideConfig(config, { timers: "free" }) : config;
 }
 
-/** The regime in a few words: what messages may do, and what differs from the defaults. */
+/** Returns a short label for a network, such as "sync, fifo, loss 1". */
 export function summarizeNetwork({
   network: { delay, order, loss, dup, skew },
 }: SearchConfig): string {

@@ -91,7 +91,7 @@ const weights: Readonly<Record<Exclude<Kind, "read" | "readAgain">, number>> = {
   isolate: 1,
   cut: 1,
   heal: 3,
-  stall: 1,
+  pause: 1,
   resume: 8,
   change: 3,
 };

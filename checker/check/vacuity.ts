@@ -78,7 +78,7 @@ function findObstacle(
   return null;
 }
 
-/** Returns the notes that qualify "holds" where timeouts are budgeted instead of timed. */
+/** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */
 export function describeTimerBounds({ scenario: { budgets }, regime }: ModelSetup): string[] {
   if (regime.network.timers !== "free") return [];
   return [

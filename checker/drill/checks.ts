@@ -77,7 +77,7 @@ export async function predictDrillOutcome(
   const mayStay = canKeepInitialLeader(
     prompt,
     ({ parts, shared }) =>
-      shared.left.partitions === 0 && parts.every(({ stalled }) => stalled === undefined),
+      shared.left.partitions === 0 && parts.every(({ paused }) => paused === undefined),
   );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,

@@ -119,7 +119,7 @@ function movesIn(
 const kindsIn = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): readonly string[] =>
   actionKinds.filter((kind) => {
     if (kind === "cut") return flappingLinks !== undefined;
-    if (kind === "stall" || kind === "resume") return pauseTicks !== undefined;
+    if (kind === "pause" || kind === "resume") return pauseTicks !== undefined;
     if (kind === "read" || kind === "readAgain") return (budgets.reads ?? 0) > 0;
     return kind !== "change" || steps !== undefined;
   });
@@ -129,13 +129,13 @@ const mayFlap = (spending: BudgetKind, { unlimitedFaults }: Scenario): boolean =
 
 /**
  * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A
- * stalled member reads it later; meanwhile a prompt network does not wait for it.
+ * paused member reads it later; meanwhile a prompt network does not wait for it.
  */
 function receive(member: Member, message: Message, regime: SearchConfig): MemberReceiveResult {
   if (!member.up || !isLinkUp(member, message.from, member.node.id)) {
     return { outcomes: [{ part: member, demand: null }], refusedBy: null };
   }
-  if (member.stalled !== undefined) {
+  if (member.paused !== undefined) {
     return {
       outcomes: [{ part: enqueueMessage(member, message, regime), demand: null }],
       refusedBy: null,

@@ -53,6 +53,9 @@ export interface SearchConfig {
   readonly reductions: Reductions;
 }
 
+/** Without term normalization a livelock has infinitely many states, so campaigns get this default bound. */
+export const maxCampaignsWithConcreteTerms = 4;
+
 /** Individual fields of a search configuration, without their grouping. */
 export type ConfigOverrides = Partial<NetworkModel & SearchBounds & Reductions>;
 

@@ -283,7 +283,7 @@ export const actionKinds = [
   "isolate",
   "cut",
   "heal",
-  "stall",
+  "pause",
   "resume",
   "read",
   "readAgain",
@@ -335,7 +335,7 @@ export type Action =
       readonly link?: BrokenLink;
     }
   /** It stands still while the others tick once; in the end it goes on. */
-  | { readonly kind: "stall" | "resume"; readonly member: NodeId }
+  | { readonly kind: "pause" | "resume"; readonly member: NodeId }
   | {
       readonly kind: "restart";
       readonly member: NodeId;

@@ -165,8 +165,8 @@ export interface Member {
   readonly cut: boolean;
   /** Single links that are broken, each kept at one of its two ends; absent: none. */
   readonly broken?: readonly BrokenLink[] | undefined;
-  /** It is stalled, as by a disk that hangs, and misses so many more ticks; absent: it is not. */
-  readonly stalled?: number | undefined;
+  /** It is paused, as by a disk that hangs, and misses so many more ticks; absent: it is not. */
+  readonly paused?: number | undefined;
   /** Ticks that its restarted server makes up at once (etcd's tick advance), and whether that has begun. */
   readonly owedTicks: number;
   readonly advancing: boolean;
@@ -205,7 +205,7 @@ const memberTextOf = (
     panic: (panic) => JSON.stringify(panic && panic.replaceAll(/\d+/g, "N")),
     inbox: (inbox) => inbox.map(({ message, age }) => `${age}:${messageText(message)}`).join("&"),
     broken: (links) => links?.map(({ to, oneWay }) => `${oneWay ? ">" : "-"}${to}`).join(" "),
-    stalled: (ticks) => (ticks === undefined ? undefined : `stalled ${ticks}`),
+    paused: (ticks) => (ticks === undefined ? undefined : `paused ${ticks}`),
     reading: (reading) => reading && readStateKey(reading),
   });
 
@@ -221,12 +221,12 @@ export function createCompactMemberKey({
     (of) => String(message(of)),
   );
   return (member) => {
-    const { up, cut, advancing, owedTicks, waitedTicks, panic, broken, stalled, inbox, reading } =
+    const { up, cut, advancing, owedTicks, waitedTicks, panic, broken, paused, inbox, reading } =
       member;
     if (
       panic !== null ||
       broken !== undefined ||
-      stalled !== undefined ||
+      paused !== undefined ||
       owedTicks + waitedTicks > 0
     )
       return generalKey(member);

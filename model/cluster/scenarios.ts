@@ -45,7 +45,7 @@ export interface FaultConfig {
   readonly broken?: readonly Link[];
   /** Links that the environment breaks and heals one by one, within the budgets. */
   readonly flappingLinks?: readonly Link[];
-  /** A target is stalled for so many ticks, as by a disk that hangs, instead of cut off. */
+  /** A target is paused for so many ticks, as by a disk that hangs, instead of cut off. */
   readonly pauseTicks?: number;
   /** Cuts and heals go on for ever: they spend no budget, and count as no fault. */
   readonly unlimitedFaults?: true;

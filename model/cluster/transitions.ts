@@ -80,7 +80,7 @@ export function listMemberTransitions(
     const moves = advances(slot, member, context);
     return { moves, ample: context.ampleOf(slot, member, moves, context), refused: [] };
   }
-  if (member.stalled !== undefined) return stalledMoves(slot, member, member.stalled);
+  if (member.paused !== undefined) return pausedMoves(slot, member, member.paused);
   const tickable = mayTick(member, context.regime);
   const moves = [
     ...(tickable ? ticks(slot, member, context) : []),
@@ -340,7 +340,7 @@ function faults(
   const waiting = member.inbox.length;
   const stops: SharedEffect = { ...spendBudgetEffect(slot, "crashes", waiting), clock: "stops" };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
-  const stalled = { ...member, stalled: (pauseTicks ?? 0) - 1 };
+  const paused = { ...member, paused: (pauseTicks ?? 0) - 1 };
   const missing: SharedEffect = { ...breaking("partitions", 0), clock: "ticks" };
   return [
     ...(mayConnect
@@ -352,7 +352,7 @@ function faults(
       : []),
     ...(mayHeal ? [fault("heal", { ...member, cut: false }, breaking("heals", 0))] : []),
     ...(mayCut && pauseTicks !== undefined
-      ? [createEnvironmentTransition({ kind: "stall", member: member.node.id }, stalled, missing)]
+      ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missing)]
       : []),
     ...linkFaults(slot, member, context),
   ];
@@ -384,14 +384,14 @@ function linkFaults(
 }
 
 /**
- * A stalled member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
+ * A paused member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
  * the messages that came meanwhile.
  */
-function stalledMoves(slot: number, member: Member, ticks: number): MemberTransitions {
-  const resumed = { ...member, stalled: undefined };
+function pausedMoves(slot: number, member: Member, ticks: number): MemberTransitions {
+  const resumed = { ...member, paused: undefined };
   const [kind, part, demand]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
-      ? ["stall", { ...member, stalled: ticks - 1 }, { ...emptySharedEffect(slot), clock: "ticks" }]
+      ? ["pause", { ...member, paused: ticks - 1 }, { ...emptySharedEffect(slot), clock: "ticks" }]
       : ["resume", resumed, { ...emptySharedEffect(slot), inFlight: member.inbox.length }];
   const move = createEnvironmentTransition(
     { kind, member: member.node.id } as Action,

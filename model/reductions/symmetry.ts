@@ -162,7 +162,7 @@ export function createMemberPermuter(
       up: member.up,
       cut: member.cut,
       broken: renamedLinks(member.broken, permutation),
-      stalled: member.stalled,
+      paused: member.paused,
       owedTicks: member.owedTicks,
       advancing: member.advancing,
       waitedTicks: member.waitedTicks,

@@ -71,12 +71,12 @@ slowTest("a comparison says which way to read is safe in which network", async (
   );
 });
 
-test("lease reads are fresh while clocks stay less than half an election timeout apart", async () => {
+test("lease reads go stale as soon as a follower can time out, with clocks half an election timeout apart", async () => {
   const start = { variant: "etcd-3.4.42+lease-reads", reads: 1, readRetries: 0 };
   for (const electionTick of isSlowSuite ? [3, 4, 5, 10] : [3]) {
     const half = Math.ceil(electionTick / 2);
     for (const [skew, verdict] of [
-      [half - 1, /^holds/],
+      [half - 1, /^vacuous/],
       [half, /^violated/],
     ] as const) {
       const regime = { delay: "sync", skew } as const;

@@ -15,7 +15,11 @@ import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
-import { mutationNames, optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
+import {
+  mutationNames,
+  optionalRuleDefinitions,
+  requiredRuleDefinitions,
+} from "../../model/raft/rules.ts";
 import type { RuleDefinition } from "../../model/raft/rules.ts";
 import { seededRunOptions } from "./seeded.ts";
 
@@ -31,12 +35,16 @@ const memberName = fc.constantFrom(...memberNames);
 const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Value | undefined> =>
   fc.oneof({ arbitrary: fc.constant(undefined), weight }, { arbitrary: value, weight: 1 });
 
-const withoutUndefined = <Result>(value: object): Result => JSON.parse(JSON.stringify(value)) as Result;
-const merge = (parts: readonly (object | undefined)[]): object => Object.assign({}, ...parts) as object;
+const withoutUndefined = <Result>(value: object): Result =>
+  JSON.parse(JSON.stringify(value)) as Result;
+const merge = (parts: readonly (object | undefined)[]): object =>
+  Object.assign({}, ...parts) as object;
 
 const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.Arbitrary<object> =>
   fc.constantFrom(
-    ...Object.entries(definitions).flatMap(([rule, { values }]) => values.map((value) => ({ [rule]: value }))),
+    ...Object.entries(definitions).flatMap(([rule, { values }]) =>
+      values.map((value) => ({ [rule]: value })),
+    ),
   );
 
 /** One rule with one of its values. */
@@ -46,9 +54,18 @@ export const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optiona
 export const anyVariantFile = fc
   .tuple(
     fc.constantFrom("etcd-3.4", "etcd-3.5", "etcd-3.6", "etcd-3.1.4", "raft-basic"),
-    fc.oneof(fc.array(anyRuleChange, { minLength: 1, maxLength: 3 }), fc.array(ruleChange(requiredRuleDefinitions), { maxLength: 13 })),
+    fc.oneof(
+      fc.array(anyRuleChange, { minLength: 1, maxLength: 3 }),
+      fc.array(ruleChange(requiredRuleDefinitions), { maxLength: 13 }),
+    ),
   )
-  .map(([base, changes]): VariantFile => ({ format: "quorate-variant", version: 2, name: "random", extends: base, rules: merge(changes) }));
+  .map(([base, changes]): VariantFile => ({
+    format: "quorate-variant",
+    version: 2,
+    name: "random",
+    extends: base,
+    rules: merge(changes),
+  }));
 
 const variant = fc.oneof(
   fc.constantFrom(...[...variants, ...nonEtcdVariants].map(({ name }) => name)),
@@ -58,9 +75,18 @@ const variant = fc.oneof(
 
 const budgets = fc
   .tuple(
-    fc.oneof({ arbitrary: fc.constant(noFaults), weight: 4 }, { arbitrary: fc.constant({}), weight: 1 }),
+    fc.oneof(
+      { arbitrary: fc.constant(noFaults), weight: 4 },
+      { arbitrary: fc.constant({}), weight: 1 },
+    ),
     rarely(fc.record({ crashes: fc.constant(1), restarts: fc.nat(1) })),
-    rarely(fc.record({ partitions: fc.constant(1), heals: fc.nat(1), soloCampaigns: rarely(fc.nat(1), 2) })),
+    rarely(
+      fc.record({
+        partitions: fc.constant(1),
+        heals: fc.nat(1),
+        soloCampaigns: rarely(fc.nat(1), 2),
+      }),
+    ),
     rarely(fc.constant({ proposals: 1 })),
     rarely(fc.constant({ transfers: 1 }), 9),
     rarely(fc.record({ reads: fc.constant(1), readRetries: fc.nat(1) }), 9),
@@ -83,11 +109,20 @@ const follower = (name: string) =>
 
 const leader = fc
   .constantFrom(18, 20)
-  .map((commit) => ({ name: "sn-2", role: "leader", term: 7, log: [{ term: 7, last: 20 }], commit }));
+  .map((commit) => ({
+    name: "sn-2",
+    role: "leader",
+    term: 7,
+    log: [{ term: 7, last: 20 }],
+    commit,
+  }));
 
 const initialState = fc.oneof(
   fc.record({ term: rarely(fc.constantFrom(1, 7), 2) }),
-  fc.record({ cluster: fc.tuple(follower("mn-0"), follower("mn-1"), leader), voters: rarely(fc.constant(["mn-0", "sn-2"])) }),
+  fc.record({
+    cluster: fc.tuple(follower("mn-0"), follower("mn-1"), leader),
+    voters: rarely(fc.constant(["mn-0", "sn-2"])),
+  }),
 );
 
 const memberOverrides = fc
@@ -141,7 +176,10 @@ export const anyConfig: fc.Arbitrary<RandomConfig> = fc
 /** A valid configuration in which one client reads while a timer may expire at any time. */
 export const anyReadsConfig: fc.Arbitrary<RandomConfig> = fc
   .record({
-    variant: fc.oneof(fc.constantFrom("etcd-3.1.1", "etcd-3.4.41", "etcd-3.5+lease-reads"), variant),
+    variant: fc.oneof(
+      fc.constantFrom("etcd-3.1.1", "etcd-3.4.41", "etcd-3.5+lease-reads"),
+      variant,
+    ),
     scenario: fc.record({
       format: fc.constant("quorate-scenario"),
       version: fc.constant(2),
@@ -169,8 +207,16 @@ export const anySetup: fc.Arbitrary<ModelSetup> = fc
   .tuple(
     anyConfig,
     rarely(fc.constantFrom(...mutationNames)),
-    rarely(fc.constantFrom<ConfigOverrides[]>({ delay: "async", skew: "async", capacity: 2 }, { delay: "async" })),
-    fc.record({ maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2, 2), countedStepDowns: fc.constantFrom(null, 1, 2) }),
+    rarely(
+      fc.constantFrom<ConfigOverrides[]>(
+        { delay: "async", skew: "async", capacity: 2 },
+        { delay: "async" },
+      ),
+    ),
+    fc.record({
+      maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2, 2),
+      countedStepDowns: fc.constantFrom(null, 1, 2),
+    }),
   )
   .map(([{ variant, ...options }, bug, network, bounds]) => {
     const setup = withOverrides(resolveModel(variant, options), { ...network, ...bounds });
@@ -185,7 +231,11 @@ export async function forRandomSetups(
   assertClaim: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
-  await fc.assert(fc.asyncProperty(anySetup, choices, assertClaim), { ...seededRunOptions(context, numRuns), endOnFailure: true, includeErrorInReport: true });
+  await fc.assert(fc.asyncProperty(anySetup, choices, assertClaim), {
+    ...seededRunOptions(context, numRuns),
+    endOnFailure: true,
+    includeErrorInReport: true,
+  });
 }
 
 /**
@@ -212,5 +262,7 @@ export async function compareOnRandomInputs<Input>(
   // Every attempt to shrink costs several searches, so that is done only on request.
   const endOnFailure = process.env["QUORATE_SHRINK"] === undefined;
   await fc.assert(property, { ...options, endOnFailure, includeErrorInReport: true });
-  context.diagnostic(`${options.numRuns} of ${cases} cases conclusive, ${results} results compared`);
+  context.diagnostic(
+    `${options.numRuns} of ${cases} cases conclusive, ${results} results compared`,
+  );
 }

@@ -531,7 +531,7 @@ export const scenarioFileSchema = documentSchema(
     /** Links that are broken from the start, and links that the environment breaks and heals. */
     broken: optional(linksInFile),
     flappingLinks: optional(linksInFile),
-    /** A target is stalled for so many ticks instead of cut off. */
+    /** A target is paused for so many ticks instead of cut off. */
     pauseTicks: optional(pauseTicksSchema),
     /** Cuts and stalls go on for ever, and spend no budget. */
     unlimitedFaults: optional(Type.Literal(true)),

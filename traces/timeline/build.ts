@@ -156,8 +156,8 @@ function deriveEvents(
     case "resume":
     case "peersConnect":
       return [{ kind: action.kind, member }];
-    case "stall":
-      return typeof previous.stalled === "number" ? [] : [{ kind: "stall", member }];
+    case "pause":
+      return typeof previous.paused === "number" ? [] : [{ kind: "pause", member }];
     case "isolate":
     case "cut":
     case "heal": {

@@ -92,7 +92,7 @@ const triggerKinds: ReadonlySet<TimelineEventKind> = new Set<TimelineEventKind>(
   "cut",
   "heal",
   "peersConnect",
-  "stall",
+  "pause",
   "resume",
   "starts",
   "stops",
@@ -211,7 +211,7 @@ function describeEvent(fact: TimelineEvent, members: readonly string[]): string 
     case "heal":
       return `${subject} ${describeLinkChange(fact)}`;
     case "crash":
-    case "stall":
+    case "pause":
     case "resume":
     case "peersConnect":
       return `${subject} ${faultPhrases[fact.kind]}`;
@@ -246,7 +246,7 @@ function describeLinkChange({
 
 const faultPhrases = {
   crash: "crashes",
-  stall: "is paused",
+  pause: "is paused",
   resume: "resumes",
   peersConnect: "connects to its peers, so its server begins to advance its election timer",
 } as const;
@@ -317,7 +317,7 @@ export function describeAction(
   nameOf: (node: number) => string,
 ): string {
   if (action.kind === "propose") return `${member} receives a proposal`;
-  if (action.kind === "stall") return `${member} is paused and misses a tick`;
+  if (action.kind === "pause") return `${member} is paused and misses a tick`;
   if (!("message" in action)) {
     const what = action.kind === "tick" ? "ticks" : "is advanced by one tick";
     if (state.role === "leader") return `${member} ${what} and sends heartbeats`;

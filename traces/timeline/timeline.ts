@@ -86,7 +86,7 @@ export type TimelineEvent =
       (
         | { readonly kind: "panicked"; readonly text: string }
         | { readonly kind: "restarted"; readonly advance: number }
-        | { readonly kind: "crash" | "peersConnect" | "stall" | "resume" }
+        | { readonly kind: "crash" | "peersConnect" | "pause" | "resume" }
         /** `to` is the peer of a single link, or null for all links of the member. */
         | { readonly kind: "cut" | "heal"; readonly to: string | null }
         /** Marks the violating step of a counterexample. */

@@ -351,7 +351,7 @@ function withoutTick(
   const lap = steps.slice(from, to);
   const ticked = new Set(
     lap
-      .filter(({ action: { kind } }) => kind === "tick" || kind === "stall")
+      .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
       .map(({ action }) => action.member),
   );
   const up = start.parts.filter((part) => part.up).map(({ node }) => node.id);

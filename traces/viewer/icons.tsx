@@ -30,7 +30,7 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   crash: { label: "crash", path: cross, tone: "bad" },
   cut: { label: "link cut", path: cross, tone: "bad" },
   heal: { label: "link healed", path: play, tone: "plain" },
-  stall: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
+  pause: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
   resume: { label: "resumed", path: play, tone: "plain" },
   restarted: { label: "start", path: play, tone: "plain" },
   starts: { label: "start", path: play, tone: "plain" },

@@ -85,14 +85,14 @@ test("a link broken one way is not the same as broken the other way", async () =
 });
 
 test("a leader that stands still loses its place once another had time to stand for election", async () => {
-  const stalled = (pauseTicks: number): Partial<ScenarioFile> => ({
+  const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
     electionTick: 5,
     pauseTicks,
     targets: ["sn-2"],
     budgets: { ...healthy.budgets, partitions: 1 },
   });
   const within = async (ticks: number) =>
-    await judged("etcd-3.4+prevote", stalled(ticks), ["StepDowns"]);
+    await judged("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
   assert.deepEqual(await within(2), { StepDowns: 0 });
   assert.deepEqual(await within(3), { StepDowns: 1 });
 });

@@ -12,4 +12,6 @@ test("the explorer agrees with the naive search", (context) =>
   }));
 
 test("no reduction changes the findings", (context) =>
-  compareOnRandomInputs(context, anySetup, isSlowSuite ? 6 : 1, (setup) => assertReductions(setup, isSlowSuite ? 3000 : 1000)));
+  compareOnRandomInputs(context, anySetup, isSlowSuite ? 6 : 1, (setup) =>
+    assertReductions(setup, isSlowSuite ? 3000 : 1000),
+  ));

@@ -155,31 +155,23 @@ test("each property, told twice, is broken by the same states and steps", (conte
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   fc.assert(
-    fc.property(
-      anySetup,
-      fc.constantFrom(...mutationNames),
-      choices,
-      (question, bug, some) => {
-        const { variant, regime, scenario } = question;
-        const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
-        const system = createCluster({
-          variant: { ...variant, rules: { ...variant.rules, bug } },
-          scenario: { ...scenario, budgets },
-          regime: overrideConfig(regime, { maxCampaigns: null }),
-        });
-        let state: State | undefined = system.initial[0];
-        for (const choice of some) {
-          if (state === undefined) return;
-          const steps: readonly { readonly after: State }[] = computeSuccessors(
-            system,
-            state,
-          ).steps;
-          const after = steps[choice % Math.max(1, steps.length)]?.after;
-          if (after !== undefined) judge(system, state, after);
-          state = after;
-        }
-      },
-    ),
+    fc.property(anySetup, fc.constantFrom(...mutationNames), choices, (question, bug, some) => {
+      const { variant, regime, scenario } = question;
+      const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
+      const system = createCluster({
+        variant: { ...variant, rules: { ...variant.rules, bug } },
+        scenario: { ...scenario, budgets },
+        regime: overrideConfig(regime, { maxCampaigns: null }),
+      });
+      let state: State | undefined = system.initial[0];
+      for (const choice of some) {
+        if (state === undefined) return;
+        const steps: readonly { readonly after: State }[] = computeSuccessors(system, state).steps;
+        const after = steps[choice % Math.max(1, steps.length)]?.after;
+        if (after !== undefined) judge(system, state, after);
+        state = after;
+      }
+    }),
     seededRunOptions(context, isSlowSuite ? 3000 : 25),
   );
 });

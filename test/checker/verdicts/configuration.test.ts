@@ -149,7 +149,11 @@ test("client reads add no hidden bound on timeouts", async () => {
   assert.deepEqual([scenario.budgets.expiries, regime.network.timers], [undefined, undefined]);
   const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
   assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
-  const { checks } = await check({ ...budgeted, expiries: 1 }, { properties: ["ElectionSafety"] });
+  const { checks, results } = await check(
+    { ...budgeted, expiries: 1 },
+    { properties: ["ElectionSafety"] },
+  );
+  assert.equal(results[0]?.verdict, "unknown");
   assert.ok(checks[0]?.assumptions.bounds.includes("1 election timeout"));
 });
 

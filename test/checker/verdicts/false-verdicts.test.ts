@@ -4,7 +4,12 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { anyConfig, anyVariantFile, compareOnRandomInputs, memberNames } from "../../support/random-config.ts";
+import {
+  anyConfig,
+  anyVariantFile,
+  compareOnRandomInputs,
+  memberNames,
+} from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { kinds, linksJudge, oddsJudge, reductionsJudge } from "./judges.ts";
 
@@ -12,14 +17,25 @@ const numRuns = isSlowSuite ? 6 : 2;
 
 for (const [name, kind] of Object.entries(kinds)) {
   test(`disabling all reductions changes no ${name} verdict`, (context) =>
-    compareOnRandomInputs(context, anyConfig, numRuns, reductionsJudge(kind, isSlowSuite ? 600 : 200)));
+    compareOnRandomInputs(
+      context,
+      anyConfig,
+      numRuns,
+      reductionsJudge(kind, isSlowSuite ? 600 : 200),
+    ));
 }
 
 test("odds agree with a simulation", (context) =>
   compareOnRandomInputs(context, anyConfig, numRuns, oddsJudge(isSlowSuite ? 400 : 60)));
 
 test("links agrees with check, from the end of any round", (context) => {
-  const links = memberNames.flatMap((from) => memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`));
-  const inputs = fc.record({ variant: anyVariantFile, electionTick: fc.constant(3), broken: fc.subarray(links, { minLength: 1, maxLength: 4 }) });
+  const links = memberNames.flatMap((from) =>
+    memberNames.filter((to) => to !== from).map((to) => `${from}->${to}`),
+  );
+  const inputs = fc.record({
+    variant: anyVariantFile,
+    electionTick: fc.constant(3),
+    broken: fc.subarray(links, { minLength: 1, maxLength: 4 }),
+  });
   return compareOnRandomInputs(context, inputs, numRuns, linksJudge);
 });

@@ -27,9 +27,9 @@ import { quorate } from "../commands/in-process.ts";
 import { chanceError, differenceOf, simulated } from "./simulation.ts";
 
 interface LinksQuestion {
- readonly variant: VariantFile;
- readonly electionTick: number;
- readonly broken: readonly string[];
+  readonly variant: VariantFile;
+  readonly electionTick: number;
+  readonly broken: readonly string[];
 }
 
 export type Judge = (question: RandomConfig) => Promise<number>;
@@ -80,7 +80,10 @@ async function answersTo(
   reductions: ConfigOverrides,
   maxStates: number,
 ): Promise<ReadonlyMap<string, Answer>> {
-  const setup = withOverrides(tryResolve(question) ?? assert.fail("invalid configuration"), { ...bounds, ...reductions });
+  const setup = withOverrides(tryResolve(question) ?? assert.fail("invalid configuration"), {
+    ...bounds,
+    ...reductions,
+  });
   const run = createSilentContext({ ...noLimits, maxStates });
   const { results } = await evaluateProperties(
     setup,

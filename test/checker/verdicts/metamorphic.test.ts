@@ -12,12 +12,23 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { check, replay } from "../../../checker/api.ts";
-import type { ModelConfig, PropertyResult, UserProperty, VariantFile } from "../../../checker/api.ts";
+import type {
+  ModelConfig,
+  PropertyResult,
+  UserProperty,
+  VariantFile,
+} from "../../../checker/api.ts";
 import { toCliArguments } from "../../../checker/check/flags.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../traces/schema/documents.ts";
-import { anyConfig, anyReadsConfig, compareOnRandomInputs, memberNames, tryResolve } from "../../support/random-config.ts";
+import {
+  anyConfig,
+  anyReadsConfig,
+  compareOnRandomInputs,
+  memberNames,
+  tryResolve,
+} from "../../support/random-config.ts";
 import type { RandomConfig } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
@@ -31,16 +42,31 @@ interface Case {
 }
 
 const anyProperties = fc.constantFrom<string[][]>(
-  ["liveness", "NoDisruption", "EventuallyFollowed"], ["liveness"], ["safety"], ["StepDowns:0"], ["ElectionRounds:1"], ["EventuallyCaughtUp"],
+  ["liveness", "NoDisruption", "EventuallyFollowed"],
+  ["liveness"],
+  ["safety"],
+  ["StepDowns:0"],
+  ["ElectionRounds:1"],
+  ["EventuallyCaughtUp"],
 );
 
 const anyCase: fc.Arbitrary<Case> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ config: anyConfig, properties: anyProperties }) },
-  { weight: 1, arbitrary: fc.record({ config: anyReadsConfig, properties: fc.constant(["LinearizableReads"]) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({
+      config: anyReadsConfig,
+      properties: fc.constant(["LinearizableReads"]),
+    }),
+  },
 );
 
 /** Returns the results that the search decided, after replaying every trace. */
-async function decide(config: ModelConfig, properties: readonly string[], limit = maxStates): Promise<PropertyResult[]> {
+async function decide(
+  config: ModelConfig,
+  properties: readonly string[],
+  limit = maxStates,
+): Promise<PropertyResult[]> {
   const { results, traces } = await check(config, { properties, maxStates: limit });
   for (const trace of Object.values(traces)) {
     const replayed = replay(trace);
@@ -73,7 +99,11 @@ async function compare(
   return compared;
 }
 
-function relation<Input>(title: string, inputs: fc.Arbitrary<Input>, run: (input: Input) => Promise<number>): void {
+function relation<Input>(
+  title: string,
+  inputs: fc.Arbitrary<Input>,
+  run: (input: Input) => Promise<number>,
+): void {
   test(title, (context) => compareOnRandomInputs(context, inputs, numRuns, run));
 }
 
@@ -84,18 +114,41 @@ async function summarize(config: ModelConfig, properties: readonly string[]) {
 }
 
 const relaxations = [
-  "crashes", "restarts", "partitions", "heals", "soloCampaigns", "proposals", "transfers", "reads", "readRetries",
-  "expiries", "heartbeats", "loss", "dup", "delay", "skew", "order", "targets",
+  "crashes",
+  "restarts",
+  "partitions",
+  "heals",
+  "soloCampaigns",
+  "proposals",
+  "transfers",
+  "reads",
+  "readRetries",
+  "expiries",
+  "heartbeats",
+  "loss",
+  "dup",
+  "delay",
+  "skew",
+  "order",
+  "targets",
 ] as const;
 
-relation("allowing more behavior never removes a violation or lowers a worst case",
+relation(
+  "allowing more behavior never removes a violation or lowers a worst case",
   fc.tuple(anyCase, fc.constantFrom(...relaxations)),
   async ([given, option]) => {
     const { network, scenarioSettings } = await summarize(given.config, given.properties);
-    const current = { reads: 0, readRetries: 0, heartbeats: 0, ...scenarioSettings.budgets, ...network };
+    const current = {
+      reads: 0,
+      readRetries: 0,
+      heartbeats: 0,
+      ...scenarioSettings.budgets,
+      ...network,
+    };
     let value: unknown;
     if (option === "order") value = "any";
-    else if (option === "targets") value = Array.from({ length: scenarioSettings.members }, (_, i) => String(i + 1));
+    else if (option === "targets")
+      value = Array.from({ length: scenarioSettings.members }, (_, i) => String(i + 1));
     else if (current[option] === "sync") value = 0;
     else if (typeof current[option] === "number") value = current[option] + 1;
     const relaxed = { ...given.config, [option]: value };
@@ -104,18 +157,23 @@ relation("allowing more behavior never removes a violation or lowers a worst cas
       // This property asks whether a way out exists, and more behavior can provide one.
       if (a.property === "StableLeaderReachable") return;
       if (a.verdict === "violated") assert.equal(b.verdict, "violated", a.property);
-      if (typeof a.worst === "number" && typeof b.worst === "number") assert.ok(b.worst >= a.worst, a.property);
+      if (typeof a.worst === "number" && typeof b.worst === "number")
+        assert.ok(b.worst >= a.worst, a.property);
     });
   },
 );
 
 /** Without a scenario, the resolver chooses one for each property. */
 const anyDefaultScenarioCase = fc.record({
-  config: fc.record({ variant: anyReadsConfig.map(({ variant }) => variant), electionTick: fc.constantFrom(2, 3) }),
+  config: fc.record({
+    variant: anyReadsConfig.map(({ variant }) => variant),
+    electionTick: fc.constantFrom(2, 3),
+  }),
   properties: fc.constantFrom<string[][]>(["liveness"], ["StepDowns:1"]),
 });
 
-relation("adding a property changes no other verdict",
+relation(
+  "adding a property changes no other verdict",
   fc.oneof(
     fc.tuple(anyDefaultScenarioCase, fc.constant("LinearizableReads")),
     fc.tuple(anyCase, fc.constantFrom("NoPanic", "ElectionRounds:0", "StepDowns:1")),
@@ -124,78 +182,157 @@ relation("adding a property changes no other verdict",
     const alone = await decide(config, properties);
     if (alone.length === 0) return 0;
     const together = await decide(config, [added, ...properties]);
-    for (const result of alone) assert.deepEqual(together.find(({ property }) => property === result.property), result);
+    for (const result of alone)
+      assert.deepEqual(
+        together.find(({ property }) => property === result.property),
+        result,
+      );
     return alone.length;
   },
 );
 
-relation("spelling out the defaults changes nothing", fc.oneof(anyCase, anyDefaultScenarioCase), async (given) => {
-  const { scenario, network, bounds, scenarioSettings } = await summarize(given.config, given.properties);
-  const { members, term, tickMs, electionTick, budgets } = scenarioSettings;
-  const { delay, order, loss, dup, skew } = network;
-  assert.ok(delay !== "lockstep");
-  const explicit: ModelConfig = {
-    scenario, ...given.config, ...budgets, members, term, tickMs, electionTick, electionTimeout: electionTick * tickMs,
-    delay, order, loss, dup, skew, capacity: bounds.capacity, timeouts: "lazy",
-  };
-  const options = { properties: given.properties, maxStates };
-  const implicit = await check(given.config, options);
-  assert.deepEqual(await check(explicit, options), implicit);
-  return implicit.results.length;
-});
+relation(
+  "spelling out the defaults changes nothing",
+  fc.oneof(anyCase, anyDefaultScenarioCase),
+  async (given) => {
+    const { scenario, network, bounds, scenarioSettings } = await summarize(
+      given.config,
+      given.properties,
+    );
+    const { members, term, tickMs, electionTick, budgets } = scenarioSettings;
+    const { delay, order, loss, dup, skew } = network;
+    assert.ok(delay !== "lockstep");
+    const explicit: ModelConfig = {
+      scenario,
+      ...given.config,
+      ...budgets,
+      members,
+      term,
+      tickMs,
+      electionTick,
+      electionTimeout: electionTick * tickMs,
+      delay,
+      order,
+      loss,
+      dup,
+      skew,
+      capacity: bounds.capacity,
+      timeouts: "lazy",
+    };
+    const options = { properties: given.properties, maxStates };
+    const implicit = await check(given.config, options);
+    assert.deepEqual(await check(explicit, options), implicit);
+    return implicit.results.length;
+  },
+);
 
 function extendVariant(variant: ModelConfig["variant"], name: string, rules: object): VariantFile {
-  if (typeof variant !== "string") return { ...variant, name, rules: { ...variant.rules, ...rules } };
+  if (typeof variant !== "string")
+    return { ...variant, name, rules: { ...variant.rules, ...rules } };
   return { format: "quorate-variant", version: 2, name, extends: variant, rules };
 }
 
 const ruleDefinitions = { ...requiredRuleDefinitions, ...optionalRuleDefinitions };
 const anyUpgrade = fc
-  .constantFrom("preVote", "checkQuorum", "higherTermLead", "restartTicks", "answersOldLeader", "readOnly", "earlyRead", "repeatedRead")
+  .constantFrom(
+    "preVote",
+    "checkQuorum",
+    "higherTermLead",
+    "restartTicks",
+    "answersOldLeader",
+    "readOnly",
+    "earlyRead",
+    "repeatedRead",
+  )
   .chain((rule) =>
-    fc.shuffledSubarray<unknown>([...ruleDefinitions[rule].values], { minLength: 2, maxLength: 2 })
+    fc
+      .shuffledSubarray<unknown>([...ruleDefinitions[rule].values], { minLength: 2, maxLength: 2 })
       .map(([before, after]) => [{ [rule]: before }, { [rule]: after }] as const),
   );
 
-relation("a rolling upgrade has the same verdicts whichever version is the variant",
+relation(
+  "a rolling upgrade has the same verdicts whichever version is the variant",
   fc.tuple(anyCase, anyUpgrade, fc.subarray([...memberNames])),
   async ([{ config, properties }, [before, after], upgraded]) => {
-    const describe = (common: object, exception: object, members: readonly string[]): RandomConfig => ({
+    const describe = (
+      common: object,
+      exception: object,
+      members: readonly string[],
+    ): RandomConfig => ({
       ...config,
       variant: extendVariant(config.variant, "mixed", common),
-      scenario: { ...config.scenario, memberOverrides: Object.fromEntries(members.map((name) => [name, exception])) },
+      scenario: {
+        ...config.scenario,
+        memberOverrides: Object.fromEntries(members.map((name) => [name, exception])),
+      },
     });
     const fromOld = describe(before, after, upgraded);
-    const fromNew = describe(after, before, memberNames.filter((name) => !upgraded.includes(name)));
+    const fromNew = describe(
+      after,
+      before,
+      memberNames.filter((name) => !upgraded.includes(name)),
+    );
     if (tryResolve(fromOld)?.scenario.members !== memberNames.length) return 0;
     return await compare({ config: fromOld, properties }, fromNew);
   },
 );
 
-relation("renaming the variant, the scenario and the members changes nothing", anyCase, async (given) => {
-  const { variant, scenario } = given.config;
-  // Built-in initial states and replacements assign roles by position, so their members keep their names.
-  const maySwap = scenario.cluster !== undefined && !scenario.extends.startsWith("replace");
-  const targets = scenario.targets ?? memberNames;
-  const config = { ...given.config, scenario: { ...scenario, targets } };
-  let text = JSON.stringify({ ...config.scenario, name: "figure-8 copy" });
-  if (maySwap) text = text.replaceAll(/mn-0|sn-2/g, (name) => (name === "mn-0" ? "sn-2" : "mn-0"));
-  const renamed = { ...config, variant: extendVariant(variant, "mutant:renamed", {}), scenario: JSON.parse(text) as typeof scenario };
-  return await compare({ ...given, config }, renamed);
-});
+relation(
+  "renaming the variant, the scenario and the members changes nothing",
+  anyCase,
+  async (given) => {
+    const { variant, scenario } = given.config;
+    // Built-in initial states and replacements assign roles by position, so their members keep their names.
+    const maySwap = scenario.cluster !== undefined && !scenario.extends.startsWith("replace");
+    const targets = scenario.targets ?? memberNames;
+    const config = { ...given.config, scenario: { ...scenario, targets } };
+    let text = JSON.stringify({ ...config.scenario, name: "figure-8 copy" });
+    if (maySwap)
+      text = text.replaceAll(/mn-0|sn-2/g, (name) => (name === "mn-0" ? "sn-2" : "mn-0"));
+    const renamed = {
+      ...config,
+      variant: extendVariant(variant, "mutant:renamed", {}),
+      scenario: JSON.parse(text) as typeof scenario,
+    };
+    return await compare({ ...given, config }, renamed);
+  },
+);
 
-relation("renaming a user property changes nothing",
-  fc.tuple(anyConfig, fc.constantFrom("ElectionRounds:mine", "StepDowns:mine", "LinearizableReads2")),
+relation(
+  "renaming a user property changes nothing",
+  fc.tuple(
+    anyConfig,
+    fc.constantFrom("ElectionRounds:mine", "StepDowns:mine", "LinearizableReads2"),
+  ),
   async ([config, name]) => {
-    const property: UserProperty = { name: "Mine", description: "Always true.", checkState: () => null };
-    const { results: [a, b] } = await check({ ...config, maxCampaigns: 0 }, { properties: [property, { ...property, name }], maxStates });
+    const property: UserProperty = {
+      name: "Mine",
+      description: "Always true.",
+      checkState: () => null,
+    };
+    const {
+      results: [a, b],
+    } = await check(
+      { ...config, maxCampaigns: 0 },
+      { properties: [property, { ...property, name }], maxStates },
+    );
     assert.deepEqual(b, { ...a, property: name });
     return 1;
   },
 );
 
-relation("disabling a reduction changes no verdict",
-  fc.tuple(anyCase, fc.constantFrom({ abstraction: false }, { por: false }, { symmetry: false }, { termNormalization: false }, { timeouts: "eager" })),
+relation(
+  "disabling a reduction changes no verdict",
+  fc.tuple(
+    anyCase,
+    fc.constantFrom(
+      { abstraction: false },
+      { por: false },
+      { symmetry: false },
+      { termNormalization: false },
+      { timeouts: "eager" },
+    ),
+  ),
   ([given, option]) => compare(given, { ...given.config, ...option }),
 );
 
@@ -213,8 +350,13 @@ const faults = {
   read: { reads: 1 },
 };
 
-relation("a fault that is budgeted occurs",
-  fc.tuple(fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"), fc.constantFrom(...scenarioNames), fc.constantFrom(...Object.entries(faults))),
+relation(
+  "a fault that is budgeted occurs",
+  fc.tuple(
+    fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
+    fc.constantFrom(...scenarioNames),
+    fc.constantFrom(...Object.entries(faults)),
+  ),
   async ([variant, scenario, [action, options]]) => {
     const config = { variant, scenario, crashes: 0, ...options };
     const { explorations } = await check(config, { properties: ["NoPanic"], maxStates: 1000 });
@@ -223,24 +365,44 @@ relation("a fault that is budgeted occurs",
   },
 );
 
-relation("command-line flags and a scenario passed to the API agree", anyCase, async ({ config, properties }) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-metamorphic-"));
-  const save = (name: string, contents: string | object): string => {
-    if (typeof contents === "string") return contents;
-    writeFileSync(join(directory, name), JSON.stringify(contents));
-    return join(directory, name);
-  };
-  try {
-    const { variant, scenario, ...options } = config;
-    const { budgets, broken, pauseTicks, electionTick, ...file } = scenario;
-    const flags = { ...options, ...budgets, broken, pauseTicks, electionTick, maxStates, scenario: save("scenario.json", file), property: properties };
-    const { out, err } = await quorate("check", save("variant.json", variant), ...toCliArguments(flags), "--json", "--no-out", "--quiet");
-    assert.equal(err, "");
-    const report = JSON.parse(out) as CheckReport;
-    const { results, explorations } = await check(config, { properties, maxStates });
-    assert.deepEqual([report.results, report.explorations], [results, explorations]);
-    return results.length;
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
-});
+relation(
+  "command-line flags and a scenario passed to the API agree",
+  anyCase,
+  async ({ config, properties }) => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-metamorphic-"));
+    const save = (name: string, contents: string | object): string => {
+      if (typeof contents === "string") return contents;
+      writeFileSync(join(directory, name), JSON.stringify(contents));
+      return join(directory, name);
+    };
+    try {
+      const { variant, scenario, ...options } = config;
+      const { budgets, broken, pauseTicks, electionTick, ...file } = scenario;
+      const flags = {
+        ...options,
+        ...budgets,
+        broken,
+        pauseTicks,
+        electionTick,
+        maxStates,
+        scenario: save("scenario.json", file),
+        property: properties,
+      };
+      const { out, err } = await quorate(
+        "check",
+        save("variant.json", variant),
+        ...toCliArguments(flags),
+        "--json",
+        "--no-out",
+        "--quiet",
+      );
+      assert.equal(err, "");
+      const report = JSON.parse(out) as CheckReport;
+      const { results, explorations } = await check(config, { properties, maxStates });
+      assert.deepEqual([report.results, report.explorations], [results, explorations]);
+      return results.length;
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  },
+);
