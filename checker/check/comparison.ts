@@ -14,6 +14,7 @@ import {
   worstCaseMetrics,
 } from "../properties/properties.ts";
 import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
+import { describeAssumptions } from "../report/assumptions.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import { runProgressAnalyses, pickDecidingAnalysis } from "./progress-search.ts";
@@ -95,6 +96,8 @@ export async function computeProgressRow(
       }),
     ),
     limitingBounds: progress.limitingBounds,
+    members: scenario.members,
+    assumptions: describeAssumptions(setup, true),
     stableStates: progress.stableStates,
     stopReason: one.stopReason,
     traces: write === null ? {} : written(shown(analyses), write),

@@ -12,6 +12,7 @@ import type { ModelOptions } from "../../traces/schema/options.ts";
 import { defaultProperties } from "../properties/properties.ts";
 import { UsageError } from "../usage-error.ts";
 import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./consistency.ts";
+import { toFlagName } from "./flags.ts";
 import { rejectUnsoundReductions } from "./plan.ts";
 import type { RequestedProperties } from "./plan.ts";
 import { resolveSetup } from "./setup.ts";
@@ -25,7 +26,12 @@ export interface CheckRequest {
   readonly asked: RequestedProperties;
 }
 
-const validateModelOptions = createOptionsValidator("options", modelOptionSchemas);
+const validateModelOptions = createOptionsValidator(
+  "options",
+  modelOptionSchemas,
+  [],
+  (name) => `--${toFlagName(name)}`,
+);
 
 /** Returns the fields of `options` that are among `names` and have a value. */
 export const pickDefined = (options: object, names: readonly string[]): object =>

@@ -11,12 +11,14 @@ import { UsageError } from "../usage-error.ts";
  * first use.
  *
  * @param label - Names the object in error messages.
+ * @param formatName - Spells a field name in error messages.
  * @returns A function that throws `UsageError`, or returns its argument without undefined fields.
  */
 export function createOptionsValidator(
   label: string,
   properties: Readonly<Record<string, object>>,
   required: readonly string[] = [],
+  formatName = (name: string): string => name,
 ): <Options extends object>(options: Options) => Options {
   let validate: ValidateFunction | undefined;
   return (options) => {
@@ -32,7 +34,12 @@ export function createOptionsValidator(
     });
     validate(options);
     const error = validate.errors?.at(-1);
-    if (error !== undefined) throw new UsageError(describeSchemaError(error, options, label));
+    if (error !== undefined) {
+      const message = describeSchemaError(error, options, label);
+      throw new UsageError(
+        error.instancePath === "" ? message : message.replace(/^\w+/, formatName),
+      );
+    }
     return Object.fromEntries(
       Object.entries(options).filter(([, value]) => value !== undefined),
     ) as typeof options;

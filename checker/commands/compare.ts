@@ -8,6 +8,7 @@ import type { JobResult } from "../../traces/schema/sweep.ts";
 import { withSafetyVerdict } from "../check/comparison.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions } from "../check/search-context.ts";
+import { describeAssumptions, formatField } from "../report/assumptions.ts";
 import { isInconclusive } from "../report/expectations.ts";
 import { cartesianProduct, createJob } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
@@ -232,13 +233,14 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
 }
 
 /** The answer without a search, from one that was cut on a stricter network. */
-function cutToo(answer: JobResult, { setup: { regime } }: Job): JobResult {
+function cutToo(answer: JobResult, { setup }: Job): JobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
     return {
       ...row,
-      ...regime,
+      ...setup.regime,
+      assumptions: describeAssumptions(setup, true),
       safety: row.safety === "violated" ? "violated" : "unknown",
       stableLeaderReachable: "unknown",
       stopReason: `${row.stopReason} on a stricter network`,
@@ -269,14 +271,39 @@ function byRegime(jobs: readonly Job[]): (readonly Job[])[] {
   return [...groups.values()];
 }
 
-const markdownOf = (
-  group: NetworkRowGroup,
-  _at: number,
-  { length }: readonly NetworkRowGroup[],
-): string =>
-  length === 1
-    ? formatMarkdownTable(buildComparisonTable(group.rows))
-    : `${group.title}:\n\n${formatMarkdownTable(buildComparisonTable(group.rows))}`;
+const markdownOf = (group: NetworkRowGroup): string =>
+  [
+    `${group.title}:`,
+    "",
+    formatMarkdownTable(buildComparisonTable(group.rows)),
+    "",
+    "```",
+    ...formatGroupBounds(group),
+    "```",
+  ].join("\n");
+
+/** Lists the bounds and faults of a table. What its rows have in common appears once. */
+function formatGroupBounds({ rows }: NetworkRowGroup): string[] {
+  const assumptions = rows.flatMap((row) => row.assumptions ?? []);
+  const field = (label: string, items: readonly string[], separator: string): readonly string[] =>
+    items.length === 0 ? [] : formatField(label, [...new Set(items)].join(separator));
+  const sizes = rows.flatMap(({ members }) =>
+    members === undefined ? [] : [`${members} members`],
+  );
+  return [
+    ...field("Bounds", [...sizes, ...assumptions.flatMap(({ bounds }) => bounds)], ", "),
+    ...field(
+      "Faults",
+      assumptions.flatMap(({ faults }) => faults),
+      "; ",
+    ),
+    ...field(
+      "Excluded",
+      assumptions.flatMap(({ excludedFaults }) => excludedFaults),
+      ", ",
+    ),
+  ];
+}
 
 const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
   groupRowsByNetwork(found.map(({ row }) => row)).flatMap((group) => [
@@ -286,6 +313,8 @@ const tablesOf = (found: readonly FoundRow[]): readonly string[] =>
       formatTerminalTable(table),
     ]),
     ...group.rows.flatMap(describeLimitingBounds).map((line) => `  ${line}`),
+    "",
+    ...formatGroupBounds(group),
     "",
   ]);
 

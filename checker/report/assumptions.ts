@@ -211,7 +211,7 @@ function listExcludedFaults({ scenario, regime: { network } }: ModelSetup): stri
 }
 
 /** Formats a labeled paragraph of a report, wrapped to 80 columns. */
-const formatField = (label: string, text: string): readonly string[] =>
+export const formatField = (label: string, text: string): readonly string[] =>
   wrapped(text, label.padEnd(10), " ".repeat(10), 80);
 
 /** Formats the header of a report. Empty fields are omitted. */

@@ -25,6 +25,7 @@ import { seededRunOptions } from "./seeded.ts";
 
 /** Plain data that the public API accepts, so a printed failure can be pasted into `check`. */
 export interface RandomConfig extends ModelConfig {
+  readonly variant: string | VariantFile;
   readonly scenario: ScenarioFile;
 }
 
@@ -107,15 +108,13 @@ const follower = (name: string) =>
     commit: fc.constant(18),
   });
 
-const leader = fc
-  .constantFrom(18, 20)
-  .map((commit) => ({
-    name: "sn-2",
-    role: "leader",
-    term: 7,
-    log: [{ term: 7, last: 20 }],
-    commit,
-  }));
+const leader = fc.constantFrom(18, 20).map((commit) => ({
+  name: "sn-2",
+  role: "leader",
+  term: 7,
+  log: [{ term: 7, last: 20 }],
+  commit,
+}));
 
 const initialState = fc.oneof(
   fc.record({ term: rarely(fc.constantFrom(1, 7), 2) }),
@@ -149,7 +148,7 @@ const scenario = fc
   .map(merge);
 
 /** Returns null if the resolver rejects the configuration. */
-export function tryResolve({ variant, ...options }: ModelConfig): ModelSetup | null {
+export function tryResolve({ variant, ...options }: RandomConfig): ModelSetup | null {
   try {
     return resolveModel(variant, options);
   } catch (error) {

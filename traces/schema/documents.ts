@@ -282,6 +282,9 @@ const comparisonRow = strictObject({
   lowerBounds: countsByNameSchema,
   /** Bounds that were hit and could hide something, and how often. */
   limitingBounds: countsByNameSchema,
+  members: optional(countSchema),
+  /** The bounds and faults under which the row was computed. */
+  assumptions: optional(assumptions),
   stableStates: countSchema,
   transitions: countSchema,
   depth: countSchema,

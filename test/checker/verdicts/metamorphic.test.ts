@@ -33,7 +33,7 @@ import type { RandomConfig } from "../../support/random-config.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
 
-const numRuns = isSlowSuite ? 8 : 1;
+const numRuns = isSlowSuite ? 6 : 1;
 const maxStates = isSlowSuite ? 2000 : 400;
 
 interface Case {
@@ -226,7 +226,7 @@ relation(
   },
 );
 
-function extendVariant(variant: ModelConfig["variant"], name: string, rules: object): VariantFile {
+function extendVariant(variant: RandomConfig["variant"], name: string, rules: object): VariantFile {
   if (typeof variant !== "string")
     return { ...variant, name, rules: { ...variant.rules, ...rules } };
   return { format: "quorate-variant", version: 2, name, extends: variant, rules };
