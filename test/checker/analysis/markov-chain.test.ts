@@ -30,6 +30,7 @@ import {
 import type {
   ClusterFactory,
   ElectionTimer,
+  TimerAbstraction,
 } from "../../../checker/analysis/markov/timer-abstraction.ts";
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -424,4 +425,21 @@ test("without leases, an isolated leader is replaced at the first timeout", () =
     never: 0,
     isWhole: true,
   });
+});
+
+test("the table of abstract ticks caches each state and member separately", () => {
+  let calls = 0;
+  const abstraction: TimerAbstraction = {
+    ...createTimerAbstraction(createFactory([]), []),
+    leads: () => true,
+    turnOf: () => {
+      calls += 1;
+      return [];
+    },
+  };
+  const table = createTickTransitionTable(abstraction, 3, buildRules());
+  for (const state of [0, 1, 2, 3, 0]) {
+    for (const member of [0, 1, 2]) table.each(state, [0, 0, 0], member, () => {});
+  }
+  assert.equal(calls, 4 * 3);
 });

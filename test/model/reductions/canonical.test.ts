@@ -253,3 +253,20 @@ test("a safety search follows both lengths of a shortened gap; other searches hi
   });
   assert.equal(setUp(safety)({}, {}, {}).relabelling!.other, undefined);
 });
+
+test("a bound that the numbering hits is reported after every further reduction", () => {
+  const last = far - 5;
+  const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
+  const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
+  const canonicalize = setUp(safety, withPreVote);
+  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabelling!.hit, "farGap");
+  assert.equal(
+    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabelling!.hit,
+    "farGap",
+  );
+});
+
+test("timers order the members of a cluster that is not stable", () => {
+  const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
+  assert.deepEqual(setUp(safety)(...members).relabelling!.slots, [1, 0, 2]);
+});

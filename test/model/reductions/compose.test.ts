@@ -248,3 +248,8 @@ test("a loss is counted at one member, and canonicalization tells the others", (
     assert.equal(relabel(afterLoss.apply(0, lost), updated), null);
   }
 });
+
+test("a tick that is made up is not ample if it asks for pre-votes", () => {
+  const expiring = { advancing: true, owedTicks: 2, electionElapsed: 4, timeoutOpen: false };
+  assert.ok(!hasAmple(expiring, createCluster({}, {}, { preVote: true })));
+});
