@@ -53,8 +53,9 @@ export async function evaluateAbsentMember(
     { ...subject, states, transitions, depth, boundHits, frontier, stopReason, actions: {} },
   ];
   const budgets = { ...noFaults, proposals: scenario.budgets.proposals };
+  const { pauseTicks: _pause, unlimitedFaults: _unlimited, ...faultless } = scenario;
   const others = describeAssumptions(
-    { ...setup, scenario: { ...scenario, budgets, targets: [] } },
+    { ...setup, scenario: { ...faultless, budgets, targets: [] } },
     false,
   );
   const assumptions = {

@@ -120,8 +120,8 @@ test("a report is one valid document, and the same one again but for its run", a
   const args = [
     "check",
     "etcd-3.4",
-    "--network",
-    "sync",
+    "--max-entries",
+    "1",
     "--property",
     "safety",
     "--no-out",
@@ -137,11 +137,12 @@ test("a report is one valid document, and the same one again but for its run", a
   const withoutRun = (text: string): unknown => ({ ...(JSON.parse(text) as object), run: null });
   assert.deepEqual(withoutRun(first.out), withoutRun(second.out()));
   assert.ok(report.value.results.every(({ verdict }) => verdict === "holds"));
-  assert.ok(
-    report.value.explorations.every(
-      ({ stopReason, states }) => stopReason === null && states > 1000,
-    ),
+  assert.deepEqual(
+    report.value.checks?.map(({ method }) => method),
+    ["term-by-term", undefined],
   );
+  assert.ok(report.value.explorations.every(({ stopReason }) => stopReason === null));
+  assert.ok(report.value.explorations.at(-1)!.states > 1000);
 });
 
 test("a violation exits 1, its trace replays and exports, and an edited trace is refused", async (context) => {
@@ -240,6 +241,8 @@ test("a search that is stopped says cut, exits 3, and never claims that anything
   const args = [
     "check",
     "etcd-3.4",
+    "--scenario",
+    "rejoin",
     "--delay",
     "0",
     "--max-states",

@@ -20,7 +20,12 @@ import {
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
 
-const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, delay: "sync" } as const;
+const prompt = {
+  variant: "etcd-3.4+prevote",
+  scenario: "rejoin",
+  electionTick: 3,
+  delay: "sync",
+} as const;
 
 const own = (
   name: string,

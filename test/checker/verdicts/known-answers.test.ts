@@ -180,7 +180,12 @@ test("odds say that they are not exact where many entries would be sent one by o
 });
 
 test("a timeout of thousands of ticks is searched as any other", async () => {
-  const asked = { variant: "etcd-3.4", electionTick: 20_000, delay: "sync" } as const;
+  const asked = {
+    variant: "etcd-3.4",
+    scenario: "rejoin",
+    electionTick: 20_000,
+    delay: "sync",
+  } as const;
   const { results } = await check(asked, { properties: ["ElectionSafety"], maxStates: 1000 });
   assert.deepEqual(
     results.map(({ verdict }) => verdict),
