@@ -51,6 +51,21 @@ for (const [scenario, rounds] of [
   });
 }
 
+for (const scenario of [
+  "rejoin-far-behind",
+  "replace-member",
+  "figure-8",
+  "reads",
+  "leader-crash",
+]) {
+  test(`model and library agree on the first states of ${scenario}`, async () => {
+    const options = `--scenario ${scenario} --network sync --property NoPanic --max-states 1500`;
+    const { result } = await checkVariant("etcd-library", options);
+    assert.notEqual(result("NoPanic").verdict, "violated");
+    assert.ok(result("NoPanic").reductions.termNormalization, result("NoPanic").notes?.join());
+  });
+}
+
 const bugs: readonly (readonly [name: string, edit: Edit, property: string, options: string])[] = [
   [
     "votes ignore the log",
