@@ -140,6 +140,11 @@ export function explainEpisode(
   const events = sliceByTime(analysis.electionEvents, startMs, untilMs).filter(({ event }) =>
     isRelevant(event),
   );
+  // Vote requests that were held up by a partition may arrive long after their sender has rejoined.
+  const nextLossMs =
+    analysis.leaderless.find((interval) => interval.startMs > endMs)?.startMs ?? Infinity;
+  const late =
+    began === "isolation" ? [] : sliceByTime(analysis.electionEvents, untilMs, nextLossMs);
   const sinceStart = (ms: number | null): number | null =>
     ms === null || first.ms === null ? null : Math.round(ms - first.ms + first.timeMs - startMs);
   const locate = (event: LoggedElectionEvent & { term: number }) => ({
@@ -167,7 +172,7 @@ export function explainEpisode(
       cause: event.by && { message: event.by.type, from: nameOf(event.by.from) },
     })),
     quorumLosses: filterByKind("lostQuorum", events).map(locate),
-    votesIgnoredByLease: filterByKind("heldLease", events).length,
+    votesIgnoredByLease: filterByKind("heldLease", [...events, ...late]).length,
     falseLeads: filterByKind("falseLead", events).map((event) => ({
       ...locate(event),
       lead: nameOf(event.lead),

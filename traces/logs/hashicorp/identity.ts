@@ -202,7 +202,14 @@ function settledIn(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isV
 function writerIn(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const peers = peersIn(stream);
-  const ids = stream.flatMap(({ kind, values: { id, servers = "" } }) => [
+  const ids = stream.flatMap(({ kind, values: { id, peer, servers = "" } }, i) => [
+    // A leader that removes itself says so right after the configuration change.
+    ...(kind === "changed" &&
+    peer !== undefined &&
+    stream.slice(i + 1, i + 10).find((next) => next.kind === "changed" || next.kind === "leftRaft")
+      ?.kind === "leftRaft"
+      ? [peer]
+      : []),
     ...((kind === "ownId" || kind === "timeouts" || kind === "votedForItself") && id !== undefined
       ? [id]
       : []),

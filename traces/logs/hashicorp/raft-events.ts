@@ -40,10 +40,11 @@ export function translateMemberLog(
     const { record } = line;
     const { kind } = record.hashicorp;
     if (lineKindsWithOwnTerm.has(kind)) walk.term = context.terms.get(record) ?? walk.term;
-    const isJoin = !walk.hasRun && isVaultJoin(record.hashicorp);
+
     const meanings = [...leadAlready(line, walk), ...meaningsOf(line, at, walk)];
     if (ofRoles.has(kind)) walk.before = kind;
-    const begins = kind === "configuration" && isRaftStartProcessStart && !isJoin;
+    const begins =
+      kind === "configuration" && isRaftStartProcessStart && !isVaultJoin(record.hashicorp);
     const stage = kind === "booted" ? 0 : begins ? startStage : null;
     const own = meanings.map((meaning, place): LogRecord => ({
       ...record,
@@ -376,7 +377,7 @@ function followedAfter(
 ): readonly LogRecord[] {
   if (
     walk.role !== "follower" ||
-    record.hashicorp.kind === "booted" ||
+    ["booted", "timedOut", "retried"].includes(record.hashicorp.kind) ||
     !ofRoles.has(record.hashicorp.kind)
   )
     return [];

@@ -4,7 +4,14 @@ import { quorumOf } from "../ingest/members.ts";
 import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
-import { firstAfter, isOngoing, lastUpTo, overlaps, sliceByTime } from "./intervals.ts";
+import {
+  containsTime,
+  firstAfter,
+  isOngoing,
+  lastUpTo,
+  overlaps,
+  sliceByTime,
+} from "./intervals.ts";
 import type { Interval } from "./intervals.ts";
 import type { LeaderClaim } from "./member-summary.ts";
 import { filterByKind, isNewMember, ownEventsOf } from "./observations.ts";
@@ -246,7 +253,7 @@ function describeOutage(
     // A leader that was replaced and never stepped down was already dead, however late that shows.
     const isUnseenExit =
       fault.state === "down" &&
-      fault.reason === "killed" &&
+      (fault.reason === "killed" || fault.reason === "restarted") &&
       fault.member === previous?.leader &&
       firstAfter(ownEventsOf(observations, fault.member), startMs + electionMs)?.timeMs ===
         fault.endMs &&
@@ -276,15 +283,41 @@ function describeOutage(
 
   let earliestStartMs = previous === null ? -Infinity : startMs;
   for (const fault of ofLeader) {
-    if (fault.state !== "down" || fault.earliestStartMs === undefined) continue;
-    // Nobody saw the leader exit. A follower that survived would have timed out soon afterwards.
-    const hasSurvivor = [...observations.summaries.keys()].some(
-      (id) => !concurrent.some(({ member }) => member === id),
+    if (
+      fault.state !== "down" ||
+      fault.exitMs !== undefined ||
+      fault.reason === "removed" ||
+      fault.reason === "sealed"
+    )
+      continue;
+    // Only a member that kept running can date an unlogged exit. Without one, it may have followed the leader's last line.
+    const lastLineMs =
+      lastUpTo(ownEventsOf(observations, fault.member), fault.startMs - minEventSpacingMs / 2)
+        ?.timeMs ?? previous!.startMs;
+    const unseen = { startMs: lastLineMs + electionMs, endMs: startMs };
+    const hasSurvivor = [...observations.summaries].some(
+      ([id, { events }]) =>
+        id !== fault.member &&
+        events[0]!.timeMs <= gap.endMs &&
+        !allFaults.some(
+          (other) =>
+            other.member === id &&
+            overlaps(
+              {
+                ...other,
+                startMs:
+                  (other.state === "down" ? other.earliestStartMs : undefined) ??
+                  other.startMs - electionMs,
+              },
+              unseen,
+            ),
+        ),
     );
-    earliestStartMs = Math.min(
-      startMs,
-      hasSurvivor ? Math.max(fault.earliestStartMs, startMs - electionMs) : fault.earliestStartMs,
+    const wasNoticed = leaderless.some(
+      (loss) =>
+        !loss.isStart && loss.lostLeader === fault.member && containsTime(gap, loss.startMs),
     );
+    if (!hasSurvivor && !wasNoticed) earliestStartMs = Math.min(earliestStartMs, lastLineMs);
   }
   // A member can only win with a current log, so no other leader has committed anything without it.
   const isElectionLogged = next !== null && next.first.member.id === next.leader;

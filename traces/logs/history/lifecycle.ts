@@ -30,9 +30,21 @@ function showsExistingData({ line }: HistoryEvent): boolean {
   );
 }
 
-/** Recognizes a shutdown whose signal line is missing: etcd stops all its peers just before it exits. */
-function findShutdown(lines: readonly HistoryEvent[]): HistoryEvent | undefined {
+/** Recognizes a shutdown whose signal line is missing: before it exits, etcd stops its peers and Vault seals itself. */
+function findShutdown(
+  lines: readonly HistoryEvent[],
+  isRestarted: boolean,
+): HistoryEvent | undefined {
   const lastSecond = sliceByTime(lines, lines.at(-1)!.timeMs - 1000, Infinity);
+  const seal = lastSecond.find(
+    ({ line }) => line.source === "server" && line.event.kind === "sealed",
+  );
+  if (
+    seal !== undefined &&
+    isRestarted &&
+    !lastSecond.some(({ line }) => line.source === "server" && line.event.kind === "started")
+  )
+    return seal;
   const stopped = groupToMap(lastSecond, ({ line }) =>
     line.source === "server" && line.event.kind === "peerRemoved" ? line.event.peer : null,
   );
@@ -41,7 +53,7 @@ function findShutdown(lines: readonly HistoryEvent[]): HistoryEvent | undefined 
     ({ line }) =>
       line.source === "server" && line.event.kind === "failure" && line.event.of === "removed",
   );
-  return peers.length > 1 && !isRemoval ? peers[0]![1][0] : undefined;
+  return peers.length > (isRestarted ? 0 : 1) && !isRemoval ? peers[0]![1][0] : undefined;
 }
 
 /** Returns one period for each exit of a member's process, up to its next start. */
@@ -67,11 +79,18 @@ export function findExits(
     const last = lines.at(-1)!;
     const restart = processes[i + 1]?.slice(0, 1) ?? [];
     const endMs = restart[0]?.timeMs ?? Infinity;
-    const exit = lines.find((event) => exitReasonOf(event) !== undefined) ?? findShutdown(lines);
+    const exit =
+      lines.find((event) => exitReasonOf(event) !== undefined) ??
+      findShutdown(lines, restart.length > 0);
     // An excerpt may begin within a start, and a filtered log lacks startup and shutdown lines alike.
     const isFragment = i === 0 && !member.processes[0]?.begins && !lines.some(isRaftEvent);
     if (isFragment && exit === undefined && !processes[1]?.some(showsExistingData)) continue;
-    const isFiltered = observations.profile.library === "etcd" && restart.some(isRaftEvent);
+    const isFiltered =
+      processes[i + 1]?.some(
+        ({ line }) =>
+          line.source === "server" &&
+          (line.event.kind === "started" || line.event.kind === "peerActive"),
+      ) === false;
     const reason = isFragment || isFiltered ? "restarted" : "killed";
     const notice = findFirstReport(member.id, last.timeMs, endMs, observations);
     if (

@@ -162,6 +162,7 @@ export class MemberSummarizer implements MemberSummary {
     if ("from" in parsed.fields && parsed.kind !== "changedLeader")
       this.#hearFrom(String(parsed.fields.from), event);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
+    if (parsed.kind === "startingElection") this.isVoter = true;
     if (parsed.kind === "startingElection" || (this.#isSilentFollower && !event.line.inferred))
       this.#closeIfSilent(event.timeMs);
 
@@ -195,7 +196,6 @@ export class MemberSummarizer implements MemberSummary {
     const isCandidate = parsed.kind === "becameCandidate" || parsed.kind === "becamePreCandidate";
     if (parsed.kind === "startingElection" || (isCandidate && this.#lastRaftEvent === null)) {
       this.#openInterval?.campaigns.push(event);
-      this.isVoter = true;
     }
     if (parsed.kind === "newRaft") this.#startTerm = parsed.fields.term;
     if (parsed.kind === "switchedConfiguration") this.isVoter = parsed.fields.voters.includes(id);

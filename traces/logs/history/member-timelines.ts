@@ -271,13 +271,24 @@ function inferPause(run: readonly PeerReport[], observations: Observations): Fau
   )
     return [];
   if (period.error !== null && period.error.reason !== "timeout") return [];
-  const paused = { ...period, startMs, state: "paused", reason: "silent" } as const;
+  // The followers of a paused leader time out long before their connections do.
+  const loss = observations.leaderless.find(
+    (interval) =>
+      interval.lostLeader === period.member &&
+      interval.startMs > before.timeMs + electionMs &&
+      containsTime(interval, period.startMs),
+  );
+  const onsetMs = Math.min(
+    startMs,
+    (loss?.startMs ?? Infinity) - profile.detectionTimeouts * electionMs,
+  );
+  const paused = { ...period, startMs: onsetMs, state: "paused", reason: "silent" } as const;
   if (resume !== undefined && Math.abs(resume.timeMs - period.endMs) < 2 * electionMs)
     return [
       {
         ...paused,
         certainty: "confirmed",
-        durationMs: resume.timeMs - startMs,
+        durationMs: resume.timeMs - onsetMs,
         evidence: [...period.evidence, resume],
       },
     ];
@@ -348,6 +359,7 @@ function hasReporterWithLeader(
     if (interval === undefined) return claims.length > 0 || own.length < run.length;
     return (
       interval.next !== null &&
+      !interval.next.event.line.inferred &&
       interval.next.leader !== peer &&
       interval.endMs < recoveredMs - electionMs
     );

@@ -178,7 +178,15 @@ function findLeaderWitness(
       span.startMs > startMs - 2 * electionMs &&
       span.endMs <= endMs &&
       (span.startMs > startMs || interval.lostLeader === member) &&
-      isLed(span)
+      isLed(span) &&
+      !summaries
+        .get(leader)
+        ?.leaderless.some(
+          (loss) =>
+            loss.lostLeader === leader &&
+            containsTime({ ...span, startMs: span.startMs - electionMs / 2 }, loss.startMs) &&
+            loss.endMs > span.startMs,
+        )
     )
       return event;
   }
@@ -192,7 +200,10 @@ function findLeaderWitness(
     other.reports,
     startMs - pauseThresholdTimeouts * electionMs,
     endMs,
-  ).find(({ peer }) => peer === member);
+  ).find(
+    ({ peer, error }) =>
+      peer === member && (profile.library === "hashicorp" || blockedReasons.has(error?.reason)),
+  );
   if (
     leader === member ||
     (leader === undefined && report === undefined) ||

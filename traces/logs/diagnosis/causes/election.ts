@@ -101,7 +101,7 @@ const rejoinerWithHigherTerm = defineCause({
   kind: "rejoinerWithHigherTerm",
   priority: "trigger",
   detect: detectPerOutage(
-    (outage, events, { raftEvents, faults, electionMs, summaries, profile }) => {
+    (outage, events, { raftEvents, electionEvents, faults, electionMs, summaries, profile }) => {
       // Counter-evidence: a leader that was itself away meets the higher term of a regular election.
       // Likewise, the survivor of a lost quorum raises its term through no fault of its own.
       const stepDowns = filterByKind("deposed", events);
@@ -133,7 +133,15 @@ const rejoinerWithHigherTerm = defineCause({
             overlaps(fault, outage, profile.reportDelayMs),
         );
         // Every election raises the term by one, so that alone does not identify a disruptive server.
-        const skippedTerms = profile.library === "etcd" && first.newTerm > first.term + 1;
+        // A deposed leader or a voter passes on a term that another member raised.
+        const mayBeRelayed =
+          from === outage.previous?.leader ||
+          filterByKind(
+            "heldLease",
+            sliceByTime(electionEvents, first.timeMs - electionMs, first.timeMs),
+          ).some(({ candidate }) => candidate !== from);
+        const skippedTerms =
+          !mayBeRelayed && profile.library === "etcd" && first.newTerm > first.term + 1;
         const isTransfer = filterByKind("campaign", events)[0]?.by === "transfer";
         if (!isTransfer && (skippedTerms || (type !== "MsgVote" && (wasAlone || wasAway))))
           return detectInOutage(

@@ -233,8 +233,19 @@ const bootstrap = defineCause({
   priority: "trigger",
   detect({ outages: [outage], leaderless, lastMs, electionMs }) {
     if (outage === undefined || outage.previous !== null) return [];
+    if (
+      leaderless.some(
+        (loss) =>
+          !loss.isStart &&
+          loss.lostLeader !== null &&
+          loss.campaigns.length > 0 &&
+          containsTime(outage, loss.startMs),
+      )
+    )
+      return [];
     const starts = leaderless.filter(
       (interval) =>
+        interval.isStart &&
         overlaps(interval, outage) &&
         interval.first.line.process <= (interval.first.member.raft[0]?.process ?? 0) &&
         isNewMember(interval.first.member),

@@ -98,7 +98,12 @@ const partition = defineCause({
       analysis.faults.filter(({ state }) => state === "partitioned"),
       analysis,
     ),
-  describe(found, { who }) {
+  describe(found, { who, leaderless }) {
+    const endedWithProcess = leaderless.some(
+      ({ endMs, next, endedSilently }) => endMs === found.endMs && next === null && !endedSilently,
+    );
+    if (endedWithProcess && !isOngoing(found))
+      return `${who} lost contact with the leader before exiting: ${describeError(found.error)}.`;
     const extent = isOngoing(found)
       ? "No log shows a reconnection"
       : `Contact resumed after about ${formatDuration(found.endMs - found.startMs)}`;

@@ -4,6 +4,7 @@ import { findEventAt } from "../../history/analysis.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isOngoing, overlaps } from "../../history/intervals.ts";
+import { ownEventsOf } from "../../history/observations.ts";
 import { recommend } from "../advice.ts";
 import { defineCause, detectFromLines, detectInOutage } from "../cause.ts";
 
@@ -63,7 +64,11 @@ const unexplainedCampaigns = defineCause({
   priority: "unexplained",
   detect(analysis) {
     const events = analysis.electionEvents.filter(
-      (event) => event.kind === "campaign" || event.kind === "preCampaign" || "candidate" in event,
+      (event) =>
+        event.kind === "campaign" ||
+        event.kind === "preCampaign" ||
+        ("candidate" in event &&
+          (ownEventsOf(analysis, event.candidate)[0]?.timeMs ?? Infinity) > event.timeMs),
     );
     const isCovered = (timeMs: number): boolean =>
       [...analysis.outages, ...analysis.faults].some((interval) =>
