@@ -68,7 +68,7 @@ test("a witness lets the other member win, unless only the witness has the last 
 });
 
 test("eager-commit panics a follower, and guarded-commit is safe", async () => {
-  const options = "--scenario rejoin --delay 0 --election-tick 2 --property";
+  const options = "--scenario rejoin --loss 1 --pre-vote --election-tick 3 --property";
   assert.equal((await checkVariant(module("eager-commit"), `${options} NoPanic`)).code, 1);
   assert.equal((await checkVariant(module("guarded-commit"), `${options} safety`)).code, 0);
 });
