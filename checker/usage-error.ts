@@ -1,4 +1,4 @@
-import type { Result } from "../traces/schema/parse-json.ts";
+import type { Result } from "../traces/util/result.ts";
 import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
 /** A mistake of the user, in one sentence: where, what, and how to fix it. Exit code 2. */

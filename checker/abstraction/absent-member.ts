@@ -33,12 +33,12 @@ import {
   summarizeStep,
 } from "../../model/cluster/effect.ts";
 import type { Member } from "../../model/cluster/member.ts";
-import type { StepCache } from "../../model/cluster/transitions.ts";
+import type { StepCache } from "../../model/cluster/step-cache.ts";
 import { noFaults } from "../../model/cluster/config.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
-import { nextTerm, asNodeId } from "../../model/raft/node.ts";
+import { nextTerm, asNodeId } from "../../model/raft/ids.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import type { ClusterSearchResult } from "../analysis/progress.ts";
 import { startSearchClock, remainingLimits } from "../check/search-context.ts";

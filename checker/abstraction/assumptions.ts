@@ -13,8 +13,10 @@ import {
   truncate,
 } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { nextIndex, nextTerm, noNode, quorumSize } from "../../model/raft/node.ts";
-import type { NodeId, NodeState, Term } from "../../model/raft/node.ts";
+import { quorumSize } from "../../model/raft/node.ts";
+import { nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeId, Term } from "../../model/raft/ids.ts";
 import {
   abstractNode,
   blankFollower,

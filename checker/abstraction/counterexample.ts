@@ -6,8 +6,9 @@
 
 import { messageKey, createStateInterners } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { noNode, asNodeId, previousIndex } from "../../model/raft/node.ts";
-import type { Index, NodeId, NodeState } from "../../model/raft/node.ts";
+import { noNode, asNodeId, previousIndex } from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { Index, NodeId } from "../../model/raft/ids.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { selectInvariants, violatesInvariant } from "./local-closure.ts";
 import type { LocalClosures } from "./local-closure.ts";

@@ -1,6 +1,6 @@
 /** Records a schedule from `counterexample.ts` as a trace of the exact cluster model. */
 
-import type { Action } from "../../model/cluster/environment.ts";
+import type { Action } from "../../model/cluster/actions.ts";
 import { messageKey } from "../../model/cluster/member.ts";
 import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { Trace } from "../../traces/schema/documents.ts";

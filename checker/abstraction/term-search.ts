@@ -43,7 +43,7 @@
  * member ids are only tested for equality. For other code the search finds bugs but proves nothing.
  */
 
-import { noIndex, noNode, noTerm } from "../../model/raft/node.ts";
+import { noIndex, noNode, noTerm } from "../../model/raft/ids.ts";
 import type { SetId } from "./id-sets.ts";
 import type { Closure, InvariantMask, LocalClosures } from "./local-closure.ts";
 import { createTermRanker, entriesKey } from "./term-model.ts";

@@ -3,11 +3,12 @@
 import { crashMember } from "../../model/cluster/effect.ts";
 import { createMember, messageKey, nodeKey } from "../../model/cluster/member.ts";
 import type { InputWithoutDraws } from "../../model/raft/inputs.ts";
-import type { StepOutcome } from "../../model/cluster/transitions.ts";
+import type { StepOutcome } from "../../model/cluster/step-cache.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { noIndex, noTerm } from "../../model/raft/node.ts";
-import type { NodeId, NodeState } from "../../model/raft/node.ts";
+import { noIndex, noTerm } from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import { createProgress } from "../../model/raft/progress.ts";
 import { Interner } from "../explore/interner.ts";
 import { memoizeByIds } from "./id-sets.ts";

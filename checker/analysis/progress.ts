@@ -3,7 +3,7 @@
  * could hide something, what is not refuted is "unknown", never "holds".
  */
 
-import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/edge-labels.ts";
 import type { Environment } from "../../model/cluster/environment.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { SearchResult } from "../explore/explore.ts";

@@ -2,7 +2,8 @@
 
 import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
-import { recordStep, replaySteps } from "../../traces/trace/record.ts";
+import { recordStep } from "../../traces/trace/record.ts";
+import { replaySteps } from "../../traces/trace/replay.ts";
 import type { MachineState, MachineStep } from "../../traces/trace/record.ts";
 import type { NextStepsRequest, NextStepsResponse } from "../../traces/viewer/live-panel.tsx";
 import { createClusterForTrace, createStateMachine } from "../check/concretize.ts";

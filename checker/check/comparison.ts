@@ -13,7 +13,11 @@ import {
   safetyProperties,
   worstCaseMetrics,
 } from "../properties/properties.ts";
-import type { LivenessName, WorstCaseMetric } from "../properties/properties.ts";
+import type {
+  LivenessName,
+  WorstCaseMetric,
+  RequestedProperties,
+} from "../properties/properties.ts";
 import { describeAssumptions } from "../report/assumptions.ts";
 import { areOddsExact, computeOdds, listUnscheduledFaults } from "./odds.ts";
 import { evaluateProperties } from "./evaluate.ts";
@@ -24,7 +28,6 @@ import type { ResultWithTrace } from "./progress.ts";
 import { startSearchClock, allocateTimeShare } from "./search-context.ts";
 import type { SearchContext, TraceWriter } from "./search-context.ts";
 import { withProgressReductions } from "./plan.ts";
-import type { RequestedProperties } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 

@@ -11,7 +11,7 @@ import type { Member } from "../../model/cluster/member.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 import {
   canonicalize,

@@ -10,7 +10,7 @@ import {
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { UsageError } from "../usage-error.ts";
 import { toFlagName } from "./flags.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import type { ModelSetup } from "./setup.ts";
 
 /**

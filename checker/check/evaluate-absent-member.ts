@@ -7,7 +7,7 @@ import { metricUnitNames, worstCaseMetrics } from "../properties/properties.ts";
 import { buildCheckSummary, describeAssumptions } from "../report/assumptions.ts";
 import type { CheckSection } from "../report/check.ts";
 import { omitsRealExecutions } from "./fidelity.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import type { SearchContext } from "./search-context.ts";
 import type { ModelSetup } from "./setup.ts";
 

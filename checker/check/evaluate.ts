@@ -39,7 +39,7 @@ import {
   listAppliedReductions,
   resolveEffectiveReductions,
 } from "./plan.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { describeTimerBounds, findInvariantVacuity } from "./vacuity.ts";

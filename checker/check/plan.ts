@@ -9,18 +9,11 @@ import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import type { ReductionName } from "../../model/reductions/registry.ts";
 import { reductionRegistry, selectReductions } from "../../model/reductions/registry.ts";
 import type { ClusterProperty, InvariantKind } from "../properties/invariants.ts";
-import type { ProgressProperty } from "../properties/properties.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import type { ModelSetup } from "./setup.ts";
 import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
-
-/** The properties asked of a setup, or of one search. */
-export interface RequestedProperties {
-  readonly properties: readonly ClusterProperty[];
-  /** Evaluated on the whole graph. */
-  readonly progress: readonly ProgressProperty[];
-}
 
 export interface PlannedSearch extends RequestedProperties {
   readonly regime: SearchConfig;

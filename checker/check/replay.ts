@@ -1,11 +1,12 @@
 /** Replays traces in the model, and believes one only if it shows what it claims. */
 
-import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/edge-labels.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
-import { isJsonEqual } from "../../traces/schema/parse-json.ts";
-import { replaySteps } from "../../traces/trace/record.ts";
-import type { MachineState, StepReplayResult } from "../../traces/trace/record.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { replaySteps } from "../../traces/trace/replay.ts";
+import type { MachineState } from "../../traces/trace/record.ts";
+import type { StepReplayResult } from "../../traces/trace/replay.ts";
 import { allMemberLivenessGoals, deadlockReason, livenessReasons } from "../analysis/progress.ts";
 import { canonicalize, stateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";

@@ -14,7 +14,7 @@ import { UsageError } from "../usage-error.ts";
 import { rejectIneffectiveOptions, rejectUndecidableProperties } from "./consistency.ts";
 import { toFlagName } from "./flags.ts";
 import { rejectUnsoundReductions } from "./plan.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import { resolveSetup } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";

@@ -8,7 +8,7 @@ import { evaluateAbsentMember } from "./evaluate-absent-member.ts";
 import { createAsyncSetup, evaluateAsyncSafety } from "./evaluate-async-safety.ts";
 import { evaluateProperties } from "./evaluate.ts";
 import type { SearchRunner } from "./evaluate.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import { resolveCheck } from "./resolve.ts";
 import type { CheckRequest } from "./resolve.ts";
 import { allocateTimeShare, startSearchClock } from "./search-context.ts";

@@ -26,7 +26,8 @@ import type { FaultConfig, Link, Scenario } from "../../model/cluster/scenarios.
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { ScenarioFile, VariantFile } from "../../traces/schema/documents.ts";
 import type { InitialStateOptions, ModelOptions } from "../../traces/schema/options.ts";
-import { isJsonEqual, formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { UsageError } from "../usage-error.ts";
 import { currentVariantName } from "../../traces/schema/upgrade.ts";
 import {

@@ -3,7 +3,7 @@
  * nothing.
  */
 
-import type { Action } from "../../model/cluster/environment.ts";
+import type { Action } from "../../model/cluster/actions.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 /** Why a step violates a property, or null. */

@@ -20,7 +20,7 @@ import {
 } from "../../model/cluster/scenarios.ts";
 import type { Link, Scenario, InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
-import { asNodeId } from "../../model/raft/node.ts";
+import { asNodeId } from "../../model/raft/ids.ts";
 import type { MemberRuleOverrides } from "../../model/raft/rules.ts";
 import type {
   ScenarioFileMember,
@@ -32,7 +32,7 @@ import {
   parseDocument,
   formatValueForError,
 } from "../../traces/schema/read.ts";
-import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
@@ -46,7 +46,7 @@ import {
 import { adaptUserProperty } from "../properties/user-property.ts";
 import type { AdaptedUserProperty, UserProperty } from "../properties/user-property.ts";
 import { currentPropertyName } from "./renamed.ts";
-import type { RequestedProperties } from "./plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 
 /** Is this the name of a file? */
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");

@@ -9,13 +9,13 @@ import type {
   PropertyResult,
   Trace,
 } from "../../traces/schema/documents.ts";
-import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { traceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
 import type { PageFrame } from "../../traces/viewer/page-data.ts";
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText } from "../../traces/util/format.ts";
 import { knownBugs } from "../known-bugs/catalog.ts";
-import type { KnownBug } from "../known-bugs/catalog.ts";
+import type { KnownBug } from "../known-bugs/known-bug.ts";
 import { evaluateProperties } from "../check/evaluate.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { runWithProgress } from "../check/search-context.ts";
@@ -266,7 +266,9 @@ function textOf(
     : ["", `One of them, with its trace and source: ${formatCommandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
   const stopped =
-    missing.length === 0 ? [] : ["", ...wrapped(`Stopped early. Not looked at: ${names}.`, "", "")];
+    missing.length === 0
+      ? []
+      : ["", ...wrapText(`Stopped early. Not looked at: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
@@ -281,7 +283,7 @@ function labelOf(exhibit: KnownBug): readonly string[] {
     `Rules: ${exhibit.extends}${changed}.`,
     `Fix: ${fixDescription}`,
   ];
-  return [title, ...texts.flatMap((text) => wrapped(text, "", ""))];
+  return [title, ...texts.flatMap((text) => wrapText(text, "", ""))];
 }
 
 interface Pair {
@@ -314,13 +316,16 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
   const named = (says: string, ones: readonly KnownBugResult[]): readonly string[] =>
     ones.length === 0
       ? []
-      : ["", ...wrapped(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", "")];
+      : [
+          "",
+          ...wrapText(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", ""),
+        ];
   return [
     `${name} fails in ${shared.length} of ${shown.length} known bugs${shared.length === 0 ? "." : ":"}`,
     ...shared.flatMap((one) => [
       "",
       `${one.exhibit.name}: ${inWords(one)}`,
-      ...wrapped(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
+      ...wrapText(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
     ]),
     ...named("Proved not to fail", by("holds")),
     ...named("Vacuous (the scenario does not exercise the property)", by("vacuous")),

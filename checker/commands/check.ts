@@ -12,7 +12,7 @@ import { pickModelOptions } from "../check/resolve.ts";
 import { loadProperties } from "../check/user-files.ts";
 import { mapWithTimeShares, runWithProgress } from "../check/search-context.ts";
 import type { LimitOptions, SearchContext, TraceWriter } from "../check/search-context.ts";
-import type { RequestedProperties } from "../check/plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import { formatCheckReport } from "../report/check.ts";
 import type { CheckSection } from "../report/check.ts";
 import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";

@@ -17,7 +17,8 @@ import { resolveVariant } from "../check/setup.ts";
 import { resolveProperties } from "../check/user-files.ts";
 import { buildCheckSummary } from "../report/assumptions.ts";
 import { UsageError } from "../usage-error.ts";
-import { fitTableToWidth, formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
+import { fitTableToWidth, formatTerminalTable } from "../report/table.ts";
+import { formatMarkdownTable } from "../../traces/util/format.ts";
 import { getTerminalWidth } from "../report/terminal.ts";
 
 export interface CompareReadsOptions extends LimitOptions {

@@ -14,17 +14,17 @@ import { cartesianProduct, createJob } from "../sweep/jobs.ts";
 import type { Job } from "../sweep/jobs.ts";
 import { createInlineExecutor, createThreadPoolExecutor } from "../sweep/threads.ts";
 import type { JobExecutor } from "../sweep/threads.ts";
-import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
 import { compareReads } from "./compare-reads.ts";
 import {
   fitTableToWidth,
   groupRowsByNetwork,
   describeLimitingBounds,
-  formatMarkdownTable,
   buildComparisonTable,
   formatTerminalTable,
 } from "../report/table.ts";
+import { formatMarkdownTable } from "../../traces/util/format.ts";
 import type { NetworkRowGroup } from "../report/table.ts";
 import { colours, getTerminalWidth } from "../report/terminal.ts";
 

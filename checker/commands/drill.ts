@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 
-import type { DrillReport, DrillRow } from "../../traces/schema/sweep.ts";
+import type { DrillReport, DrillRow } from "../../traces/schema/drill.ts";
 import { makeFolder, describeSystemError, writeFileAtomic } from "../../traces/schema/write.ts";
 import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
 import { createProgressReporter, createSilentContext } from "../check/search-context.ts";
@@ -33,7 +33,7 @@ import { noLimits } from "../explore/explore.ts";
 import { UsageError, unwrap } from "../usage-error.ts";
 import { runStaleReadDrill } from "./drill-reads.ts";
 import { buildDrillTable, formatDrillReport, listFailedDrillChecks } from "../report/drill.ts";
-import { formatMarkdownTable } from "../report/table.ts";
+import { formatMarkdownTable } from "../../traces/util/format.ts";
 
 type Switch = "on" | "off" | "both";
 

@@ -1,7 +1,7 @@
 /** `quorate export`: a trace in other formats; `quorate replay`: runs a trace again. */
 
 import type { Trace } from "../../traces/schema/documents.ts";
-import { formatUnknownName } from "../../traces/schema/parse-json.ts";
+import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { assertRecordedWith, verifyTrace } from "../check/replay.ts";
 import { importUserProperties, readTextFile } from "../check/user-files.ts";

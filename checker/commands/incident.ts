@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText } from "../../traces/util/format.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import type { VerdictCell } from "../../traces/viewer/incident-report.tsx";
 import { runWithProgress } from "../check/search-context.ts";
@@ -83,7 +83,7 @@ function formatSummary({
   bounds,
   fix,
 }: IncidentSummary): string {
-  const paragraph = (text: string): readonly string[] => wrapped(text, "", "  ", screenWidth);
+  const paragraph = (text: string): readonly string[] => wrapText(text, "", "  ", screenWidth);
   const formatCell = ({ text, status }: VerdictCell): string =>
     (status === "fail" ? colours.red(text) : text) +
     " ".repeat(Math.max(1, columnWidth - text.length));
@@ -94,7 +94,7 @@ function formatSummary({
     "",
     ...paragraph(`Cause: ${causeSummary}`),
     ...cause.flatMap(({ time, text }) =>
-      wrapped(text, `  ${time}  `, " ".repeat(time.length + 4), screenWidth),
+      wrapText(text, `  ${time}  `, " ".repeat(time.length + 4), screenWidth),
     ),
     ...paragraph(reproduction),
     "",

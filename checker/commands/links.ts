@@ -21,7 +21,8 @@ import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
 import { parseLink } from "../check/user-files.ts";
 import { UsageError, formatCommandHint } from "../usage-error.ts";
-import { formatMarkdownTable, formatTerminalTable } from "../report/table.ts";
+import { formatTerminalTable } from "../report/table.ts";
+import { formatMarkdownTable } from "../../traces/util/format.ts";
 import { rejectModule } from "../modules/load.ts";
 
 export interface LinksOptions {

@@ -8,7 +8,7 @@ import type { RuleDefinition } from "../../model/raft/rules.ts";
 import { reductionRegistry } from "../../model/reductions/registry.ts";
 import { toFlagName } from "../check/flags.ts";
 import { allProperties, livenessGroup } from "../properties/properties.ts";
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText } from "../../traces/util/format.ts";
 import { UsageError } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 
@@ -71,7 +71,7 @@ const combinationsHint =
 /** Describes the entries of one topic, or prints an overview of the main names. */
 export function runListCommand(topic: string | undefined, out: (line: string) => void): void {
   const printRow = (label: string, width: number, text: string): void => {
-    for (const line of wrapped(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
+    for (const line of wrapText(text, label.padEnd(width), " ".repeat(width), 80)) out(line);
   };
   const known = Object.keys(topics).join(", ");
   if (topic === undefined) {

@@ -12,7 +12,7 @@ import {
   regimeSays,
 } from "../../model/cluster/config.ts";
 import type { ReplacementStep } from "../../model/cluster/config.ts";
-import { parseGoDurationMs } from "../../traces/logs/history/timestamps.ts";
+import { parseGoDurationMs } from "../../traces/util/duration.ts";
 import { toFlagName } from "../check/flags.ts";
 
 /** A whole number from `least`, as an option's reader. */

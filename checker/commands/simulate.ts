@@ -19,14 +19,9 @@ import { findInvariant, safetyProperties } from "../properties/properties.ts";
 import { shrink, simulate } from "../check/simulate.ts";
 import type { ViolatingWalk, ViolationCheck } from "../check/simulate.ts";
 import { UsageError } from "../usage-error.ts";
-import { pluralize } from "../../traces/timeline/narrate.ts";
+import { pluralize, formatCount } from "../../traces/util/format.ts";
 import { describeAssumptions, formatAssumptions, unlimitedBudget } from "../report/assumptions.ts";
-import {
-  describeStopReason,
-  formatCount,
-  formatResult,
-  formatSavedFiles,
-} from "../report/check.ts";
+import { describeStopReason, formatResult, formatSavedFiles } from "../report/check.ts";
 import { formatCounterexample } from "../report/counterexample.ts";
 import { applyExpectations, exitCodeOf, parseExpectations } from "../report/expectations.ts";
 import { TraceFiles } from "../report/trace-files.ts";

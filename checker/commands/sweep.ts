@@ -12,11 +12,11 @@ import type { JobOutcome } from "../sweep/threads.ts";
 import {
   comparisonColumns,
   formatCsvTable,
-  formatMarkdownTable,
   oddsColumns,
   formatProbability,
   formatTerminalTable,
 } from "../report/table.ts";
+import { formatMarkdownTable } from "../../traces/util/format.ts";
 import type { Table } from "../report/table.ts";
 import { resolveVariant } from "../check/setup.ts";
 import { UsageError } from "../usage-error.ts";

@@ -17,7 +17,7 @@ import {
   etcd36Rules,
 } from "../../model/cluster/variants.ts";
 import { messageTypes } from "../../model/raft/message.ts";
-import type { Index, NodeId, Term } from "../../model/raft/node.ts";
+import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { parseJson } from "../../traces/schema/parse-json.ts";
 import { describeSystemError } from "../../traces/schema/write.ts";

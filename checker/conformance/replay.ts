@@ -1,6 +1,6 @@
 /** Replays a recorded trace in the model, action by action, up to the first difference. */
 
-import { asIndex, indexAfter, noIndex, asNodeId } from "../../model/raft/node.ts";
+import { asIndex, indexAfter, noIndex, asNodeId } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
@@ -17,7 +17,7 @@ import { compactLog, membershipOf } from "../../model/raft/membership.ts";
 import type { Rules, ClusterSettings, VersionRules } from "../../model/raft/rules.ts";
 import { createSnapshotStatusMessage, step } from "../../model/raft/step.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
-import { findJsonDifference } from "../../traces/schema/parse-json.ts";
+import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { isNodeAction, rulesForLibraryVersion } from "./recording.ts";
 import type {
   RecordedAction,

@@ -9,7 +9,7 @@ import type {
   DrillRow,
   DrillRun,
   DrillLogAnalysis,
-} from "../../traces/schema/sweep.ts";
+} from "../../traces/schema/drill.ts";
 import { readHistory } from "../../traces/logs/ingest/read-files.ts";
 import { validateHistory, rankLikelyVariants } from "../validate/validate.ts";
 import { canKeepInitialLeader, analyzeProgress } from "../analysis/progress.ts";

@@ -5,7 +5,7 @@
 
 import { request } from "node:http";
 
-import type { DrillRow, ReadStatistics } from "../../traces/schema/sweep.ts";
+import type { DrillRow, ReadStatistics } from "../../traces/schema/drill.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
 

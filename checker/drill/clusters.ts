@@ -2,7 +2,7 @@
 
 import { availableParallelism } from "node:os";
 
-import type { DrillRun } from "../../traces/schema/sweep.ts";
+import type { DrillRun } from "../../traces/schema/drill.ts";
 import { startClients } from "./clients.ts";
 import type { ClientOperation } from "./clients.ts";
 import type { DrillFault } from "./faults.ts";

@@ -1,7 +1,7 @@
 /** Do real servers take as long as the model's odds say? A test that can fail, and what it cannot see. */
 
 import type { Odds } from "../../traces/schema/documents.ts";
-import type { DrillRow, DrillRun } from "../../traces/schema/sweep.ts";
+import type { DrillRow, DrillRun } from "../../traces/schema/drill.ts";
 import { drillFaults } from "./faults.ts";
 
 /** How often the test finds a difference though there is none. */

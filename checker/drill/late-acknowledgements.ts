@@ -3,11 +3,13 @@
  * lost or reordered: what the followers send to the leader is late, and the leader is paused for a while.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { createOperationRecorder } from "./clients.ts";
 import type { ClientOperation } from "./clients.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
-import { pause, waitForStableLeader, waitUntil } from "./nemesis.ts";
+import { waitForStableLeader, waitUntil } from "./nemesis.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
 import type { DrillCluster, ServerSettings } from "./servers.ts";
 
@@ -100,18 +102,18 @@ export async function runLateAcknowledgementFault(
   late.delay(first, old, cluster.idOf(old));
   const early = asked("read", first);
   await waitUntil(cluster, setting, `${first} to ask its leader for a read`, late.isBegun);
-  await pause(untilAskedAgainMs);
+  await sleep(untilAskedAgainMs);
   const stoodMs = performance.now();
   cluster.setPaused(old, true);
   const leaderNow = (): DrillMemberName | undefined =>
     cluster.heard.findLast(({ line }) => line.kind === "becameLeader")?.member;
   await waitUntil(cluster, setting, "another leader", () => leaderNow() !== old);
-  while ((await asked("write", leaderNow() ?? first)).type !== "ok") await pause(untilReadMs);
+  while ((await asked("write", leaderNow() ?? first)).type !== "ok") await sleep(untilReadMs);
   cluster.setPaused(old, false);
   const read = asked("read", old);
-  await pause(untilReadMs);
+  await sleep(untilReadMs);
   late.release(first, stoodMs);
-  await pause(untilTakenMs);
+  await sleep(untilTakenMs);
   late.end();
   await Promise.all([read, early]);
   return history;

@@ -1,8 +1,10 @@
 /** Makes the fault of a drill happen to real servers, and observes them. */
 
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
-import type { DrillRun } from "../../traces/schema/sweep.ts";
+import type { DrillRun } from "../../traces/schema/drill.ts";
 import type { DrillFault } from "./faults.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
@@ -81,8 +83,8 @@ async function injectFault(
     const awaited = preVote ? "becamePreCandidate" : "becameCandidate";
     await waitUntil(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
     // A line is printed before its term is on disk, so the disk gets some time.
-    await pause(heartbeatsUntilStored * heartbeatMs);
-  } else await pause(lasts(electionTickOf(setting)) * heartbeatMs);
+    await sleep(heartbeatsUntilStored * heartbeatMs);
+  } else await sleep(lasts(electionTickOf(setting)) * heartbeatMs);
   return { wroteMeanwhile, soloCampaigns: breaks === "leader" ? 0 : count("becameCandidate") };
 }
 
@@ -94,7 +96,7 @@ async function healFault({ fault, cluster, setting, leader, follower }: Scene): 
     await cluster.kill(follower);
     await network.reboot(follower);
     // It may come back at any moment between two ticks of the others.
-    await pause(absentTimeouts * electionMs + Math.random() * heartbeatMs);
+    await sleep(absentTimeouts * electionMs + Math.random() * heartbeatMs);
   }
   const healed: Since = { at: heard.length, ms: Date.now() };
   const begun = (): ObservedRaftLine | undefined =>
@@ -182,7 +184,6 @@ function measuredFrom(
   };
 }
 
-export const pause = (ms: number): Promise<void> => new Promise((over) => setTimeout(over, ms));
 const lookEveryMs = 10;
 
 export async function waitUntil(
@@ -199,6 +200,6 @@ export async function waitUntil(
     if (waitedMs > patienceTimeouts * electionMs) {
       throw new DrillFailure(`waited ${Math.round(waitedMs / 1000)} s in vain for ${what}.`);
     }
-    await pause(lookEveryMs);
+    await sleep(lookEveryMs);
   }
 }

@@ -3,38 +3,11 @@
  * the fix, a start from which the bug shows, and the property that it violates.
  */
 
-import type { ConfigOverrides } from "../../model/cluster/config.ts";
-import type { NodeId } from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
-import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/documents.ts";
+import type { ScenarioFileMember } from "../../traces/schema/documents.ts";
 import { staleReadBugs } from "./stale-reads.ts";
-
-export interface KnownBug {
-  readonly name: string;
-  readonly title: string;
-  /** What goes wrong, in two or three sentences. */
-  readonly description: string;
-  /** Who had the bug, when, and where to read about it. */
-  readonly source: string;
-  /** The variant to which `rules` and the bug are added. */
-  readonly extends: string;
-  readonly rules?: Partial<VersionRules>;
-  readonly bug: Partial<VersionRules>;
-  /** Added instead of the bug; null: Raft has no fix. */
-  readonly fix: Partial<VersionRules> | null;
-  readonly fixDescription: string;
-  readonly start: Start;
-  readonly regime?: ConfigOverrides;
-  /** Violated with the bug; holds with the fix. */
-  readonly property: string;
-}
-
-/** A scenario's name, or the members, their links and what may happen to them. */
-type Start =
-  string | Omit<ScenarioFile, "format" | "version" | "name" | "says" | "extends"> | ExtendedStart;
-
-/** The others extend "rejoin". */
-type ExtendedStart = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;
+import type { KnownBug, Start } from "./known-bug.ts";
 
 const [a, b, c, d, e] = ["mn-0", "mn-1", "sn-2", "mn-3", "sn-4"];
 const entries = (last: number, term = 5): ScenarioFileMember["log"] => [{ term, last }];

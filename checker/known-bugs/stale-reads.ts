@@ -1,7 +1,7 @@
 /** Bugs in which a client reads stale data. */
 
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
-import type { KnownBug } from "./catalog.ts";
+import type { KnownBug } from "./known-bug.ts";
 
 /** Messages and clocks may take any time, and one member's election timeout expires. */
 const anyTime: ConfigOverrides = { delay: "async", skew: "async" };

@@ -14,8 +14,9 @@
 
 import type { Step } from "../../model/raft/inputs.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { asIndex, asTerm } from "../../model/raft/node.ts";
-import type { EntryRun, NodeState, Term } from "../../model/raft/node.ts";
+import { asIndex, asTerm } from "../../model/raft/ids.ts";
+import type { EntryRun, NodeState } from "../../model/raft/node.ts";
+import type { Term } from "../../model/raft/ids.ts";
 import {
   collectFields,
   indexFields,

@@ -4,7 +4,7 @@ import { messageKey, nodeKey } from "../../model/cluster/member.ts";
 import type { InputWithoutDraws, Step } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { Rules } from "../../model/raft/rules.ts";
-import { findJsonDifference } from "../../traces/schema/parse-json.ts";
+import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 
 /** An input whose random election timeouts have been chosen. */

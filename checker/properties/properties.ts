@@ -189,3 +189,10 @@ export const allProperties: readonly { readonly name: string; readonly descripti
   ...progressProperties,
   { name: "TimeToStableLeader:t", description: stableWithin },
 ];
+
+/** The properties asked of a setup, or of one search. */
+export interface RequestedProperties {
+  readonly properties: readonly ClusterProperty[];
+  /** Evaluated on the whole graph. */
+  readonly progress: readonly ProgressProperty[];
+}

@@ -2,12 +2,11 @@
 
 import type { Budgets } from "../../model/cluster/config.ts";
 import type { Link } from "../../model/cluster/scenarios.ts";
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText, formatDuration, pluralize } from "../../traces/util/format.ts";
 import type { Assumptions, CheckSummary, SearchStatistics } from "../../traces/schema/documents.ts";
-import { formatDuration, pluralize } from "../../traces/timeline/narrate.ts";
 import { searchBoundNames } from "../analysis/progress.ts";
 import { findUnusableBudgets } from "../check/consistency.ts";
-import type { RequestedProperties } from "../check/plan.ts";
+import type { RequestedProperties } from "../properties/properties.ts";
 import { createStateMachine } from "../check/concretize.ts";
 import { createCluster } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
@@ -212,7 +211,7 @@ function listExcludedFaults({ scenario, regime: { network } }: ModelSetup): stri
 
 /** Formats a labeled paragraph of a report, wrapped to 80 columns. */
 export const formatField = (label: string, text: string): readonly string[] =>
-  wrapped(text, label.padEnd(10), " ".repeat(10), 80);
+  wrapText(text, label.padEnd(10), " ".repeat(10), 80);
 
 /** Formats the header of a report. Empty fields are omitted. */
 export function formatAssumptions(assumptions: Assumptions): string[] {

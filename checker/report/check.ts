@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText, formatCount } from "../../traces/util/format.ts";
 import type {
   CheckSummary,
   SearchStatistics,
@@ -33,8 +33,6 @@ export interface TextOptions {
 
 const pageWidth = 80;
 
-export const formatCount = (value: number): string => value.toLocaleString("en");
-
 /** Returns the lines of the report. */
 export function formatCheckReport(
   sections: readonly CheckSection[],
@@ -50,7 +48,7 @@ export function formatCheckReport(
 
 function formatSection(section: CheckSection, verbose: boolean): (readonly string[])[] {
   const { summary, results, counterexamples } = section;
-  const notes = (summary.notes ?? []).flatMap((note) => wrapped(note, "", "  ", pageWidth));
+  const notes = (summary.notes ?? []).flatMap((note) => wrapText(note, "", "  ", pageWidth));
   if (results.length === 0) return [notes];
   return [
     formatAssumptions(summary.assumptions),
@@ -109,11 +107,11 @@ export function formatResult(result: PropertyResult): string[] {
     details.push(isAsExpected(result) ? "(as expected)" : `(expected: ${expected})`);
   const name = `  ${property.padEnd(24)} `;
   const indent = " ".repeat(name.length + 10);
-  const [first = "", ...rest] = wrapped(details.join(" "), indent, indent, pageWidth);
+  const [first = "", ...rest] = wrapText(details.join(" "), indent, indent, pageWidth);
   return [
     `${name}${paint(verdict)}${first.slice(name.length + verdict.length)}`.trimEnd(),
     ...rest,
-    ...notes.flatMap((note) => wrapped(`Note: ${note}`, "    ", "      ", pageWidth)),
+    ...notes.flatMap((note) => wrapText(`Note: ${note}`, "    ", "      ", pageWidth)),
   ];
 }
 
@@ -149,13 +147,13 @@ function formatSearch({ summary, explorations }: CheckSection): readonly string[
   } else if (explorations.some(({ endedEarly }) => endedEarly === true)) {
     text = `Search stopped at the counterexample: ${size}.`;
   }
-  return wrapped(text, "", "  ", pageWidth);
+  return wrapText(text, "", "  ", pageWidth);
 }
 
 function formatReductions({ explorations }: CheckSection): readonly string[] {
   if (explorations.every(({ reductions }) => reductions === undefined)) return [];
   const names = new Set(explorations.flatMap(({ reductions = [] }) => reductions));
-  return wrapped(`Reductions: ${[...names].join(", ") || "none"}.`, "", "  ", pageWidth);
+  return wrapText(`Reductions: ${[...names].join(", ") || "none"}.`, "", "  ", pageWidth);
 }
 
 function formatStatistics(
@@ -177,7 +175,7 @@ function formatStatistics(
   return [
     `  Search ${i + 1}: ${formatCount(states)} states, ${formatCount(transitions)} transitions, depth ${depth}`,
     ...Object.entries(details).flatMap(([label, text]) =>
-      wrapped(`${label}: ${text || "none"}`, "    ", "      ", pageWidth),
+      wrapText(`${label}: ${text || "none"}`, "    ", "      ", pageWidth),
     ),
   ];
 }
@@ -192,7 +190,7 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
     summary.network.delay === "sync" &&
     results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous")
   ) {
-    return wrapped(
+    return wrapText(
       `Not checked: liveness with delayed messages (add --delay 0 or more). ${adversary}`,
       "",
       "  ",
@@ -200,7 +198,7 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
     );
   }
   if (summary.network.delay !== "sync" && counterexamples.some(({ kind }) => kind === "lasso")) {
-    return wrapped(
+    return wrapText(
       `Not checked: whether the cycle needs delayed messages (use --network sync). ${adversary}`,
       "",
       "  ",

@@ -1,9 +1,9 @@
 /** Formats a counterexample as a table: one row per event, with each member's role and term. */
 
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText, pluralize } from "../../traces/util/format.ts";
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { PartialMemberState } from "../../traces/logs/history/raft-events.ts";
-import { summarizeEvents, narrate, pluralize } from "../../traces/timeline/narrate.ts";
+import { summarizeEvents, narrate } from "../../traces/timeline/narrate.ts";
 import type {
   TimelineEvent,
   MemberStatesByName,
@@ -184,7 +184,7 @@ function formatRows(rows: readonly Row[], timeTitle: string): string[] {
     const cells = (states[i] ?? []).map((cell, j) =>
       isHeading || cell !== states[i - 1]?.[j] ? cell : ".",
     );
-    const [first = "", ...rest] = wrapped(text, "", "  ", eventWidth);
+    const [first = "", ...rest] = wrapText(text, "", "  ", eventWidth);
     lines.push(formatLine(time, first, cells), ...rest.map((line) => formatLine("", line, [])));
   }
   return lines;

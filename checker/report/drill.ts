@@ -6,7 +6,7 @@ import type {
   DrillPrediction,
   DrillRow,
   DrillRun,
-} from "../../traces/schema/sweep.ts";
+} from "../../traces/schema/drill.ts";
 import {
   runKsTest,
   passesKsTest,
@@ -15,7 +15,7 @@ import {
   significanceLevel,
 } from "../drill/ks-test.ts";
 import type { KsTestResult } from "../drill/ks-test.ts";
-import { pluralize } from "../../traces/timeline/narrate.ts";
+import { pluralize } from "../../traces/util/format.ts";
 import { hasInconclusiveClients } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
 import type { Table } from "./table.ts";

@@ -70,12 +70,6 @@ function tableWith(some: readonly Cells[]): Table {
   return { head, rows };
 }
 
-export function formatMarkdownTable({ head, rows }: Table): string {
-  const line = (cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
-  return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
-}
-
 /** As CSV. */
 export const formatCsvTable = ({ head, rows }: Table): string =>
   [head, ...rows]

@@ -4,7 +4,7 @@ import { dirname, isAbsolute, join } from "node:path";
 
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { oddsOptionSchemas } from "../../traces/schema/options.ts";
-import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type {
   SweepParameters,
   SweepCellFilter,

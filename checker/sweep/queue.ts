@@ -3,6 +3,8 @@
  * version of quorate's sources has its own queue, so that no sweep mixes two versions.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
+
 import { hostname } from "node:os";
 
 import type * as BullMQ from "bullmq";
@@ -71,13 +73,13 @@ export const createQueueExecutor =
       while (pending.size > 0 && !signal.aborted) {
         const done = await look([...pending].slice(0, jobsInQueue));
         for (const job of done) pending.delete(job);
-        if (done.length === 0) await pause(lookEveryMs);
+        if (done.length === 0) await sleep(lookEveryMs);
       }
     };
     try {
       await Promise.race([all(), aborted(signal)]);
     } finally {
-      await Promise.race([queue.close(), pause(closeMs)]);
+      await Promise.race([queue.close(), sleep(closeMs)]);
       await queue.disconnect();
     }
   };
@@ -132,13 +134,11 @@ export async function runQueueWorker(
   sayWhenRedisIsAway(worker, say);
   await aborted(signal);
   await Promise.all(threads.map((thread) => thread.end()));
-  await Promise.race([worker.close(true), pause(closeMs)]);
+  await Promise.race([worker.close(true), sleep(closeMs)]);
 }
 
 /** If Redis is away, closing waits no longer than this. */
 const closeMs = 1_000;
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
 
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => {

@@ -3,7 +3,8 @@
  * its step show it, and its input. The model then decides whether the member prints it.
  */
 
-import type { Index, Membership, NodeId, Role, Term } from "../../model/raft/node.ts";
+import type { Membership, Role } from "../../model/raft/node.ts";
+import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import type { Input } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { Rules } from "../../model/raft/rules.ts";

@@ -3,7 +3,7 @@
  * between two episodes cannot be reconstructed, and each episode is reproduced on its own.
  */
 
-import { asNodeId } from "../../model/raft/node.ts";
+import { asNodeId } from "../../model/raft/ids.ts";
 import type { History } from "../../traces/logs/history/history.ts";
 import { computeCausalOrder } from "../../traces/logs/history/causal-order.ts";
 import { getNumberField, getStringField, listObservedMembers } from "./lines.ts";

@@ -10,7 +10,7 @@
 
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import type { MemberTransition } from "../../model/cluster/effect.ts";
-import type { Action } from "../../model/cluster/environment.ts";
+import type { Action } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { defaultSearchConfig, noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { SearchConfig } from "../../model/cluster/config.ts";

@@ -4,16 +4,8 @@
  * lines: if one changed without a line, a line is missing.
  */
 
-import type {
-  ReceivedVote,
-  Index,
-  Membership,
-  NodeId,
-  NodeState,
-  Progress,
-  Role,
-  Term,
-} from "../../model/raft/node.ts";
+import type { ReceivedVote, Membership, NodeState, Progress, Role } from "../../model/raft/node.ts";
+import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { withPendingConfChange, withMembership } from "./lines.ts";
 import { nonLeaderRoles } from "./candidate-steps.ts";

@@ -1,6 +1,7 @@
 /** The lines of a history that `validate` follows, member by member, and what they say of the members. */
 
-import type { ConfChange, Index, Membership, NodeId, NodeState } from "../../model/raft/node.ts";
+import type { ConfChange, Membership, NodeState } from "../../model/raft/node.ts";
+import type { Index, NodeId } from "../../model/raft/ids.ts";
 import type {
   MemberWithoutLog,
   History,

@@ -4,7 +4,8 @@
  */
 
 import type { RaftEvent } from "../../model/raft/events.ts";
-import type { NodeId, NodeState, Term } from "../../model/raft/node.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeId, Term } from "../../model/raft/ids.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { satisfyPrecondition, createUnknownMemberState } from "./hidden-steps.ts";

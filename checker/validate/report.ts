@@ -1,6 +1,6 @@
 /** The text report of `quorate validate`. */
 
-import { wrapped } from "../../traces/logs/diagnosis/render.ts";
+import { wrapText } from "../../traces/util/format.ts";
 import type { EpisodeMatch, Trace, Validation } from "../../traces/schema/documents.ts";
 import { describeNetwork } from "../check/network.ts";
 import type { Reproduction } from "./reproduce.ts";
@@ -9,7 +9,7 @@ const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
   `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
 
 export const formatNote = (note: string): string =>
-  wrapped(`Note: ${note}.`, "", "  ", 79).join("\n");
+  wrapText(`Note: ${note}.`, "", "  ", 79).join("\n");
 
 /** Formats whether each member's log, taken on its own, conforms to the variant. */
 export function formatValidation(validation: Validation): string {
@@ -43,7 +43,7 @@ export function formatValidation(validation: Validation): string {
   }
   if (explainedBy.length > 0) {
     const label = verdict === "explained" ? "They also conform to" : "They conform to";
-    output.push(...wrapped(`${label}: ${explainedBy.join(", ")}.`, "", "  ", 79));
+    output.push(...wrapText(`${label}: ${explainedBy.join(", ")}.`, "", "  ", 79));
   }
   for (const note of validation.notes ?? []) output.push(formatNote(note));
   return output.join("\n");
@@ -72,7 +72,7 @@ export function formatReproduction(
   const output = [`${title}: ${event} (${firstLine.file}:${firstLine.line})`];
   const indent = " ".repeat(12);
   const add = (label: string, text: string): void => {
-    output.push(...wrapped(text, `  ${label.padEnd(10)}`, indent, 79));
+    output.push(...wrapText(text, `  ${label.padEnd(10)}`, indent, 79));
   };
   const matched = `${match.matchedLines} of ${countOf(match.lines, "election line")}`;
   const states = countOf(match.states, "state");

@@ -1,11 +1,11 @@
 /** Turns the episodes of a history into traces of the model that print the same log lines. */
 
-import type { Action } from "../../model/cluster/environment.ts";
+import type { Action } from "../../model/cluster/actions.ts";
 import { noFaults, overrideConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
 import type { EpisodeMatch, Trace } from "../../traces/schema/documents.ts";
-import { isJsonEqual } from "../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { recordTrace } from "../../traces/trace/record.ts";
 import type { StateMachine, MachineStep } from "../../traces/trace/record.ts";
 import type { ExpectedLine } from "./lines.ts";

@@ -1,7 +1,6 @@
 /** The cluster as a system to explore: members with their inbound channels, and the environment. */
 
 import {
-  actionKinds,
   boundNames,
   boundNamesWithReads,
   sharedEffectKey,
@@ -9,6 +8,7 @@ import {
   applySharedEffect,
   observeEnvironment,
 } from "./environment.ts";
+import { actionKinds } from "./actions.ts";
 import { emptySharedEffect } from "./effect.ts";
 import type { BudgetKind } from "./environment.ts";
 import {
@@ -24,8 +24,10 @@ import {
 import type { Member } from "./member.ts";
 import { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import { listMemberTransitions, createStepCache } from "./transitions.ts";
-import type { AmpleSelector, TransitionContext, MemberTransitions } from "./transitions.ts";
+import { listMemberTransitions } from "./transitions.ts";
+import { createStepCache } from "./step-cache.ts";
+import type { AmpleSelector, TransitionContext } from "./transitions.ts";
+import type { MemberTransitions, Cluster, MemberReceiveResult } from "./system.ts";
 import { withReadEffects } from "./reads.ts";
 import type { SearchConfig } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
@@ -36,7 +38,6 @@ import {
   scenarioIdentities,
 } from "./scenarios.ts";
 import type { Scenario } from "./scenarios.ts";
-import type { Cluster, MemberReceiveResult } from "./system.ts";
 
 /**
  * Every state and step as it is: `reductions/reduced.ts` makes a search of it smaller. Member `n` (from 1) is

@@ -1,12 +1,14 @@
 /** What a step of the rules does around the node: to its member, the environment and the others. */
 
-import type { Action, SharedEffect, BudgetKind } from "./environment.ts";
+import type { SharedEffect, BudgetKind } from "./environment.ts";
+import type { Action } from "./actions.ts";
 import type { RaftEvent } from "../raft/events.ts";
-import { noIndex, noNode } from "../raft/node.ts";
-import type { NodeId, NodeState } from "../raft/node.ts";
+import { noIndex, noNode } from "../raft/ids.ts";
+import type { NodeState } from "../raft/node.ts";
+import type { NodeId } from "../raft/ids.ts";
 import type { ReadState, Step } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
-import { edgeLabelBits, encodeSenderLabel } from "./environment.ts";
+import { edgeLabelBits, encodeSenderLabel } from "./edge-labels.ts";
 import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 

@@ -2,11 +2,9 @@
 
 import { faultBudgetDescriptions, readBudgetDescriptions } from "./config.ts";
 import type { Budgets, SearchConfig } from "./config.ts";
-import type { BrokenLink } from "./member.ts";
-import { maxIndex, noIndex } from "../raft/node.ts";
-import type { ConfChange, Index, NodeId } from "../raft/node.ts";
-import type { TimeoutDraws } from "../raft/inputs.ts";
-import type { Message } from "../raft/message.ts";
+import { maxIndex, noIndex } from "../raft/ids.ts";
+import type { Index } from "../raft/ids.ts";
+import { edgeLabelBits } from "./edge-labels.ts";
 
 export interface Environment {
   /** Per slot: its ticks beyond those of the slowest member that is up; -1 while down. */
@@ -265,111 +263,6 @@ export const observeEnvironment = (environment: Environment): EnvironmentObserva
   const hasRead = left.reads === 0 || clients.floors.some((floor) => floor > noIndex);
   return { campaigns, stepDowns, reads: { hasRead, stale: clients.stale } };
 };
-
-/* The steps of a cluster, as data that a trace holds and a replay finds again. */
-
-export const actionKinds = [
-  "tick",
-  "deliver",
-  "duplicate",
-  "lose",
-  "propose",
-  "transfer",
-  "change",
-  "crash",
-  "restart",
-  "peersConnect",
-  "advance",
-  "isolate",
-  "cut",
-  "heal",
-  "pause",
-  "resume",
-  "read",
-  "readAgain",
-] as const;
-
-export type Action =
-  /** `fires`: does an open timeout that this tick reaches expire? false where it does not matter. */
-  | {
-      readonly kind: "tick";
-      readonly member: NodeId;
-      readonly fires: boolean;
-      readonly draws: TimeoutDraws;
-    }
-  /** "duplicate" delivers a message and leaves a copy in the channel. */
-  | {
-      readonly kind: "deliver" | "duplicate";
-      readonly member: NodeId;
-      readonly message: Message;
-      readonly draws: TimeoutDraws;
-    }
-  | { readonly kind: "lose"; readonly member: NodeId; readonly message: Message }
-  | { readonly kind: "propose"; readonly member: NodeId; readonly draws: TimeoutDraws }
-  /** A client asks this member to read; or the member has waited too long for its leader, and asks again. */
-  | {
-      readonly kind: "read" | "readAgain";
-      readonly member: NodeId;
-      /** The request's id. */
-      readonly context: string;
-      readonly draws: TimeoutDraws;
-    }
-  | {
-      readonly kind: "transfer";
-      readonly member: NodeId;
-      readonly to: NodeId;
-      readonly draws: TimeoutDraws;
-    }
-  /** An operator's change of the membership. */
-  | {
-      readonly kind: "change";
-      readonly member: NodeId;
-      readonly change: ConfChange;
-      readonly draws: TimeoutDraws;
-    }
-  | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
-  /** Of one link, or of all links of the member. */
-  | {
-      readonly kind: "isolate" | "cut" | "heal";
-      readonly member: NodeId;
-      readonly link?: BrokenLink;
-    }
-  /** It stands still while the others tick once; in the end it goes on. */
-  | { readonly kind: "pause" | "resume"; readonly member: NodeId }
-  | {
-      readonly kind: "restart";
-      readonly member: NodeId;
-      readonly advance: number;
-      readonly draws: TimeoutDraws;
-    }
-  /** One of the ticks that a restarted server makes up at once; no time passes. */
-  | {
-      readonly kind: "advance";
-      readonly member: NodeId;
-      readonly fires: boolean;
-      readonly draws: TimeoutDraws;
-    };
-
-/* Marks: bits on the edges of an explored cluster, from which progress is computed. */
-
-export const edgeLabelBits = {
-  /** A member increased its own term to stand for election. */
-  campaign: 1,
-  /** A member became leader. */
-  election: 2,
-  /** A leader became follower without having crashed or lost contact with a quorum. */
-  deposition: 4,
-  /** The slowest clock advanced: one tick has passed for every member that is up. */
-  time: 8,
-  /** The environment did something to the cluster: lost a message, crashed a member, cut it off … */
-  fault: 16,
-} as const;
-
-/** The sender of the message that deposed a leader, in the bits above the flags; 0: no message. */
-const senderShift = 5;
-
-export const encodeSenderLabel = (sender: NodeId): number => sender << senderShift;
-export const decodeSenderLabel = (edgeMarks: number): number => edgeMarks >> senderShift;
 
 /* What a property may see of the environment. */
 

@@ -5,19 +5,17 @@ import type { Message } from "../raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,
-  Index,
   Log,
   Membership,
-  NodeId,
   NodeState,
   Progress,
   ReadOnlyState,
   Role,
   EntryRun,
-  Term,
 } from "../raft/node.ts";
+import type { Index, NodeId, Term } from "../raft/ids.ts";
 import { memoizeByObject } from "../memoize.ts";
-import { noNode } from "../raft/node.ts";
+import { noNode } from "../raft/ids.ts";
 import type { SearchConfig } from "./config.ts";
 
 /*

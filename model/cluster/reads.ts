@@ -16,9 +16,9 @@ import { emptySharedEffect } from "./effect.ts";
 import type { MemberTransition } from "./effect.ts";
 import { hasLead } from "./member.ts";
 import type { Member, ServerReadState } from "./member.ts";
-import type { MemberTransitions } from "./transitions.ts";
-import { noNode } from "../raft/node.ts";
-import type { Index } from "../raft/node.ts";
+import type { MemberTransitions } from "./system.ts";
+import { noNode } from "../raft/ids.ts";
+import type { Index } from "../raft/ids.ts";
 import type { Rules } from "../raft/rules.ts";
 
 /** A request that a server may send to its leader now, and the member that has sent it. */

@@ -3,17 +3,9 @@
 import { initialEnvironment } from "./environment.ts";
 import type { Environment } from "./environment.ts";
 import { createNode } from "../raft/restart.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/node.ts";
-import type {
-  ConfChange,
-  Index,
-  Log,
-  Membership,
-  NodeId,
-  NodeState,
-  Progress,
-  Term,
-} from "../raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
+import type { ConfChange, Log, Membership, NodeState, Progress } from "../raft/node.ts";
+import type { Index, NodeId, Term } from "../raft/ids.ts";
 import { createMember, withLinkState } from "./member.ts";
 import type { BrokenLink, Member } from "./member.ts";
 import { noFaults } from "./config.ts";

@@ -9,10 +9,11 @@ import type {
 import type { Member, MemberObservation, isLinkUp } from "./member.ts";
 import type { hasHeardLeaderOrCandidate } from "../raft/election.ts";
 import type { Message } from "../raft/message.ts";
-import type { MemberTransitions, StepCache } from "./transitions.ts";
+import type { StepCache } from "./step-cache.ts";
 import type { SearchConfig } from "./config.ts";
 import type { MemberIdentity } from "./scenarios.ts";
 import type { Rules } from "../raft/rules.ts";
+import type { MemberTransition } from "./effect.ts";
 
 /** A cluster under rules, in a scenario and a regime, in the shape of the explorer's `System`. */
 export interface Cluster {
@@ -75,4 +76,11 @@ export interface ClusterCanonicalizer {
   readonly relabelling: (signatures: readonly string[]) => MemberRelabelling | null;
   /** Every renaming under which states count as one, without the identity. */
   readonly symmetries: readonly MemberRelabelling[];
+}
+
+export interface MemberTransitions {
+  readonly moves: readonly MemberTransition[];
+  /** The one move that may come before all others (see partial-order.ts), or null. */
+  readonly ample: number | null;
+  readonly refused: readonly string[];
 }

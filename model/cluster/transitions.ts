@@ -1,17 +1,17 @@
 /** Which moves a member can make, by its own state alone, and what each one does. */
 
-import { edgeLabelBits } from "./environment.ts";
-import type { Action, SharedEffect, BudgetKind } from "./environment.ts";
+import { edgeLabelBits } from "./edge-labels.ts";
+import type { SharedEffect, BudgetKind } from "./environment.ts";
+import type { Action } from "./actions.ts";
 import {
   createMemberTransition,
   crashMember,
   emptySharedEffect,
   noSideEffects,
-  summarizeStep,
   spendBudgetEffect,
   createEnvironmentTransition,
 } from "./effect.ts";
-import type { SideEffects, MemberTransition, StepSummary } from "./effect.ts";
+import type { SideEffects, MemberTransition } from "./effect.ts";
 import { listTimerExpiries } from "./free-timers.ts";
 import {
   ageInbox,
@@ -21,11 +21,10 @@ import {
   withLinkState,
   dequeueMessage,
 } from "./member.ts";
-import type { Member, StateInterners } from "./member.ts";
-import type { TimeoutDraws, Input, InputWithoutDraws, Step, Undrawn } from "../raft/inputs.ts";
+import type { Member } from "./member.ts";
+import type { InputWithoutDraws, Undrawn } from "../raft/inputs.ts";
 import type { Message } from "../raft/message.ts";
 import { nextReadRequest } from "./reads.ts";
-import { createSharedValues } from "./sharing.ts";
 import type { SearchConfig } from "./config.ts";
 import type { Rules } from "../raft/rules.ts";
 import type { FaultConfig } from "./scenarios.ts";
@@ -33,11 +32,11 @@ import { hasHeardLeaderOrCandidate, maxElectionTimeout } from "../raft/election.
 import { lastIndex } from "../raft/log.ts";
 import { canProposeConfChange } from "../raft/leader.ts";
 import { membershipOf } from "../raft/membership.ts";
-import { noIndex } from "../raft/node.ts";
+import { noIndex } from "../raft/ids.ts";
 import type { ConfChange, NodeState } from "../raft/node.ts";
-import { step } from "../raft/step.ts";
-import { findModuleTransitions, selectTickBranches, sumExpiryProbability } from "./modules.ts";
-import type { TimeoutBranch } from "./modules.ts";
+import type { StepCache } from "./step-cache.ts";
+import { rulesForMember } from "./step-cache.ts";
+import type { MemberTransitions } from "./system.ts";
 
 export interface TransitionContext {
   readonly bySlot: readonly Rules[];
@@ -61,13 +60,6 @@ export type AmpleSelector = (
   moves: readonly MemberTransition[],
   context: TransitionContext,
 ) => number | null;
-
-export interface MemberTransitions {
-  readonly moves: readonly MemberTransition[];
-  /** The one move that may come before all others (see partial-order.ts), or null. */
-  readonly ample: number | null;
-  readonly refused: readonly string[];
-}
 
 /** Every move that can begin at this slot, in an order that depends on the member alone. */
 export function listMemberTransitions(
@@ -423,133 +415,4 @@ function messageAt(member: Member, position: number): Message {
   const envelope = member.inbox[position];
   if (envelope === undefined) throw new Error(`no message at position ${position}`);
   return envelope.message;
-}
-
-/* Runs the rules once for each distinct node and input, with every way to draw the timeouts. */
-
-export interface StepOutcome {
-  readonly draws: TimeoutDraws;
-  readonly step: Step;
-  readonly result: StepSummary;
-  /** The probabilities of all outcomes of an input add up to 1. */
-  readonly probability: number;
-}
-
-export interface StepCache {
-  readonly outcomes: (node: NodeState, input: InputWithoutDraws) => readonly StepOutcome[];
-  /**
-   * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
-   * leaves no choice. Returns null for built-in rules.
-   */
-  readonly expiryProbability: (node: NodeState) => number | null;
-  /** How often the rules ran. */
-  readonly runs: () => number;
-}
-
-/** The rules by slot, with their results memoized; `timeouts` as in the regime. */
-export function createStepCache(
-  bySlot: readonly Rules[],
-  timeouts: "lazy" | "eager",
-  names: StateInterners,
-  normalizedFromTerm: number | null = null,
-): StepCache {
-  /** By the node's number, then by its input. */
-  const known: Map<number | string, readonly StepOutcome[]>[] = [];
-  const shared = createSharedValues();
-  let runs = 0;
-  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(bySlot, id - 1);
-  const run: RunStep = (node, input, draws) => {
-    runs += 1;
-    return step(node, { ...input, draws } as Input, rulesOf(node));
-  };
-  const module = findModuleTransitions(rulesForMember(bySlot, 0));
-  const options = { timeouts, normalizedFromTerm };
-  const expiryByNode: number[] = [];
-  function branchesOf(node: NodeState, input: InputWithoutDraws): readonly TimeoutBranch[] {
-    if (module === null) {
-      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
-      return choices.map((draws) => ({
-        draws,
-        step: run(node, input, draws),
-        probability: 1 / choices.length,
-      }));
-    }
-    runs += 1;
-    const branches = module.branches(node, input, rulesOf(node), options);
-    return input.kind === "tick" ? selectTickBranches(branches, input.fires) : branches;
-  }
-  return {
-    expiryProbability: (node) => {
-      if (module === null) return null;
-      return (expiryByNode[names.node(node)] ??= sumExpiryProbability(
-        module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
-      ));
-    },
-    outcomes: (node, input) => {
-      const ofNode = (known[names.node(node)] ??= new Map());
-      const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
-      const found = ofNode.get(name);
-      if (found !== undefined) return found;
-      const computed = branchesOf(node, input).map((branch) => {
-        const step = {
-          ...branch.step,
-          node: shared.node(branch.step.node),
-          sent: branch.step.sent.map(shared.message),
-        };
-        return { ...branch, step, result: summarizeStep(node, step, module !== null) };
-      });
-      ofNode.set(name, computed);
-      return computed;
-    },
-    runs: () => runs,
-  };
-}
-
-export function rulesForMember(bySlot: readonly Rules[], slot: number): Rules {
-  const rules = bySlot[slot];
-  if (rules === undefined) throw new Error(`there is no slot ${slot}`);
-  return rules;
-}
-
-type RunStep = (node: NodeState, input: InputWithoutDraws, draws: TimeoutDraws) => Step;
-
-const openDraws: readonly TimeoutDraws[] = ["open"];
-
-/** No step draws more than this: a transfer request that deposes, then a sole member's election. */
-const mostDraws = 4;
-
-function everyDraw(
-  node: NodeState,
-  input: InputWithoutDraws,
-  rules: Rules,
-  run: RunStep,
-): readonly TimeoutDraws[] {
-  const first = rules.electionTick;
-  const { drawn } = run(
-    node,
-    input,
-    Array.from({ length: mostDraws }, () => first),
-  );
-  const timeouts = Array.from({ length: first }, (_, at) => first + at);
-  let choices: readonly (readonly number[])[] = [[]];
-  for (let at = 0; at < drawn; at += 1) {
-    choices = choices.flatMap((chosen) => timeouts.map((timeout) => [...chosen, timeout]));
-  }
-  return choices;
-}
-
-/** The key of an input that is no message. */
-function inputKey(input: Exclude<InputWithoutDraws, { readonly kind: "deliver" }>): string {
-  switch (input.kind) {
-    case "tick":
-      return `tick ${input.fires}`;
-    case "propose":
-      return `propose ${input.change?.kind ?? ""} ${input.change?.member ?? ""}`;
-    case "transferLeader":
-      return `transfer ${input.to}`;
-    case "restart":
-      return `restart ${input.advance}`;
-    case "readIndex":
-      return `read ${input.context}`;
-  }
 }

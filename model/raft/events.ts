@@ -1,6 +1,7 @@
 /** What a step has done, as data: one event for each log line of etcd, with what the line says. */
 
-import type { ConfChange, Index, NodeId, Progress, Role, Term } from "./node.ts";
+import type { ConfChange, Progress, Role } from "./node.ts";
+import type { Index, NodeId, Term } from "./ids.ts";
 import type { MessageType } from "./message.ts";
 
 /** The fields of all events. Each event has `node`, the member that prints the line, and some others. */

@@ -7,8 +7,9 @@ import {
   nextIndex,
   noTerm,
   previousIndex,
-} from "./node.ts";
-import type { CompactionPoint, ConfChange, Index, Log, EntryRun, Term } from "./node.ts";
+} from "./ids.ts";
+import type { CompactionPoint, ConfChange, Log, EntryRun } from "./node.ts";
+import type { Index, Term } from "./ids.ts";
 
 const lastRun = (log: Log): CompactionPoint => log.runs[log.runs.length - 1] ?? log.base;
 

@@ -4,9 +4,9 @@
  */
 
 import { quorumSize } from "./node.ts";
-import type { ConfChange, Index, Log, Membership, NodeId } from "./node.ts";
+import type { ConfChange, Log, Membership, NodeState } from "./node.ts";
+import type { Index, NodeId } from "./ids.ts";
 import { entriesAfter, lastIndex, termAt } from "./log.ts";
-import type { NodeState } from "./node.ts";
 import type { Rules, ClusterSettings, VersionRules } from "./rules.ts";
 
 type Counting = ClusterSettings & Pick<VersionRules, "changeCounts">;

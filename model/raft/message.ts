@@ -1,15 +1,8 @@
 /** What members send each other, as in raftpb. */
 
-import type {
-  CompactionPoint,
-  Index,
-  Membership,
-  NodeId,
-  NodeState,
-  EntryRun,
-  Term,
-} from "./node.ts";
-import { noIndex, noTerm } from "./node.ts";
+import type { CompactionPoint, Membership, NodeState, EntryRun } from "./node.ts";
+import type { Index, NodeId, Term } from "./ids.ts";
+import { noIndex, noTerm } from "./ids.ts";
 
 export const messageTypes = [
   "MsgProp",

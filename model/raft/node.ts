@@ -1,5 +1,7 @@
 /** One member's raft state: etcd's `raft` struct (raft.go), as far as this model goes. */
 
+import type { Term, Index, NodeId } from "./ids.ts";
+
 export type Role = "follower" | "candidate" | "preCandidate" | "leader";
 
 /** What a leader knows of one member (progress.go). */
@@ -125,30 +127,6 @@ export interface Log {
    */
   readonly runs: readonly EntryRun[];
 }
-
-/* Terms, log positions and members. Arithmetic on them has names, and lives here alone. */
-
-export type Term = number & { readonly __brand: "Term" };
-export type Index = number & { readonly __brand: "Index" };
-/** A member's small number, from 1; `noNode` (0) means "none", as in etcd. */
-export type NodeId = number & { readonly __brand: "NodeId" };
-
-export const asTerm = (value: number): Term => value as Term;
-export const asIndex = (value: number): Index => value as Index;
-export const asNodeId = (value: number): NodeId => value as NodeId;
-
-export const noNode = asNodeId(0);
-/** The term of a local message: one from the member's own server (raft.go `Step`). */
-export const noTerm = asTerm(0);
-export const noIndex = asIndex(0);
-
-export const nextTerm = (value: Term): Term => asTerm(value + 1);
-export const nextIndex = (value: Index): Index => asIndex(value + 1);
-export const previousIndex = (value: Index): Index => asIndex(value - 1);
-export const indexAfter = (value: Index, count: number): Index => asIndex(value + count);
-export const countEntriesBetween = (before: Index, last: Index): number => last - before;
-export const minIndex = (a: Index, b: Index): Index => (a < b ? a : b);
-export const maxIndex = (a: Index, b: Index): Index => (a > b ? a : b);
 
 /** The size of a majority of `members` members. */
 export const quorumSize = (members: number): number => Math.floor(members / 2) + 1;

@@ -4,7 +4,8 @@
  */
 
 import { quorumSize } from "./node.ts";
-import type { NodeId, NodeState, PendingRead, ReadRequest, ReadOnlyState } from "./node.ts";
+import type { NodeState, PendingRead, ReadRequest, ReadOnlyState } from "./node.ts";
+import type { NodeId } from "./ids.ts";
 import { votersOf } from "./membership.ts";
 import type { Rules } from "./rules.ts";
 

@@ -3,7 +3,7 @@
  * what it decides. `quorate list rules` prints them. Sources: raft.go of etcd 3.1.4 to 3.6, and those named.
  */
 
-import type { NodeId } from "./node.ts";
+import type { NodeId } from "./ids.ts";
 
 export interface RuleDefinition<Value extends string | boolean = string | boolean> {
   readonly description: string;

@@ -24,16 +24,9 @@
 
 import { permuteEnvironment } from "../cluster/environment.ts";
 import type { Environment } from "../cluster/environment.ts";
-import { asIndex, noIndex, asTerm } from "../raft/node.ts";
-import type {
-  Index,
-  Log,
-  NodeState,
-  Progress,
-  ReadOnlyState,
-  EntryRun,
-  Term,
-} from "../raft/node.ts";
+import { asIndex, noIndex, asTerm } from "../raft/ids.ts";
+import type { Log, NodeState, Progress, ReadOnlyState, EntryRun } from "../raft/node.ts";
+import type { Index, Term } from "../raft/ids.ts";
 import { mergeEntryRuns } from "../raft/log.ts";
 import { sortInbox } from "../cluster/member.ts";
 import type { Member } from "../cluster/member.ts";

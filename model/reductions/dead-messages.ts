@@ -17,7 +17,7 @@ import type { Member } from "../cluster/member.ts";
 import type { Scenario } from "../cluster/scenarios.ts";
 import type { Cluster } from "../cluster/system.ts";
 import type { Message } from "../raft/message.ts";
-import { noTerm } from "../raft/node.ts";
+import { noTerm } from "../raft/ids.ts";
 import type { NodeState } from "../raft/node.ts";
 
 const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatResp", "MsgVoteResp"];

@@ -32,12 +32,12 @@ import type { Message } from "../raft/message.ts";
 import { lastIndex, lastTerm, termAt } from "../raft/log.ts";
 import type { Log } from "../raft/node.ts";
 import { voterQuorumSize } from "../raft/membership.ts";
-import { asIndex, noIndex, noNode, noTerm, asTerm } from "../raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asTerm } from "../raft/ids.ts";
 import { createNode } from "../raft/restart.ts";
 import type { Rules } from "../raft/rules.ts";
 import { step } from "../raft/step.ts";
 import type { Member } from "../cluster/member.ts";
-import type { MemberTransitions } from "../cluster/transitions.ts";
+import type { MemberTransitions } from "../cluster/system.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import { isInStableCluster } from "./stable-leader.ts";
 

@@ -1,6 +1,6 @@
 /** The numbering of terms and log positions that makes a state canonical (argued in canonical.ts). */
 
-import { noTerm } from "../raft/node.ts";
+import { noTerm } from "../raft/ids.ts";
 import type { Member } from "../cluster/member.ts";
 import type { Message } from "../raft/message.ts";
 import type { NodeState, EntryRun } from "../raft/node.ts";

@@ -19,7 +19,8 @@
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, quorumSize, asTerm } from "../raft/node.ts";
+import { quorumSize } from "../raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../raft/ids.ts";
 import { isUpToDate } from "../raft/log.ts";
 import type { Message } from "../raft/message.ts";
 import type { Rules } from "../raft/rules.ts";

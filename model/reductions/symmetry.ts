@@ -21,8 +21,9 @@
  * each is a renaming of a state that was reached.
  */
 
-import { noNode, asNodeId } from "../raft/node.ts";
-import type { NodeId, NodeState, PendingRead, ReadRequest, ReadOnlyState } from "../raft/node.ts";
+import { noNode, asNodeId } from "../raft/ids.ts";
+import type { NodeState, PendingRead, ReadRequest, ReadOnlyState } from "../raft/node.ts";
+import type { NodeId } from "../raft/ids.ts";
 import { lastIndex } from "../raft/log.ts";
 import type { Member } from "../cluster/member.ts";
 import type { SearchConfig } from "../cluster/config.ts";

@@ -7,7 +7,7 @@ import {
   initialEnvironment,
 } from "../../model/cluster/environment.ts";
 import type { SharedEffect, Environment } from "../../model/cluster/environment.ts";
-import { asIndex, asNodeId, asTerm } from "../../model/raft/node.ts";
+import { asIndex, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import {
   memberKey,
   createCompactMemberKey,

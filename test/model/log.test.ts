@@ -3,8 +3,9 @@ import test from "node:test";
 
 import fc from "fast-check";
 
-import { asIndex, indexAfter, nextIndex, asTerm } from "../../model/raft/node.ts";
-import type { Index, Log, EntryRun, Term } from "../../model/raft/node.ts";
+import { asIndex, indexAfter, nextIndex, asTerm } from "../../model/raft/ids.ts";
+import type { Log, EntryRun } from "../../model/raft/node.ts";
+import type { Index, Term } from "../../model/raft/ids.ts";
 import * as logs from "../../model/raft/log.ts";
 
 /** A log as a plain list of terms, the first of them the base's, and where that stands. */

@@ -8,8 +8,8 @@ import { planSearches } from "../../checker/check/plan.ts";
 import { resolveCheck } from "../../checker/check/resolve.ts";
 import { createCluster, resolveSetup } from "../../checker/check/setup.ts";
 import { resolveProperties } from "../../checker/check/user-files.ts";
-import type { Action } from "../../model/cluster/environment.ts";
-import type { NodeId } from "../../model/raft/node.ts";
+import type { Action } from "../../model/cluster/actions.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 

@@ -17,8 +17,9 @@
  */
 
 import { createNode } from "../../model/raft/restart.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/node.ts";
-import type { Log, NodeId, NodeState } from "../../model/raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../model/raft/ids.ts";
+import type { Log, NodeState } from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import { append, expandEntryTerms } from "../../model/raft/log.ts";

@@ -4,7 +4,7 @@ import test from "node:test";
 import fc from "fast-check";
 
 import { createNode } from "../../model/raft/restart.ts";
-import { asIndex, noNode, asNodeId, asTerm } from "../../model/raft/node.ts";
+import { asIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import { nodeKey } from "../../model/cluster/member.ts";
 import { createMessage } from "../../model/raft/message.ts";

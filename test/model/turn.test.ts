@@ -8,8 +8,8 @@ import type { Member } from "../../model/cluster/member.ts";
 import { clusterSettingsOf } from "../../model/cluster/scenarios.ts";
 import { createMessage } from "../../model/raft/message.ts";
 import { lastIndex } from "../../model/raft/log.ts";
-import { nextIndex } from "../../model/raft/node.ts";
-import type { NodeId } from "../../model/raft/node.ts";
+import { nextIndex } from "../../model/raft/ids.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import { step } from "../../model/raft/step.ts";
 
 const question = resolveSetup("etcd-3.4", { budgets: {}, regime: {} });

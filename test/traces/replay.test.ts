@@ -5,7 +5,8 @@ import fc from "fast-check";
 
 import type { Trace } from "../../traces/schema/documents.ts";
 import type { StateMachine } from "../../traces/trace/record.ts";
-import { recordTrace, replaySteps } from "../../traces/trace/record.ts";
+import { recordTrace } from "../../traces/trace/record.ts";
+import { replaySteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";

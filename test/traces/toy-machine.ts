@@ -14,8 +14,9 @@ import {
   noTerm,
   asNodeId,
   asTerm,
-} from "../../model/raft/node.ts";
-import type { NodeId, NodeState } from "../../model/raft/node.ts";
+} from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";

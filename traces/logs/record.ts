@@ -37,3 +37,5 @@ export interface ParsedLogFile {
   /** Other programs that may have written these lines, with how many lines there are. */
   readonly foreign: ReadonlyMap<string, number>;
 }
+
+export type StructuredLogFields = Readonly<Record<string, unknown>>;

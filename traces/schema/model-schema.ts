@@ -6,7 +6,8 @@
 import Type from "typebox";
 import type { TSchema } from "typebox";
 
-import type { Action, Environment, RemainingBudget } from "../../model/cluster/environment.ts";
+import type { Environment, RemainingBudget } from "../../model/cluster/environment.ts";
+import type { Action } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { faultBudgetDescriptions, readBudgetDescriptions } from "../../model/cluster/config.ts";
 import type { Budgets, ReplacementStep, SearchConfig } from "../../model/cluster/config.ts";

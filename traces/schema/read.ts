@@ -27,14 +27,19 @@ import type {
   Validation,
   VariantFile,
 } from "./documents.ts";
-import { drillSchema, sweepSchema, sweepPlanSchema } from "./sweep.ts";
-import type { DrillReport, SweepReport, SweepPlan } from "./sweep.ts";
-import { formatPathSegment, suggestNames, parseJson, err, stripLeadingDot } from "./parse-json.ts";
+import { sweepSchema, sweepPlanSchema } from "./sweep.ts";
+import { drillSchema } from "./drill.ts";
+import type { SweepReport, SweepPlan } from "./sweep.ts";
+import type { DrillReport } from "./drill.ts";
+import { parseJson } from "./parse-json.ts";
+import { formatPathSegment, stripLeadingDot } from "../util/json-diff.ts";
+import { suggestNames } from "../util/suggest.ts";
+import { err } from "../util/result.ts";
 import { currentFieldName, upgradeUserFile } from "./upgrade.ts";
-import type { Result } from "./parse-json.ts";
+import type { Result } from "../util/result.ts";
 import type { InitialMemberSpec } from "../../model/cluster/scenarios.ts";
 
-export type { Result } from "./parse-json.ts";
+export type { Result } from "../util/result.ts";
 
 export type QuorateDocument =
   | Trace

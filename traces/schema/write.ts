@@ -4,8 +4,8 @@ import { createHash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-import { err } from "./parse-json.ts";
-import type { Result } from "./parse-json.ts";
+import { err } from "../util/result.ts";
+import type { Result } from "../util/result.ts";
 import type { QuorateDocument } from "./read.ts";
 
 /** The same document gives the same bytes. */

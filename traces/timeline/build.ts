@@ -6,7 +6,8 @@ import type { TraceMessage } from "../schema/model-schema.ts";
 import { named, interpretRaftLine } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { LoggedRun } from "./from-logs.ts";
-import { describeAction, summarizeEvents, pluralize } from "./narrate.ts";
+import { describeAction, summarizeEvents } from "./narrate.ts";
+import { pluralize } from "../util/format.ts";
 import { toReadEvent, labelReadRequests } from "./reads.ts";
 import { toTraceMessage } from "../trace/record.ts";
 import type {

@@ -10,7 +10,7 @@ import { named } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderSteps } from "./logged-messages.ts";
 import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
-import { formatDuration } from "./narrate.ts";
+import { formatDuration } from "../util/format.ts";
 import type { TimelineEvent, LogLineLocation, TimelineLogLine } from "./timeline.ts";
 
 /** The steps of a set of logs, as plain data that an HTML report can embed. */

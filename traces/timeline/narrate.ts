@@ -4,6 +4,7 @@ import type { Message } from "../../model/raft/message.ts";
 import type { TraceStep } from "../schema/documents.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { TimelineEvent, TimelineEventKind, Timeline, TimelineStep } from "./timeline.ts";
+import { formatList, pluralize } from "../util/format.ts";
 
 /** One sentence about an inclusive range of steps. Every step belongs to exactly one passage. */
 export interface NarratedPassage {
@@ -281,33 +282,6 @@ function describeVoteResponse(
     case "wasAhead":
       return `ignore${s} ${request}, because ${isSingular ? "its" : "their"} own term is higher`;
   }
-}
-
-/** Formats a list as "a, b and c". A long list ends with "and N others". */
-export function formatList(items: readonly string[]): string {
-  const omitted = items.length - maxListedNames;
-  const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
-  return names.length < 2
-    ? names.join("")
-    : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
-}
-
-/** Enough to name every member of a large cluster. */
-const maxListedNames = 9;
-
-/** Formats a count with a regular noun: "1 tick", "3 ticks". */
-export const pluralize = (count: number, noun: string): string =>
-  `${count} ${noun}${count === 1 ? "" : "s"}`;
-
-/**
- * Formats milliseconds in a suitable unit: "85 ms", "1.4 s", "95 s", "10 min", "12 h", "3 days".
- */
-export function formatDuration(ms: number): string {
-  if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
-  if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
-  const minutes = ms / 60_000;
-  if (minutes < 600) return `${Math.round(minutes)} min`;
-  return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
 }
 
 /** Describes the action of a trace step, given the state of its member after the step. */

@@ -3,7 +3,7 @@
 import { useMemo } from "preact/hooks";
 
 import type { LeadershipPeriod } from "../schema/explanation.ts";
-import { formatDuration } from "../timeline/narrate.ts";
+import { formatDuration } from "../util/format.ts";
 import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
 import { groupIntoSpans } from "./sequence-diagram.tsx";
 import { findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";

@@ -7,7 +7,7 @@ import type {
   ModelOdds,
 } from "../schema/explanation.ts";
 import { compareEpisodesBySeverity } from "../logs/diagnosis/render.ts";
-import { pluralize } from "../timeline/narrate.ts";
+import { pluralize } from "../util/format.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { DefinitionList, stepUrlHash } from "./shell.tsx";

@@ -3,7 +3,7 @@
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
 import type { History } from "../logs/history/history.ts";
-import { formatDuration, pluralize } from "../timeline/narrate.ts";
+import { formatDuration, pluralize } from "../util/format.ts";
 import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
 import { Axis, Bar, MemberStrips, toPercent } from "./chart.tsx";

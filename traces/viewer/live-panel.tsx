@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 
 import type { Trace, TraceStep } from "../schema/documents.ts";
-import { pluralize } from "../timeline/narrate.ts";
+import { pluralize } from "../util/format.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { ToolbarButton, toStepNumber, startEmbeddedWorker } from "./shell.tsx";

@@ -2,7 +2,7 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-import type { Result } from "../schema/parse-json.ts";
+import type { Result } from "../util/result.ts";
 import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "./shell.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeader, RunPageData } from "./page-data.ts";

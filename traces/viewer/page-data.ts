@@ -9,7 +9,7 @@ import { analyzeHistory } from "../logs/history/analysis.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
 import { buildLoggedRun } from "../timeline/from-logs.ts";
 import type { LoggedRun } from "../timeline/from-logs.ts";
-import { pluralize } from "../timeline/narrate.ts";
+import { pluralize } from "../util/format.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeModel, formatTraceTitle } from "../timeline/build.ts";
 

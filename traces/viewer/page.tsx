@@ -12,7 +12,7 @@ import { renderToString } from "preact-render-to-string";
 
 import type { Explanation } from "../schema/explanation.ts";
 import type { Trace } from "../schema/documents.ts";
-import type { Result } from "../schema/parse-json.ts";
+import type { Result } from "../util/result.ts";
 import { serializeDocument, writeFileAtomic } from "../schema/write.ts";
 import type { History } from "../logs/history/history.ts";
 import type { EmbeddedWorkerName } from "./shell.tsx";

@@ -2,8 +2,8 @@
 
 import { explain } from "../logs/diagnosis/explain.ts";
 import type { Trace } from "../schema/documents.ts";
-import { err } from "../schema/parse-json.ts";
-import type { Result } from "../schema/parse-json.ts";
+import { err } from "../util/result.ts";
+import type { Result } from "../util/result.ts";
 import { readLogs } from "../logs/ingest/read-logs.ts";
 import { buildTraceTimeline } from "../timeline/build.ts";
 import type { NamedFile, ReaderWorkerMessage } from "./open-view.tsx";

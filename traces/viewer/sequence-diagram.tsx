@@ -2,7 +2,7 @@
  * The sequence diagram: one lane per member and one arrow per message, drawn beside the step list.
  */
 
-import { isJsonEqual } from "../schema/parse-json.ts";
+import { isJsonEqual } from "../util/json-diff.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MessageArrow, Timeline } from "../timeline/timeline.ts";
 import { placeLabels } from "./label-layout.ts";

@@ -1,7 +1,7 @@
 /** The side panel's tabs for the details of a step and for the summary of a trace. */
 
 import type { Trace } from "../schema/documents.ts";
-import { pluralize } from "../timeline/narrate.ts";
+import { pluralize } from "../util/format.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MessageArrow, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeModel } from "../timeline/build.ts";

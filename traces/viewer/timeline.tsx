@@ -3,7 +3,8 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import type { TimelineEventKind, LogLineLocation, Timeline } from "../timeline/timeline.ts";
-import { formatDuration, isNotableStep, narrate } from "../timeline/narrate.ts";
+import { isNotableStep, narrate } from "../timeline/narrate.ts";
+import { formatDuration } from "../util/format.ts";
 import type { NarratedPassage } from "../timeline/narrate.ts";
 import { msSincePreviousStep, idleGapThresholdMs, formatStepTime } from "./time-scale.ts";
 import {

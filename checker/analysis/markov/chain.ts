@@ -8,6 +8,7 @@ import { findStatesReaching } from "./distribution.ts";
 import type { MarkovChain, MarkovTransition } from "./distribution.ts";
 import { connectRestartedMembers, tickAndDeliverAll } from "./schedule.ts";
 import type { TickOutcome } from "./schedule.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
 
 export interface MarkovChainBuilder {
   /** The chain in which members tick in this order of slots. `isCut`: some states were not followed. */
@@ -126,9 +127,9 @@ export function createCanonicalStateTable({ canonical, partKey }: Cluster): Cano
   const members = new Interner(partKey);
   const states = new Interner((ids: readonly number[]) => ids.join(" "));
   const hits = new Set<string>();
-  const idOf = byObject((member: Member) => members.idOf(member));
+  const idOf = memoizeByObject((member: Member) => members.idOf(member));
   const slotOf = ({ node }: Member): number => node.id - 1;
-  const signatureOf = byObject(
+  const signatureOf = memoizeByObject(
     (member: Member) => canonical?.signature(slotOf(member), member) ?? "",
   );
   const relabellings = new Map<string, Relabelling>();
@@ -143,7 +144,7 @@ export function createCanonicalStateTable({ canonical, partKey }: Cluster): Cano
       found === null
         ? (member: Member) => member
         : (member: Member) => found.apply(slotOf(member), member);
-    const relabelling = { apply: byObject(apply), hit: found?.hit ?? null };
+    const relabelling = { apply: memoizeByObject(apply), hit: found?.hit ?? null };
     relabellings.set(key, relabelling);
     return relabelling;
   };
@@ -158,16 +159,4 @@ export function createCanonicalStateTable({ canonical, partKey }: Cluster): Cano
 interface Relabelling {
   readonly apply: (member: Member) => Member;
   readonly hit: string | null;
-}
-
-/** Memoized by object. */
-export function byObject<Noun extends object, Value>(
-  compute: (noun: Noun) => Value,
-): (noun: Noun) => Value {
-  const known = new WeakMap<Noun, Value>();
-  return (noun) => {
-    const value = known.get(noun) ?? compute(noun);
-    known.set(noun, value);
-    return value;
-  };
 }

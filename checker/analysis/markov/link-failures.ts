@@ -19,6 +19,7 @@ import type { ClusterFactory, ElectionTimer } from "./timer-abstraction.ts";
 import { isFullyExplored } from "../paths.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 
 export interface StabilizationTimes {
   /** The most rounds until the last election, in any execution; null: unknown. */
@@ -185,7 +186,7 @@ function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
 /** The slots that are linked both ways with a majority, themselves included. */
 export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
   members.flatMap((_, slot) =>
-    groupOf(members, slot).length >= quorumOf(members.length) ? [slot] : [],
+    groupOf(members, slot).length >= quorumSize(members.length) ? [slot] : [],
   );
 
 /** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
@@ -249,7 +250,7 @@ interface Leading {
 
 /** The leader of a settled cluster of this form, provided that its members' timers allow it. */
 function leadingOf(members: readonly Member[]): Leading | null {
-  const quorum = quorumOf(members.length);
+  const quorum = quorumSize(members.length);
   for (const [leader, { up, node }] of members.entries()) {
     if (!up || node.role !== "leader") continue;
     const group = groupOf(members, leader);
@@ -275,5 +276,3 @@ const groupOf = (members: readonly Member[], slot: number): readonly number[] =>
       other === slot ||
       (canDeliverBetween(members, slot, other) && canDeliverBetween(members, other, slot)),
   );
-
-const quorumOf = (members: number): number => Math.floor(members / 2) + 1;

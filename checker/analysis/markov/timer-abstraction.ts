@@ -10,8 +10,9 @@
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { byObject, createCanonicalStateTable } from "./chain.ts";
+import { createCanonicalStateTable } from "./chain.ts";
 import { timeoutExpiryProbability, tickAndDeliverAll } from "./schedule.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
 
 /** A member's election timer, as in `NodeState`: while it is open, the timeout is at least `timeout`. */
 export interface ElectionTimer {
@@ -97,13 +98,13 @@ export function createTimerAbstraction(
 }
 
 /** No message is in flight, so nobody waits for votes any more. */
-const atRest = byObject((member: Member): Member => {
+const atRest = memoizeByObject((member: Member): Member => {
   const { node, ...others } = withTimer(member, fresh);
   return { ...others, node: { ...node, votes: [] } };
 });
 
 const beginning = (timer: ElectionTimer): ((member: Member) => Member) =>
-  byObject((member) => withTimer(member, timer));
+  memoizeByObject((member) => withTimer(member, timer));
 
 const begunAs: Readonly<Record<TimerRegion, (member: Member) => Member>> = {
   young: beginning(timerRegions.young),
@@ -128,7 +129,9 @@ function renamingsOf(
       return (isUp || named === from) && all.every(carries);
     };
     if (slots === undefined || !all.every(isKept)) return [];
-    const renamedAt = all.map((slot) => byObject((member: Member) => apply(slot, member).node));
+    const renamedAt = all.map((slot) =>
+      memoizeByObject((member: Member) => apply(slot, member).node),
+    );
     // A link is kept at one of its ends, so this stays with the slot.
     const renamed = (members: readonly Member[]): readonly Member[] =>
       members.map((member, to) => {

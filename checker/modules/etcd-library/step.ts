@@ -13,7 +13,7 @@ import {
   parseRaftLine,
   raftLineTemplates,
 } from "../../../traces/logs/etcd/raft-lines.ts";
-import { isJsonEqual } from "../../../traces/schema/parse-json.ts";
+import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import type {
   RecordingHeader,
   RecordedNodeAction,

@@ -14,7 +14,7 @@ import { noLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
-import { noNode, noTerm } from "../../../model/raft/node.ts";
+import { noNode, noTerm } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { step, stepUnfrozen } from "../../../model/raft/step.ts";
 import { slowTest } from "../../support/suite.ts";

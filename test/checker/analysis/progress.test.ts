@@ -14,8 +14,9 @@ import { findSccs, findSccsCached, flagBackwardReachable } from "../../../checke
 import { findWorstCase } from "../../../checker/analysis/worst-case.ts";
 import { livenessNames, worstCaseMetrics } from "../../../checker/properties/properties.ts";
 import { noFaults } from "../../../model/cluster/config.ts";
-import { encodeSenderLabel, initialEnvironment } from "../../../model/cluster/environment.ts";
-import { asNodeId } from "../../../model/raft/node.ts";
+import { initialEnvironment } from "../../../model/cluster/environment.ts";
+import { encodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
+import { asNodeId } from "../../../model/raft/ids.ts";
 import { assertFields, assertPredicate } from "../../support/assertions.ts";
 import {
   buildConfig,

@@ -12,15 +12,9 @@ import { lastIndex, termAt } from "../../../model/raft/log.ts";
 import { compactLog, membershipOf } from "../../../model/raft/membership.ts";
 import { createMessage, snapshotMessageFields } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/node.ts";
-import type {
-  ConfChange,
-  Log,
-  Membership,
-  NodeId,
-  NodeState,
-  Progress,
-} from "../../../model/raft/node.ts";
+import { asIndex, noIndex, noNode, noTerm, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import type { ConfChange, Log, Membership, NodeState, Progress } from "../../../model/raft/node.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
 import { isPaused, isInflightWindowFull, becomeProbe } from "../../../model/raft/progress.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules, VersionRules } from "../../../model/raft/rules.ts";

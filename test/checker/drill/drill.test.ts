@@ -31,7 +31,7 @@ import {
   formatDrillReport,
   listFailedDrillChecks,
 } from "../../../checker/report/drill.ts";
-import { formatMarkdownTable } from "../../../checker/report/table.ts";
+import { formatMarkdownTable } from "../../../traces/util/format.ts";
 import { createTcpProxies } from "../../../checker/drill/proxy.ts";
 import type { BrokenLinkPredicate, TcpProxies } from "../../../checker/drill/proxy.ts";
 import type { ServerSettings } from "../../../checker/drill/servers.ts";
@@ -40,7 +40,7 @@ import type {
   DrillPrediction,
   DrillRun,
   DrillLogAnalysis,
-} from "../../../traces/schema/sweep.ts";
+} from "../../../traces/schema/drill.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { seededRunOptions } from "../../support/seeded.ts";

@@ -12,7 +12,7 @@ import type { TickOutcome } from "../../../checker/analysis/markov/schedule.ts";
 import { computeOdds, permutations } from "../../../checker/check/odds.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { noIndex } from "../../../model/raft/node.ts";
+import { noIndex } from "../../../model/raft/ids.ts";
 import { nodeKey } from "../../../model/cluster/member.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";

@@ -5,11 +5,11 @@ import test from "node:test";
 
 import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
-import type { Action } from "../../../model/cluster/environment.ts";
+import type { Action } from "../../../model/cluster/actions.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { noFaults } from "../../../model/cluster/config.ts";
-import { noNode, noTerm, asTerm } from "../../../model/raft/node.ts";
+import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import type { Step as NodeStep } from "../../../model/raft/inputs.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
 import { createMessage } from "../../../model/raft/message.ts";

@@ -12,7 +12,7 @@ import { overrideConfig } from "../../../model/cluster/config.ts";
 import { computeSuccessors, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import type { Action } from "../../../model/cluster/environment.ts";
+import type { Action } from "../../../model/cluster/actions.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { MemberTransition } from "../../../model/cluster/effect.ts";
 import { anySetup } from "../../support/random-config.ts";

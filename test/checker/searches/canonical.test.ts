@@ -10,7 +10,7 @@ import { canonicalize, computeSuccessors, stateKey } from "../../../checker/expl
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { asIndex, asNodeId } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import type { Message } from "../../../model/raft/message.ts";

@@ -3,7 +3,7 @@
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";
 import type { Environment } from "../../../model/cluster/environment.ts";
-import { edgeLabelBits, decodeSenderLabel } from "../../../model/cluster/environment.ts";
+import { edgeLabelBits, decodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 
 type Found = SearchResult<Member, Environment>;

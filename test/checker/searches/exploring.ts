@@ -5,7 +5,7 @@ import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { explore, noLimits } from "../../../checker/explore/explore.ts";
 import type { TransitionSystem } from "../../../checker/explore/system.ts";
 import { randomWalk } from "../../../checker/check/simulate.ts";
-import type { Action } from "../../../model/cluster/environment.ts";
+import type { Action } from "../../../model/cluster/actions.ts";
 import type { StateMachine } from "../../../traces/trace/record.ts";
 
 export const exploring = <

@@ -17,7 +17,7 @@ import {
   findInvariant,
   safetyProperties,
 } from "../../../checker/properties/properties.ts";
-import { asIndex, asNodeId, asTerm } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { Log } from "../../../model/raft/node.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
 import { seededRunOptions } from "../../support/seeded.ts";

@@ -6,7 +6,7 @@ import test from "node:test";
 import { canonicalize, stateKey } from "../../../checker/explore/successors.ts";
 import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { asIndex, noTerm, asTerm } from "../../../model/raft/node.ts";
+import { asIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";
 import { createMessage } from "../../../model/raft/message.ts";
 import { computeRenumbering, serializeSignature } from "../../../model/reductions/numbering.ts";

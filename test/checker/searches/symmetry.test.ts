@@ -26,7 +26,8 @@ import type { ModelSetup } from "../../../checker/check/setup.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { rejectUnsoundReductions, planSearches } from "../../../checker/check/plan.ts";
 import type { Cluster } from "../../../model/cluster/system.ts";
-import { permuteEnvironment, decodeSenderLabel } from "../../../model/cluster/environment.ts";
+import { permuteEnvironment } from "../../../model/cluster/environment.ts";
+import { decodeSenderLabel } from "../../../model/cluster/edge-labels.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
 import { defaultSearchConfig, overrideConfig } from "../../../model/cluster/config.ts";
 import type { SearchConfig } from "../../../model/cluster/config.ts";
@@ -36,7 +37,7 @@ import {
   createMemberPermuter,
 } from "../../../model/reductions/symmetry.ts";
 import type { MemberObservation } from "../../../model/cluster/member.ts";
-import { replaySteps } from "../../../traces/trace/record.ts";
+import { replaySteps } from "../../../traces/trace/replay.ts";
 import { forRandomSetups, withOverrides } from "../../support/random-config.ts";
 import { exploring } from "./exploring.ts";
 import { isSlowSuite } from "../../support/suite.ts";

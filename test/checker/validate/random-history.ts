@@ -1,8 +1,9 @@
 /** Histories that the model prints by itself: random steps of members under a seed. */
 
 import { createNode } from "../../../model/raft/restart.ts";
-import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/node.ts";
-import type { NodeId, NodeState } from "../../../model/raft/node.ts";
+import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";

@@ -1,7 +1,7 @@
 /** Schedules for rules that random walks do not reach. */
 
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
-import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId, noNode, asTerm } from "../../../model/raft/ids.ts";
 import type { Log } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";

@@ -5,7 +5,7 @@ import type { SeededRandom } from "../../../checker/check/simulate.ts";
 import { etcd34Rules } from "../../../model/cluster/variants.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { votersOf } from "../../../model/raft/membership.ts";
-import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/node.ts";
+import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules } from "../../../model/raft/rules.ts";

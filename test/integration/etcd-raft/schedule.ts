@@ -6,7 +6,8 @@
 
 import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
 import { toRecordedChange } from "../../../checker/conformance/replay.ts";
-import type { ConfChange, Index, NodeId, NodeState } from "../../../model/raft/node.ts";
+import type { ConfChange, NodeState } from "../../../model/raft/node.ts";
+import type { Index, NodeId } from "../../../model/raft/ids.ts";
 import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";

@@ -4,7 +4,7 @@ import test from "node:test";
 import { etcd314Rules, etcd34Rules, etcd35Rules } from "../../../model/cluster/variants.ts";
 import { findConflictByTerm } from "../../../model/raft/log.ts";
 import { compactLog, membershipOf, unappliedChanges } from "../../../model/raft/membership.ts";
-import { asIndex, asTerm } from "../../../model/raft/node.ts";
+import { asIndex, asTerm } from "../../../model/raft/ids.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { assertFields } from "../../support/assertions.ts";
 import { buildLog, buildNode, buildRules, withMembership } from "../../support/builders.ts";

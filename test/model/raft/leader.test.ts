@@ -4,7 +4,7 @@ import test from "node:test";
 import { etcd314Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
 import { canProposeConfChange } from "../../../model/raft/leader.ts";
 import type { Message } from "../../../model/raft/message.ts";
-import { asIndex, asNodeId } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId } from "../../../model/raft/ids.ts";
 import type { NodeState, Progress } from "../../../model/raft/node.ts";
 import { becomeProbe, canBumpCommit, needsSnapshot } from "../../../model/raft/progress.ts";
 import type { Rules } from "../../../model/raft/rules.ts";

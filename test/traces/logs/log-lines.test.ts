@@ -5,8 +5,8 @@ import test from "node:test";
 import fc from "fast-check";
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
-import { asIndex, asNodeId, asTerm } from "../../../model/raft/node.ts";
-import type { NodeId } from "../../../model/raft/node.ts";
+import { asIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
 import {
   matchLineTemplates,
   formatRaftEvent,

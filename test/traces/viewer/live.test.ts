@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { listNextSteps } from "../../../checker/browser/live.ts";
 import { createClusterForTrace, createStateMachine } from "../../../checker/check/concretize.ts";
-import { replaySteps } from "../../../traces/trace/record.ts";
+import { replaySteps } from "../../../traces/trace/replay.ts";
 import { extendTraceWithLiveSteps } from "../../../traces/viewer/live-panel.tsx";
 import { foundFrom } from "./traces.ts";
 

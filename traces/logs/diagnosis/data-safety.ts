@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../history/causal-order.ts";
 import type { History } from "../history/history.ts";
 import type { HistoryViolation } from "../history/invariants.ts";
 import { formatTimeOfDay } from "../history/timestamps.ts";
-import { quorumOf } from "../ingest/members.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 
 const dataCauses: ReadonlySet<CauseKind> = new Set(["dataCorrupt", "logLost", "clusterIdMismatch"]);
 
@@ -32,7 +32,7 @@ export function describeDataSafety(
     const couldShowLoss =
       !kinds.includes("memberRemoved") &&
       positions.size > 1 &&
-      positions.size >= quorumOf(history.clusterSize ?? Infinity);
+      positions.size >= quorumSize(history.clusterSize ?? Infinity);
     return couldShowLoss ? "No sign of lost or conflicting entries." : null;
   }
   const clusterIds = findClusterIds(history);

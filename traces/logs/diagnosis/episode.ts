@@ -2,7 +2,8 @@
 
 import type { ExplainedEpisode } from "../../schema/explanation.ts";
 import { buildLoggedRun } from "../../timeline/from-logs.ts";
-import { formatDuration, pluralize, summarizeEvents } from "../../timeline/narrate.ts";
+import { summarizeEvents } from "../../timeline/narrate.ts";
+import { formatDuration, pluralize } from "../../util/format.ts";
 import { findEventAt } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { minEventSpacingMs } from "../history/causal-order.ts";

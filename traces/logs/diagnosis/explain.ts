@@ -6,7 +6,7 @@ import type {
   Explanation,
   LeadershipPeriod,
 } from "../../schema/explanation.ts";
-import { pluralize } from "../../timeline/narrate.ts";
+import { pluralize } from "../../util/format.ts";
 import { analyzeHistory, findEventAt, formatClock } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { ClockOffset } from "../history/clock-skew.ts";

@@ -7,7 +7,7 @@
 
 import { isAddress } from "../hashicorp/identity.ts";
 import type { History, MemberHistory, ServerEvent } from "../history/history.ts";
-import { quorumOf } from "../ingest/members.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 
 export type PeersFile =
   | {
@@ -59,7 +59,7 @@ export function buildPeersFile(
     return refuse(`the latest configuration (index ${index}) lacks ${formatNames(unlisted)}`);
   const voters = servers.filter(({ isVoter }) => isVoter).map(({ id }) => id);
   const withoutLog = voters.filter((id) => !stored.has(id));
-  if (voters.length - withoutLog.length < quorumOf(voters.length))
+  if (voters.length - withoutLog.length < quorumSize(voters.length))
     return refuse(`${formatNames(withoutLog)} may have a later configuration`);
 
   const withoutAddress = listed.filter((id) => !isAddress(stored.get(id)?.own ?? ""));

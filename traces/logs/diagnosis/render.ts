@@ -10,6 +10,7 @@ import type {
   ModelOdds,
   TimelineEntry,
 } from "../../schema/explanation.ts";
+import { defaultLineWidth, wrapText, formatMarkdownTable } from "../../util/format.ts";
 
 export interface Sentence {
   /** "": none. */
@@ -55,14 +56,14 @@ const renderParagraphs = (
   strong: (text: string) => string,
 ): readonly string[] =>
   listAnswerParagraphs(explanation).flatMap(({ label, text }) => {
-    if (label === "") return wrapped(text, "", "", columns).map(strong);
-    const [first = "", ...rest] = wrapped(text, `${label}: `, "  ", columns);
+    if (label === "") return wrapText(text, "", "", columns).map(strong);
+    const [first = "", ...rest] = wrapText(text, `${label}: `, "  ", columns);
     return [strong(label) + first.slice(label.length), ...rest];
   });
 
 /** The answer with timeline, evidence and a summary of the logs, for a terminal. */
 export const renderFullReport = (explanation: Explanation): readonly string[] => [
-  ...renderParagraphs(explanation, width, (text) => text),
+  ...renderParagraphs(explanation, defaultLineWidth, (text) => text),
   ...buildReportParts(explanation).flatMap((part) => ["", ...renderTextPart(part)]),
 ];
 
@@ -251,18 +252,16 @@ function describeOdds(odds: ModelOdds): string {
 const round = (value: number): number => Math.round(value * 100) / 100;
 const seconds = (ms: number): string =>
   `${(ms / 1000).toFixed(ms < 100 ? 3 : ms < 10_000 ? 2 : 1)} s`;
-
-const width = 80;
 /** Longer cells do not move the other columns. */
 const maxCellWidth = 30;
 
 function renderTextPart(part: ReportPart): readonly string[] {
-  if ("heading" in part) return wrapped(part.heading, "", "   ");
-  if ("message" in part) return wrapped(part.message, "", "  ");
+  if ("heading" in part) return wrapText(part.heading, "", "   ");
+  if ("message" in part) return wrapText(part.message, "", "  ");
   if ("items" in part) {
     const items = part.items.flatMap(([item, ...evidence]) => [
-      ...wrapped(item, "  - ", "    "),
-      ...evidence.flatMap((why) => wrapped(why, "    > ", "      ")),
+      ...wrapText(item, "  - ", "    "),
+      ...evidence.flatMap((why) => wrapText(why, "    > ", "      ")),
     ]);
     return [`${part.title}:`, ...items];
   }
@@ -275,26 +274,8 @@ function renderTextPart(part: ReportPart): readonly string[] {
       .slice(0, -1)
       .map((cell, at) => cell.padEnd(Math.min(maxCellWidth, widths[at] ?? 0)));
     const before = cells.map((cell) => `${cell}  `).join("");
-    return wrapped(row.at(-1) ?? "", before, " ".repeat(before.length));
+    return wrapText(row.at(-1) ?? "", before, " ".repeat(before.length));
   });
-}
-
-/** Breaks a text into lines; `first` and `rest` stand before the first line and the others. */
-export function wrapped(
-  text: string,
-  first: string,
-  rest: string,
-  columns = width,
-): readonly string[] {
-  const lines = [first];
-  let isEmpty = true;
-  for (const word of text.split(" ")) {
-    const line = lines.at(-1) ?? "";
-    if (!isEmpty && line.length + 1 + word.length > columns) lines.push(rest + word);
-    else lines[lines.length - 1] = isEmpty ? line + word : `${line} ${word}`;
-    isEmpty = false;
-  }
-  return lines;
 }
 
 function renderMarkdownPart(part: ReportPart): readonly string[] {
@@ -307,8 +288,7 @@ function renderMarkdownPart(part: ReportPart): readonly string[] {
     ]);
     return [`**${part.title}:**`, "", ...items];
   }
-  const row = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(" | ")} |`;
-  return [row(part.head), row(part.head.map(() => "---")), ...part.rows.map(row)];
+  return [formatMarkdownTable(part, escapeMarkdown)];
 }
 
 /** Text from a file must add no markup, table cell or line. */

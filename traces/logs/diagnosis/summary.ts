@@ -1,7 +1,7 @@
 /** Builds the short answer: whether there is a leader, what went wrong, and what to do. */
 
 import type { Answer, ExplainedCause } from "../../schema/explanation.ts";
-import { formatDuration, formatList } from "../../timeline/narrate.ts";
+import { formatDuration, formatList } from "../../util/format.ts";
 import { findEventAt, formatClock, toSingleLine } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import { isOngoing, overlaps } from "../history/intervals.ts";

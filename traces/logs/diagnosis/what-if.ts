@@ -9,7 +9,7 @@ import type {
   ModelOdds,
   Remedy,
 } from "../../schema/explanation.ts";
-import { formatDuration } from "../../timeline/narrate.ts";
+import { formatDuration } from "../../util/format.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
 import type { History } from "../history/history.ts";
 import { filterByKind } from "../history/observations.ts";

@@ -1,6 +1,7 @@
 /** Templates of log lines: text with typed fields, which print a line and parse it. */
 
-import type { ConfChange, NodeId, Progress, Role } from "../../../model/raft/node.ts";
+import type { ConfChange, Progress, Role } from "../../../model/raft/node.ts";
+import type { NodeId } from "../../../model/raft/ids.ts";
 import type { MessageType } from "../../../model/raft/message.ts";
 
 export type LogLevel = "D" | "I" | "W";

@@ -7,7 +7,7 @@ import type {
   ServerEvent,
   LoggedSettings,
 } from "../history/history.ts";
-import { parseGoDurationMs } from "../history/timestamps.ts";
+import { parseGoDurationMs } from "../../util/duration.ts";
 
 /** Errors that clients get while there is no leader, or none that answers. */
 const requestFailures = new RegExp(

@@ -1,6 +1,6 @@
 /** Errors in etcd's own lines that no table knows: told in its words where nothing better is known. */
 
-import type { StructuredLogFields } from "../ingest/extract-message.ts";
+import type { StructuredLogFields } from "../record.ts";
 
 /** The files of etcd's server that log, as zap names them: `rafthttp/stream.go:421`. */
 export const etcdCallerPattern =

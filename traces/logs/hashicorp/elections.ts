@@ -1,7 +1,7 @@
 /** What the logs of all servers together tell: terms, elections, and when a leader missed whom. */
 
-import { parseGoDurationMs } from "../history/timestamps.ts";
-import { groupToMap } from "../ingest/members.ts";
+import { parseGoDurationMs } from "../../util/duration.ts";
+import { groupToMap } from "../../util/group.ts";
 import type { LogRecord } from "../record.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 

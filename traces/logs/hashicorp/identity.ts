@@ -3,7 +3,7 @@
  * joins them, as far as lines show that they belong together.
  */
 
-import { groupToMap } from "../ingest/members.ts";
+import { groupToMap } from "../../util/group.ts";
 import { parseServerList } from "./lines.ts";
 import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { MemberAlias } from "../history/history.ts";
-import { groupToMap } from "../ingest/members.ts";
+import { groupToMap } from "../../util/group.ts";
 import { inferNameFromPath } from "../ingest/origin.ts";
 import { isNewestFirst } from "../ingest/processes.ts";
 import type { Product } from "../products.ts";

@@ -1,6 +1,6 @@
 /** Everything that is inferred from a history before any cause is assigned. */
 
-import { formatList } from "../../timeline/narrate.ts";
+import { formatList } from "../../util/format.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
 import type { History } from "./history.ts";

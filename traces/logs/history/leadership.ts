@@ -1,6 +1,5 @@
 /** Derives from the member timelines who led, when nobody did, and who leads at the end. */
 
-import { quorumOf } from "../ingest/members.ts";
 import { minEventSpacingMs } from "./causal-order.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
@@ -16,6 +15,7 @@ import type { Interval } from "./intervals.ts";
 import type { LeaderClaim } from "./member-summary.ts";
 import { filterByKind, isNewMember, ownEventsOf } from "./observations.ts";
 import type { Observations } from "./observations.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 
 /** A time in which a leader could serve. It ends at the fault, not when the members notice it. */
 export interface Tenure extends Interval {
@@ -357,7 +357,7 @@ function leavesNoQuorum(
     removed.length > 0
       ? Math.max(known, history.clusterSize - removed.length)
       : history.clusterSize;
-  return size - new Set(out.filter(isVoter)).size < quorumOf(size);
+  return size - new Set(out.filter(isVoter)).size < quorumSize(size);
 }
 
 /** A log that ends this many election timeouts before the others says nothing about the final state. */

@@ -1,6 +1,6 @@
 /** Finds the periods in which a member's own log, or a configuration change, shows that it was down. */
 
-import { groupToMap } from "../ingest/members.ts";
+import { groupToMap } from "../../util/group.ts";
 import { isRaftEvent } from "./causal-order.ts";
 import type { HistoryEvent, ServerHistoryEvent } from "./causal-order.ts";
 import type { DownReason, FaultPeriod } from "./fault-period.ts";

@@ -10,7 +10,7 @@
  * 4. Other errors: it is paused if its log is silent, and otherwise in an unknown state.
  */
 
-import { groupToMap, quorumOf } from "../ingest/members.ts";
+import { groupToMap } from "../../util/group.ts";
 import { pickMostSpecificError } from "../network-errors.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { FaultPeriod } from "./fault-period.ts";
@@ -30,6 +30,7 @@ import { isNewMember, ownEventsOf } from "./observations.ts";
 import type { Observations } from "./observations.ts";
 import { findPartitions } from "./partitions.ts";
 import { findLateStepDowns, findMeasuredStalls, pauseThresholdTimeouts } from "./stalls.ts";
+import { quorumSize } from "../../../model/raft/node.ts";
 
 /** Returns the fault periods of all members, sorted by start time. */
 export function findFaultPeriods(observations: Observations): FaultPeriod[] {
@@ -353,7 +354,7 @@ function hasReporterWithLeader(
         .map((report) => report.peer),
     );
     const size = history.clusterSize ?? Math.max(3, history.members.length + history.absent.length);
-    if (size - missed.size < quorumOf(size) || recoveredMs - own[0]!.timeMs < reconnectMs)
+    if (size - missed.size < quorumSize(size) || recoveredMs - own[0]!.timeMs < reconnectMs)
       return false;
     const interval = leaderless.findLast((candidate) => overlaps(candidate, window));
     if (interval === undefined) return claims.length > 0 || own.length < run.length;

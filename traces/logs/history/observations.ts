@@ -1,7 +1,7 @@
 /** Indexes what the logs state directly. Timelines, outages and causes are inferred from this. */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
-import { groupToMap } from "../ingest/members.ts";
+import { groupToMap } from "../../util/group.ts";
 import { productProfiles } from "../products.ts";
 import type { ProductProfile } from "../products.ts";
 import { computeCausalOrder } from "./causal-order.ts";

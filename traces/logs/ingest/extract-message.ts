@@ -10,6 +10,7 @@ import type { HashicorpLine } from "../hashicorp/lines.ts";
 import { parseUnclassifiedError } from "../etcd/unclassified-errors.ts";
 import type { ServerEvent } from "../history/history.ts";
 import { mayContainServerEvent, parseServerEvents } from "../etcd/server-lines.ts";
+import type { StructuredLogFields } from "../record.ts";
 
 /** The surroundings of a message, from outside in: objects, and text before it. */
 export type MessageWrappers = readonly (string | StructuredLogFields)[];
@@ -269,10 +270,6 @@ function beginnings(text: string): readonly number[] {
   const gaps = head.slice(from).matchAll(gap);
   return [...gaps].slice(0, gapsMax).map(({ index, 0: mark }) => from + index + mark.length);
 }
-
-/* Objects within text: JSON in any quoting, and the key-value pairs of other loggers. */
-
-export type StructuredLogFields = Readonly<Record<string, unknown>>;
 
 /** A brace and a quote, in any of the spellings that `unquoted` knows. */
 const opening = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;

@@ -1,10 +1,11 @@
 /** Which member wrote a line, and what is it called? */
 
-import { err } from "../../schema/parse-json.ts";
-import type { Result } from "../../schema/parse-json.ts";
+import { err } from "../../util/result.ts";
+import type { Result } from "../../util/result.ts";
 import type { MemberAlias } from "../history/history.ts";
 import type { LogRecord, ParsedLogFile } from "../record.ts";
 import { inferNameFromPath } from "./origin.ts";
+import { groupToMap } from "../../util/group.ts";
 
 /** All lines of one member in one file, in the file's order. */
 export interface MemberLog {
@@ -76,20 +77,6 @@ function withoutTornId(records: readonly LogRecord[]): readonly LogRecord[] {
   const isTorn =
     torn !== null && others.some(({ owner }) => owner !== torn && owner?.endsWith(torn));
   return isTorn ? others : records;
-}
-
-export function groupToMap<Item, Key>(
-  items: readonly Item[],
-  keyOf: (item: Item) => Key,
-): ReadonlyMap<Key, readonly Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [item]);
-    else group.push(item);
-  }
-  return groups;
 }
 
 /** Where else the same member may write: the rotated file beside it, or the same pod's next log. */
@@ -201,6 +188,3 @@ export function parseMemberAlias(text: string): Result<MemberAlias> {
   }
   return { ok: true, value: { name, id: id.toLowerCase() } };
 }
-
-/** How many of so many voters are a majority. */
-export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;

@@ -1,7 +1,8 @@
 /** Who wrote a line, and when: from the text around its message, and from the file's path. */
 
 import type { Timestamp } from "../history/history.ts";
-import type { MessageWrappers, StructuredLogFields } from "./extract-message.ts";
+import type { MessageWrappers } from "./extract-message.ts";
+import type { StructuredLogFields } from "../record.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 export interface LineOrigin {

@@ -3,8 +3,8 @@
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-import { err } from "../../schema/parse-json.ts";
-import type { Result } from "../../schema/parse-json.ts";
+import { err } from "../../util/result.ts";
+import type { Result } from "../../util/result.ts";
 import { describeSystemError } from "../../schema/write.ts";
 import type { History } from "../history/history.ts";
 import { readLogs } from "./read-logs.ts";

@@ -1,7 +1,7 @@
 /** Makes a history from logs. It takes bytes from any source, so it also runs in a browser. */
 
-import { err } from "../../schema/parse-json.ts";
-import type { Result } from "../../schema/parse-json.ts";
+import { err } from "../../util/result.ts";
+import type { Result } from "../../util/result.ts";
 import { formatValueForError } from "../../schema/read.ts";
 import { isMemberId } from "../etcd/server-lines.ts";
 import { detectProduct, normalizeHashicorpLogs } from "../hashicorp/translate.ts";

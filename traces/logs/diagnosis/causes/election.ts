@@ -7,7 +7,7 @@ import type { Outage } from "../../history/leadership.ts";
 import type { LoggedElectionEvent } from "../../history/member-summary.ts";
 import { isLeaderMessageType } from "../../history/message-edges.ts";
 import { filterByKind } from "../../history/observations.ts";
-import { groupToMap } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { toComparableVersion } from "../../ingest/versions.ts";
 import { recommend } from "../advice.ts";
 import type { Advice } from "../advice.ts";

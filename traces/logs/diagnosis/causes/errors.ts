@@ -2,7 +2,7 @@
 
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FatalErrorKind } from "../../history/history.ts";
-import { groupToMap } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { recommend } from "../advice.ts";
 import type { ErrorCatalog, ErrorMeaning } from "../advice.ts";
 import { defineCause, detectFromLines, extendUntilRecovery, quoteError } from "../cause.ts";

@@ -7,7 +7,7 @@ import { containsTime, isOngoing, overlaps } from "../../history/intervals.ts";
 import type { Outage } from "../../history/leadership.ts";
 import type { MemberSummary } from "../../history/member-summary.ts";
 import { isNewMember } from "../../history/observations.ts";
-import { groupToMap } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { recommend } from "../advice.ts";
 import {
   combineFaults,

@@ -2,7 +2,7 @@
 
 import type { HistoryEvent } from "../../history/causal-order.ts";
 import { isOngoing, overlaps, sliceByTime } from "../../history/intervals.ts";
-import { groupToMap, quorumOf } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { recommend } from "../advice.ts";
 import type { Advice } from "../advice.ts";
 import {
@@ -16,6 +16,7 @@ import type { CauseContext, Detection } from "../cause.ts";
 import { findClusterIds } from "../data-safety.ts";
 import { buildPeersFile } from "../peers-file.ts";
 import { detectErrors } from "./errors.ts";
+import { quorumSize } from "../../../../model/raft/node.ts";
 
 function adviseRejoin(_: Detection, { who, profile }: CauseContext): Advice[] {
   if (profile.library === "hashicorp")
@@ -191,7 +192,7 @@ const addressesChanged = defineCause({
     const voters = starts[0]?.line.event.servers.filter(({ isVoter }) => isVoter).length ?? 0;
     // Counter-evidence: while a quorum keeps its addresses, the leader updates those of the others.
     if (
-      voters - moved.size >= quorumOf(voters) &&
+      voters - moved.size >= quorumSize(voters) &&
       (analysis.leader.state === "leads" || moved.size < analysis.summaries.size)
     )
       return [];

@@ -1,13 +1,13 @@
 /** Causes between members: partitions, unreachable peers, TLS and clocks. */
 
 import type { CauseKind } from "../../../schema/explanation.ts";
-import { formatDuration } from "../../../timeline/narrate.ts";
+import { formatDuration } from "../../../util/format.ts";
 import { isLoopback } from "../../hashicorp/identity.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import type { FaultPeriod } from "../../history/fault-period.ts";
 import { containsTime, isOngoing } from "../../history/intervals.ts";
 import { filterByKind, ownEventsOf } from "../../history/observations.ts";
-import { groupToMap } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { classifyNetworkError, pickMostSpecificError } from "../../network-errors.ts";
 import type { NetworkError, NetworkReason, TlsProblem } from "../../network-errors.ts";
 import { recommend } from "../advice.ts";

@@ -1,6 +1,6 @@
 /** Causes in which a running member made no progress: pauses, slow disks and overload. */
 
-import { formatDuration } from "../../../timeline/narrate.ts";
+import { formatDuration } from "../../../util/format.ts";
 import type { LogAnalysis } from "../../history/analysis.ts";
 import { containsTime, overlaps, sliceByTime } from "../../history/intervals.ts";
 import { filterByKind } from "../../history/observations.ts";

@@ -1,6 +1,6 @@
 /** Causes in a member's data: corruption, lost entries and lack of space. */
 
-import { groupToMap } from "../../ingest/members.ts";
+import { groupToMap } from "../../../util/group.ts";
 import { recommend } from "../advice.ts";
 import type { Advice } from "../advice.ts";
 import { defineCause, detectFromLines, extendUntilRecovery, quoteError } from "../cause.ts";

@@ -1,0 +1,139 @@
+/** Memoizes a member's steps by node state and input. */
+
+import { summarizeStep } from "./effect.ts";
+import type { StepSummary } from "./effect.ts";
+import type { StateInterners } from "./member.ts";
+import type { TimeoutDraws, Input, InputWithoutDraws, Step } from "../raft/inputs.ts";
+import { createSharedValues } from "./sharing.ts";
+import type { Rules } from "../raft/rules.ts";
+import type { NodeState } from "../raft/node.ts";
+import { step } from "../raft/step.ts";
+import { findModuleTransitions, selectTickBranches, sumExpiryProbability } from "./modules.ts";
+import type { TimeoutBranch } from "./modules.ts";
+
+export interface StepOutcome {
+  readonly draws: TimeoutDraws;
+  readonly step: Step;
+  readonly result: StepSummary;
+  /** The probabilities of all outcomes of an input add up to 1. */
+  readonly probability: number;
+}
+
+export interface StepCache {
+  readonly outcomes: (node: NodeState, input: InputWithoutDraws) => readonly StepOutcome[];
+  /**
+   * For a variant module, the probability that the next tick has `fires: true`. It is 0 if the tick
+   * leaves no choice. Returns null for built-in rules.
+   */
+  readonly expiryProbability: (node: NodeState) => number | null;
+  /** How often the rules ran. */
+  readonly runs: () => number;
+}
+
+/** The rules by slot, with their results memoized; `timeouts` as in the regime. */
+export function createStepCache(
+  bySlot: readonly Rules[],
+  timeouts: "lazy" | "eager",
+  names: StateInterners,
+  normalizedFromTerm: number | null = null,
+): StepCache {
+  /** By the node's number, then by its input. */
+  const known: Map<number | string, readonly StepOutcome[]>[] = [];
+  const shared = createSharedValues();
+  let runs = 0;
+  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(bySlot, id - 1);
+  const run: RunStep = (node, input, draws) => {
+    runs += 1;
+    return step(node, { ...input, draws } as Input, rulesOf(node));
+  };
+  const module = findModuleTransitions(rulesForMember(bySlot, 0));
+  const options = { timeouts, normalizedFromTerm };
+  const expiryByNode: number[] = [];
+  function branchesOf(node: NodeState, input: InputWithoutDraws): readonly TimeoutBranch[] {
+    if (module === null) {
+      const choices = timeouts === "lazy" ? openDraws : everyDraw(node, input, rulesOf(node), run);
+      return choices.map((draws) => ({
+        draws,
+        step: run(node, input, draws),
+        probability: 1 / choices.length,
+      }));
+    }
+    runs += 1;
+    const branches = module.branches(node, input, rulesOf(node), options);
+    return input.kind === "tick" ? selectTickBranches(branches, input.fires) : branches;
+  }
+  return {
+    expiryProbability: (node) => {
+      if (module === null) return null;
+      return (expiryByNode[names.node(node)] ??= sumExpiryProbability(
+        module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
+      ));
+    },
+    outcomes: (node, input) => {
+      const ofNode = (known[names.node(node)] ??= new Map());
+      const name = input.kind === "deliver" ? names.message(input.message) : inputKey(input);
+      const found = ofNode.get(name);
+      if (found !== undefined) return found;
+      const computed = branchesOf(node, input).map((branch) => {
+        const step = {
+          ...branch.step,
+          node: shared.node(branch.step.node),
+          sent: branch.step.sent.map(shared.message),
+        };
+        return { ...branch, step, result: summarizeStep(node, step, module !== null) };
+      });
+      ofNode.set(name, computed);
+      return computed;
+    },
+    runs: () => runs,
+  };
+}
+
+export function rulesForMember(bySlot: readonly Rules[], slot: number): Rules {
+  const rules = bySlot[slot];
+  if (rules === undefined) throw new Error(`there is no slot ${slot}`);
+  return rules;
+}
+
+type RunStep = (node: NodeState, input: InputWithoutDraws, draws: TimeoutDraws) => Step;
+
+const openDraws: readonly TimeoutDraws[] = ["open"];
+
+/** No step draws more than this: a transfer request that deposes, then a sole member's election. */
+const mostDraws = 4;
+
+function everyDraw(
+  node: NodeState,
+  input: InputWithoutDraws,
+  rules: Rules,
+  run: RunStep,
+): readonly TimeoutDraws[] {
+  const first = rules.electionTick;
+  const { drawn } = run(
+    node,
+    input,
+    Array.from({ length: mostDraws }, () => first),
+  );
+  const timeouts = Array.from({ length: first }, (_, at) => first + at);
+  let choices: readonly (readonly number[])[] = [[]];
+  for (let at = 0; at < drawn; at += 1) {
+    choices = choices.flatMap((chosen) => timeouts.map((timeout) => [...chosen, timeout]));
+  }
+  return choices;
+}
+
+/** The key of an input that is no message. */
+function inputKey(input: Exclude<InputWithoutDraws, { readonly kind: "deliver" }>): string {
+  switch (input.kind) {
+    case "tick":
+      return `tick ${input.fires}`;
+    case "propose":
+      return `propose ${input.change?.kind ?? ""} ${input.change?.member ?? ""}`;
+    case "transferLeader":
+      return `transfer ${input.to}`;
+    case "restart":
+      return `restart ${input.advance}`;
+    case "readIndex":
+      return `read ${input.context}`;
+  }
+}

@@ -1,0 +1,23 @@
+/** Branded number types for terms, log indexes and member ids, and their arithmetic. */
+
+export type Term = number & { readonly __brand: "Term" };
+export type Index = number & { readonly __brand: "Index" };
+/** A member's small number, from 1; `noNode` (0) means "none", as in etcd. */
+export type NodeId = number & { readonly __brand: "NodeId" };
+
+export const asTerm = (value: number): Term => value as Term;
+export const asIndex = (value: number): Index => value as Index;
+export const asNodeId = (value: number): NodeId => value as NodeId;
+
+export const noNode = asNodeId(0);
+/** The term of a local message: one from the member's own server (raft.go `Step`). */
+export const noTerm = asTerm(0);
+export const noIndex = asIndex(0);
+
+export const nextTerm = (value: Term): Term => asTerm(value + 1);
+export const nextIndex = (value: Index): Index => asIndex(value + 1);
+export const previousIndex = (value: Index): Index => asIndex(value - 1);
+export const indexAfter = (value: Index, count: number): Index => asIndex(value + count);
+export const countEntriesBetween = (before: Index, last: Index): number => last - before;
+export const minIndex = (a: Index, b: Index): Index => (a < b ? a : b);
+export const maxIndex = (a: Index, b: Index): Index => (a > b ? a : b);

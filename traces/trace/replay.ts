@@ -1,0 +1,221 @@
+/** Replays the steps of a trace on a state machine and reports the first mismatch. */
+
+import type { Action } from "../../model/cluster/actions.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { Trace, TraceStep } from "../schema/documents.ts";
+import { findJsonDifference, isJsonEqual } from "../util/json-diff.ts";
+import type { StateMachine, MachineState, MachineStep } from "./record.ts";
+import { recordInitialState, recordStep } from "./record.ts";
+
+export type StepReplayResult =
+  /** `states`: the initial one and one per step, so that the property can be evaluated again. */
+  | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
+  | ({ readonly ok: false } & Invalid);
+
+interface Invalid {
+  /** The index of the step; -1: the initial state, or the header before it, does not fit. */
+  readonly step: number;
+  readonly why: string;
+}
+
+/** The machine must be built from the trace's own rules, scenarioSettings and regime. */
+export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResult {
+  const start = invalidStart(trace, machine);
+  if (start !== null) return { ok: false, step: -1, why: start };
+  const states = [machine.initial];
+  for (const [at, step] of trace.steps.entries()) {
+    const before = states[at] ?? machine.initial;
+    const next = retake(step, before, machine, trace.rules.wording);
+    if (!next.ok) return { ok: false, step: at, why: `steps[${at}]${next.why}` };
+    states.push(next.after);
+  }
+  const cycle = invalidCycle(trace, machine, states);
+  if (cycle !== null) return { ok: false, ...cycle };
+  const historyError = findHistoryError(trace);
+  if (historyError !== null) return { ok: false, step: -1, why: historyError };
+  return { ok: true, steps: trace.steps.length, states };
+}
+
+/** Returns how `history` contradicts the steps, or null. Reports take their times and titles from it. */
+function findHistoryError({ history, steps, members, scenarioSettings }: Trace): string | null {
+  if (history === undefined) return null;
+  const { matchedLines, lines, stepTimesMs, toleranceMs } = history;
+  if (matchedLines !== lines.length)
+    return `history.matchedLines: is ${matchedLines}, but history.lines has ${lines.length} entries.`;
+  const unprinted = lines.findIndex(({ step }) => step >= steps.length);
+  if (unprinted !== -1) return `history.lines[${unprinted}].step: the trace has no such step.`;
+  if (stepTimesMs.length !== steps.length)
+    return `history.stepTimesMs: has ${stepTimesMs.length} times for ${steps.length} steps.`;
+  const backwards = stepTimesMs.findIndex((ms, i) => ms < (stepTimesMs[i - 1] ?? 0));
+  if (backwards !== -1) return `history.stepTimesMs[${backwards}]: is before the previous step.`;
+  const { tickMs } = scenarioSettings;
+  for (const { name } of members) {
+    const phases = stepTimesMs
+      .filter((_, i) => steps[i]?.member === name && steps[i].action.kind === "tick")
+      .map((ms, tick) => ms - tick * tickMs);
+    if (phases.some((phase) => Math.abs(phase - phases[0]!) > toleranceMs))
+      return `history.stepTimesMs: ${name} does not tick every ${tickMs} ms.`;
+  }
+  return null;
+}
+
+function invalidStart(
+  { scenario, scenarioSettings: { name }, members, initial }: Trace,
+  machine: StateMachine,
+): string | null {
+  const computed = {
+    scenario: name,
+    members: machine.members,
+    initial: recordInitialState(machine),
+  };
+  return differsFrom({ scenario, members, initial }, computed)?.slice(1) ?? null;
+}
+
+type Retaken =
+  | { readonly ok: true; readonly after: MachineState }
+  | { readonly ok: false; readonly why: string };
+
+/** Takes one step again. If an action has several outcomes, the hash tells them apart. */
+function retake(
+  recorded: TraceStep,
+  before: MachineState,
+  machine: StateMachine,
+  wording: Trace["rules"]["wording"],
+): Retaken {
+  const successors = machine.successors(before);
+  const taken = successors.filter(({ action }) => isJsonEqual(action, recorded.action));
+  const step = taken.find(({ after }) => machine.hashOf(after) === recorded.hash) ?? taken[0];
+  if (step === undefined) {
+    const refusals = machine.refusals(before);
+    return { ok: false, why: `.action: ${notEnabled(recorded, successors, refusals)}` };
+  }
+  const why = differsFrom(recorded, recordStep(before, step, machine, wording));
+  return why === null ? { ok: true, after: step.after } : { ok: false, why };
+}
+
+/** A lasso's cycle must return to its start in every lap, and time must pass in each. */
+function invalidCycle(
+  trace: Trace,
+  machine: StateMachine,
+  states: readonly MachineState[],
+): Invalid | null {
+  const { kind, loop, loopIterations, steps } = trace;
+  if (kind !== "lasso" && loop === undefined) return null;
+  if (loop === undefined || loopIterations === undefined) {
+    return { step: -1, why: 'loop: a lasso has "loop" and "laps"; add them.' };
+  }
+  const length = (steps.length - loop) / loopIterations;
+  if (length <= 0 || !Number.isInteger(length)) {
+    return {
+      step: -1,
+      why: `loop: the steps from it on are not ${loopIterations} laps of one length.`,
+    };
+  }
+  const keyAt = (at: number): string => machine.canonicalKey(states[at] ?? machine.initial);
+  for (let lap = 1; lap <= loopIterations; lap += 1) {
+    const [from, to] = [loop + (lap - 1) * length, loop + lap * length];
+    if (keyAt(from) !== keyAt(to)) {
+      const where = `after lap ${lap} (steps[${to - 1}])`;
+      return { step: to - 1, why: `loop: ${where} the cluster is not where the lap began.` };
+    }
+    const idle = withoutTick(trace, machine, states[from] ?? machine.initial, from, to);
+    if (idle !== null) {
+      return { step: from, why: `loop: ${idle} does not tick in lap ${lap}: its time stands.` };
+    }
+  }
+  return null;
+}
+
+/**
+ * The name of a member that is up at the start of a lap and never ticks in it, or null. Time also passes for
+ * a member that stands still.
+ */
+function withoutTick(
+  { steps }: Trace,
+  { members }: StateMachine,
+  start: MachineState,
+  from: number,
+  to: number,
+): string | null {
+  const lap = steps.slice(from, to);
+  const ticked = new Set(
+    lap
+      .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
+      .map(({ action }) => action.member),
+  );
+  const up = start.parts.filter((part) => part.up).map(({ node }) => node.id);
+  const idle = up.find((id) => !ticked.has(id));
+  return members.find(({ node }) => node === idle)?.name ?? null;
+}
+
+/** Like `.term[1]: recorded 153, computed 152.`; null if they are equal. */
+function differsFrom(recorded: unknown, computed: unknown): string | null {
+  const found = findJsonDifference(recorded, computed);
+  if (found === null) return null;
+  return `${found.path}: recorded ${asJson(found.left)}, computed ${asJson(found.right)}.`;
+}
+
+/** Cut to a length that fits a line. */
+function asJson(value: unknown): string {
+  if (value === undefined) return "nothing";
+  const text = JSON.stringify(value);
+  return text.length > 160 ? `${text.slice(0, 160)}…` : text;
+}
+
+/** Why an action cannot be taken: the nearest one that can, and the bounds that refuse steps. */
+function notEnabled(
+  { action, member }: TraceStep,
+  successors: readonly MachineStep[],
+  refusals: readonly string[],
+): string {
+  const enabled = successors.map((step) => step.action);
+  const own = enabled.filter((other) => other.member === action.member);
+  const ofSameKind = own.filter(({ kind }) => kind === action.kind);
+  const message = messageOf(action);
+  const why =
+    message !== null &&
+    !ofSameKind.some((other) => findJsonDifference(messageOf(other), message) === null)
+      ? `${member} has no such ${message.type} to ${action.kind}`
+      : `${member} cannot ${action.kind} here`;
+  const nearest = nearestTo(action, ofSameKind);
+  const bounds = [...new Set(refusals)].join(", ");
+  const refused = bounds === "" ? "" : `; bounds that refuse steps here: ${bounds}`;
+  return `${why}${nearest ?? whatItCan(member, own)}${refused}.`;
+}
+
+/** The enabled action of the same kind with the most equal fields, and the first difference. */
+function nearestTo(action: Action, ofSameKind: readonly Action[]): string | null {
+  const scored = ofSameKind
+    .map((other) => ({ other, shared: sharedFields(action, other) }))
+    .sort((a, b) => b.shared - a.shared);
+  const nearest = scored[0]?.other;
+  if (nearest === undefined) return null;
+  const difference = findJsonDifference(action, nearest);
+  if (difference === null) return null;
+  const { path, left, right } = difference;
+  const values = `recorded ${asJson(left)}, enabled ${asJson(right)}`;
+  return ` as recorded; the nearest differs in ${path.slice(1)}: ${values}`;
+}
+
+function sharedFields(action: Action, other: Action): number {
+  const [fields, others] = [flat(action), flat(other)];
+  return [...fields].filter(([name, value]) => others.get(name) === value).length;
+}
+
+/** The action's fields and its message's together, so that each counts the same. */
+const flat = (action: Action): ReadonlyMap<string, string> =>
+  new Map(
+    Object.entries({ ...action, ...messageOf(action) }).map(([name, value]) => [
+      name,
+      JSON.stringify(value),
+    ]),
+  );
+
+const messageOf = (action: Action): Message | null => ("message" in action ? action.message : null);
+
+function whatItCan(member: string, own: readonly Action[]): string {
+  const kinds = [...new Set(own.map(({ kind }) => kind))];
+  return kinds.length === 0
+    ? `; nothing can happen to ${member}`
+    : `; what can happen to ${member}: ${kinds.join(", ")}`;
+}

@@ -1,0 +1,66 @@
+/** Formats lists, counts, durations and paragraphs. */
+
+/** Formats a list as "a, b and c". A long list ends with "and N others". */
+export function formatList(items: readonly string[]): string {
+  const omitted = items.length - maxListedNames;
+  const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
+  return names.length < 2
+    ? names.join("")
+    : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+}
+
+/** Enough to name every member of a large cluster. */
+const maxListedNames = 9;
+
+/** Formats a count with a regular noun: "1 tick", "3 ticks". */
+export const pluralize = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+/**
+ * Formats milliseconds in a suitable unit: "85 ms", "1.4 s", "95 s", "10 min", "12 h", "3 days".
+ */
+export function formatDuration(ms: number): string {
+  if (ms < 100) return `${Math.max(1, Math.round(ms))} ms`;
+  if (ms < 120_000) return `${(ms / 1000).toFixed(ms < 20_000 ? 1 : 0)} s`;
+  const minutes = ms / 60_000;
+  if (minutes < 600) return `${Math.round(minutes)} min`;
+  return minutes < 2880 ? `${Math.round(minutes / 60)} h` : `${Math.round(minutes / 1440)} days`;
+}
+
+export const defaultLineWidth = 80;
+
+/** Breaks a text into lines; `first` and `rest` stand before the first line and the others. */
+export function wrapText(
+  text: string,
+  first: string,
+  rest: string,
+  columns = defaultLineWidth,
+): readonly string[] {
+  const lines = [first];
+  let isEmpty = true;
+  for (const word of text.split(" ")) {
+    const line = lines.at(-1) ?? "";
+    if (!isEmpty && line.length + 1 + word.length > columns) lines.push(rest + word);
+    else lines[lines.length - 1] = isEmpty ? line + word : `${line} ${word}`;
+    isEmpty = false;
+  }
+  return lines;
+}
+
+export const formatCount = (value: number): string => value.toLocaleString("en");
+
+/**
+ * Formats a Markdown table.
+ *
+ * @param escapeCell - By default only `|` is escaped, so cells may contain markup.
+ */
+export function formatMarkdownTable(
+  {
+    head,
+    rows,
+  }: { readonly head: readonly string[]; readonly rows: readonly (readonly string[])[] },
+  escapeCell = (cell: string): string => cell.replaceAll("|", "\\|"),
+): string {
+  const line = (cells: readonly string[]): string => `| ${cells.map(escapeCell).join(" | ")} |`;
+  return [line(head), line(head.map(() => "---")), ...rows.map(line)].join("\n");
+}

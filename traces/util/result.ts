@@ -1,0 +1,9 @@
+/** The result of an operation that can fail on invalid input. */
+
+export type Result<T> =
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
+
+export const err = (error: string): { readonly ok: false; readonly error: string } => ({
+  ok: false,
+  error,
+});
