@@ -21,6 +21,9 @@ const firstCheckpointStates = 50_000;
 /** Checkpoints are spaced geometrically, so together they cost about as much as the final analysis. */
 const nextCheckpoint = (states: number): number => states * (states < 1_000_000 ? 2 : 4);
 
+/** A cycle in which the leader lasts explains little, so up to this size the search looks for failed elections. */
+const livelockSearchStates = 1_000_000;
+
 /** The share of the time for the requested network, if a search of a stricter one may follow. */
 const requestedNetworkShare = 0.8;
 
@@ -117,7 +120,8 @@ async function searchAndAnalyze(
       checkpoint = nextCheckpoint(states);
       const progress = analyze(snapshot());
       const refuted = findings.filter((name) => isRefuted(name, progress));
-      const isDecided = refuted.length === findings.length;
+      const mayImprove = states < livelockSearchStates && progress.liveness.some(({ shown }) => shown?.kind === "lasso" && shown.keepsLeader === true);
+const isDecided = refuted.length === findings.length && !mayImprove;
       const news = refuted.filter((name) => latest === undefined || !isRefuted(name, latest));
       if (!isDecided && news.length > 0)
         context.progress.say(

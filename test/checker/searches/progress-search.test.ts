@@ -24,6 +24,17 @@ slowTest("stops at the first lasso", async () => {
   assert.ok(replay(trace).ok);
 });
 
+test("does not call a cycle with a lasting leader a livelock", async () => {
+  const { traces } = await check(
+    { variant: "etcd-3.1.4", scenario: "partition", electionTick: 3 },
+    { properties: ["EventuallyStableLeader"], maxStates: 10_000 },
+  );
+  const trace = traces["EventuallyStableLeader"];
+  assert.equal(trace?.kind, "lasso");
+  assert.match(trace.reason, /can still be forced to step down/);
+  assert.ok(replay(trace).ok);
+});
+
 for (const reason of ["time", "interrupted"]) {
   test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
     const setup = resolveSetup("etcd-3.4+prevote", {
