@@ -29,9 +29,12 @@ export type ClusterSearchResult = SearchResult<Member, Environment>;
 /** The path that shows a finding: an execution that attains it, or one that goes on for ever. */
 export type WitnessPath =
   | { readonly kind: "witness"; readonly path: GraphPath }
-  | { readonly kind: "lasso"; readonly lasso: Lasso;
- /** Whether one leader lasts throughout the cycle, although it is not stable. */
- readonly keepsLeader?: boolean };
+  | {
+      readonly kind: "lasso";
+      readonly lasso: Lasso;
+      /** Whether one leader lasts throughout the cycle, although it is not stable. */
+      readonly keepsLeader?: boolean;
+    };
 
 /** The verdict that replaces "holds" after a complete search, and why. */
 export interface WithheldVerdict {
@@ -77,7 +80,8 @@ export const livenessReasons: Readonly<Record<LivenessName, string>> = {
 };
 
 /** Replaces "livelock" if a leader lasts throughout the cycle, for example while a member delays its return. */
-export const threatenedLeaderReason = "the leader can still be forced to step down after any length of time";
+export const threatenedLeaderReason =
+  "the leader can still be forced to step down after any length of time";
 
 export const deadlockReason = "time cannot pass, because no member can tick within the bounds";
 
@@ -283,7 +287,9 @@ function afOf(
     }
     case "violated": {
       const { lasso } = found;
-      const keepsLeader = isTelling !== undefined && !lasso.cycle.states.some(isTelling) &&
+      const keepsLeader =
+        isTelling !== undefined &&
+        !lasso.cycle.states.some(isTelling) &&
         lasso.cycle.edges.every((edge) => ((graph.marks[edge] as number) & restless) === 0);
       const reason = keepsLeader ? threatenedLeaderReason : livenessReasons[name];
       return { name, verdict: "violated", reason, shown: { kind: "lasso", lasso, keepsLeader } };

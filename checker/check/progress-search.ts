@@ -120,8 +120,12 @@ async function searchAndAnalyze(
       checkpoint = nextCheckpoint(states);
       const progress = analyze(snapshot());
       const refuted = findings.filter((name) => isRefuted(name, progress));
-      const mayImprove = states < livelockSearchStates && progress.liveness.some(({ shown }) => shown?.kind === "lasso" && shown.keepsLeader === true);
-const isDecided = refuted.length === findings.length && !mayImprove;
+      const mayImprove =
+        states < livelockSearchStates &&
+        progress.liveness.some(
+          ({ shown }) => shown?.kind === "lasso" && shown.keepsLeader === true,
+        );
+      const isDecided = refuted.length === findings.length && !mayImprove;
       const news = refuted.filter((name) => latest === undefined || !isRefuted(name, latest));
       if (!isDecided && news.length > 0)
         context.progress.say(

@@ -7,7 +7,12 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { replaySteps } from "../../traces/trace/replay.ts";
 import type { MachineState } from "../../traces/trace/record.ts";
 import type { StepReplayResult } from "../../traces/trace/replay.ts";
-import { allMemberLivenessGoals, deadlockReason, threatenedLeaderReason, livenessReasons } from "../analysis/progress.ts";
+import {
+  allMemberLivenessGoals,
+  deadlockReason,
+  threatenedLeaderReason,
+  livenessReasons,
+} from "../analysis/progress.ts";
 import { canonicalize, stateKey } from "../explore/successors.ts";
 import { hasLeaderWithQuorum, isDisruptiveServer } from "../properties/invariants.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
@@ -122,8 +127,8 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
       mayEnd(cluster, states[loop] ?? cluster.initial[0]));
   if (!isShown) return `nothing in its cycle breaks ${name}`;
   const keepsLeader = finding === "EventuallyStableLeader" && !isRestless(cycle, within);
-const expected = keepsLeader ? threatenedLeaderReason : claim;
-return reason === expected ? null : `its reason should be "${expected}"`;
+  const expected = keepsLeader ? threatenedLeaderReason : claim;
+  return reason === expected ? null : `its reason should be "${expected}"`;
 }
 
 const isLiveness = (finding: ProgressProperty["finding"]): finding is LivenessName =>

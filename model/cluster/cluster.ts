@@ -101,7 +101,6 @@ export function createUnreducedCluster(
     rules,
     bySlot,
     abstraction: "none",
-    atRest: (_slot, member) => member,
   };
 }
 

@@ -48,10 +48,8 @@ export interface Cluster {
   readonly bySlot: readonly Rules[];
   /** As in the regime, or "none" where that reduction is not sound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
-  /** This cluster without `atRest`, for traces; absent: `atRest` changes nothing. */
+  /** This cluster without the normalization of members after each step, for traces; absent if there is none. */
   readonly unreduced?: Cluster;
-  /** Applied to each member that a step changes (idle-members.ts). */
-  readonly atRest: (slot: number, member: Member) => Member;
 }
 
 export interface MemberReceiveResult {

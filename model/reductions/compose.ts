@@ -1,6 +1,5 @@
 /** Puts the reductions together: each is on where the regime asks for it and its argument covers it. */
 
-import { overrideConfig } from "../cluster/config.ts";
 import { createUnreducedCluster } from "../cluster/cluster.ts";
 import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
 import type { Member } from "../cluster/member.ts";
@@ -19,7 +18,6 @@ import {
   clearIrrelevantTimer,
 } from "./idle-members.ts";
 import { createCanonicalizer } from "./canonical.ts";
-import { specializeByRemainingLosses } from "./losses.ts";
 import { mayTermsDiverge, selectReductions } from "./registry.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
@@ -30,30 +28,6 @@ export function createReducedCluster(
   rules: Rules,
   scenario: Scenario,
   regime: SearchConfig,
-): Cluster {
-  const withLoss = (left: number): Cluster =>
-    clusterIn(name, rules, scenario, overrideConfig(regime, { loss: left }), regime.network.loss);
-  const whole = withLoss(regime.network.loss);
-  const { abstraction = "none" } = regime.reductions;
-  const { loss } = regime.network;
-  if (abstraction === "none" || loss === 0) return whole;
-  const byLeft = [...Array.from({ length: loss }, (_, left) => withLoss(left)), whole];
-  const isReduced = byLeft.some((one) => one.abstraction === abstraction);
-  if (!isReduced) return whole;
-  return {
-    ...specializeByRemainingLosses(byLeft, whole),
-    unreduced: whole.unreduced ?? whole,
-    abstraction,
-  };
-}
-
-/** `lossMax`: how many messages might be lost from the start; `regime.network.loss`: how many are left. */
-function clusterIn(
-  name: string,
-  rules: Rules,
-  scenario: Scenario,
-  regime: SearchConfig,
-  lossMax: number,
 ): Cluster {
   const selected = selectReductions(rules, scenario, regime);
   const plain = createUnreducedCluster(
@@ -67,7 +41,7 @@ function clusterIn(
   const { abstraction = "none" } = regime.reductions;
   const areTermsFar = mayTermsDiverge(rules, scenario);
   const settling = selected.includes("stable leader")
-    ? createStableLeaderReduction(rules, regime, scenario.budgets, lossMax)
+    ? createStableLeaderReduction(rules, regime, scenario.budgets)
     : null;
   const whole: Cluster = {
     ...plain,
@@ -148,7 +122,6 @@ function withRested(whole: Cluster, atRest: (slot: number, member: Member) => Me
   return {
     ...whole,
     unreduced: whole.unreduced ?? whole,
-    atRest,
     moves: (slot, member) => {
       const found = whole.moves(slot, member);
       return { ...found, moves: found.moves.map(rested(slot)) };

@@ -64,17 +64,13 @@ const definitions = {
         reductions: { abstraction },
         rules,
         scenario,
-        network,
       } = model;
       if (
         (abstraction !== "progress" && abstraction !== "safety") ||
         mayTermsDiverge(rules, scenario)
       )
         return false;
-      const afterAllLosses = { ...model, network: { ...network, loss: 0 } };
-      return (
-        createStableLeaderReduction(rules, afterAllLosses, scenario.budgets, network.loss) !== null
-      );
+      return createStableLeaderReduction(rules, model, scenario.budgets) !== null;
     },
   },
   "down members": {

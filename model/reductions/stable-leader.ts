@@ -56,35 +56,25 @@ interface LocalView {
 }
 
 /** The longest times, in ticks, without a message from another member; see above. */
-interface Waits {
+interface Network {
   readonly silence: number;
   readonly roundTrip: number;
-}
-
-/** The waits from now on. */
-interface Network extends Waits {
   readonly delay: number;
   readonly loss: number;
-  /** The waits since the last message, which include losses that have already happened. */
-  readonly sinceLast: Waits;
 }
 
-/** `lossMax`: how many messages might be lost from the start. null: this regime has no settled clusters. */
+/** Returns null if no cluster can be shown to be stable under this configuration. */
 export function createStableLeaderReduction(
   rules: Rules,
   regime: SearchConfig,
   budgets: Budgets,
-  lossMax = regime.network.loss,
 ): StableLeaderReduction | null {
   const { skew, loss, dup } = regime.network;
   const delay = maxDelayTicks(regime.network);
   const isQuiet = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
   if (!isQuiet || delay === null || skew === "async") return null;
-  const waitsWith = (lost: number): Waits => {
-    const silence = 2 * skew + delay + rules.heartbeatTick * (1 + lost) - 1;
-    return { silence, roundTrip: silence + delay };
-  };
-  const network = { ...waitsWith(loss), delay, loss, sinceLast: waitsWith(lossMax) };
+  const silence = 2 * skew + delay + rules.heartbeatTick * (1 + loss) - 1;
+  const network = { silence, roundTrip: silence + delay, delay, loss };
   if (network.silence >= rules.electionTick || network.roundTrip > rules.electionTick) return null;
   const read = memoizeByString((text) => JSON.parse(text) as LocalView);
   return {
@@ -144,13 +134,12 @@ function localViewOf(member: Member, network: Network, rules: Rules): LocalView 
   };
 }
 
-/** Its quorum is active already, or a round trip fits in before the next check. */
-const keepsQuorum = ({ node }: Member, { roundTrip, sinceLast }: Network, rules: Rules): boolean =>
+/** Its quorum is active already, or a round trip always fits between two checks. */
+const keepsQuorum = ({ node }: Member, { roundTrip }: Network, rules: Rules): boolean =>
   !rules.checkQuorum ||
-  sinceLast.roundTrip < rules.electionTick ||
+  roundTrip < rules.electionTick ||
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
-    quorumSize(rules.members.length) ||
-  rules.electionTick - node.electionElapsed - 1 >= roundTrip;
+    quorumSize(rules.members.length);
 
 /** The leader's last message began its timer. */
 const followsInTime = ({ node }: Member, { silence }: Network): boolean =>

@@ -3,7 +3,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 
-import { overrideConfig } from "../../../model/cluster/config.ts";
 import { standardFindings, analyzeProgress } from "../../../checker/analysis/progress.ts";
 import {
   flagBackwardReachable,
@@ -47,16 +46,15 @@ const cases: readonly Case[] = [
   ["etcd-3.4", 4, { delay: "sync" }],
   ["etcd-3.4", 3, { delay: "sync", order: "any" }],
   ["etcd-3.6", 3, { delay: "sync" }],
-  ["etcd-3.4", 3, { delay: "sync", loss: 1, maxCampaigns: 1 }],
+  ["etcd-3.4", 4, { delay: "sync", loss: 1, maxCampaigns: 1 }],
   // Those of 3.5 are the rules of 3.4 with pre-vote.
   ...(isSlowSuite
     ? ([
         ["etcd-3.5", 3, { delay: "sync" }],
-        ["etcd-3.4", 3, { delay: "sync", loss: 1 }],
+        ["etcd-3.4", 4, { delay: "sync", loss: 1 }],
         ["etcd-3.4", 3, { delay: 0, maxCampaigns: 1 }],
-        ["etcd-3.4", 3, { delay: "sync", loss: 1, order: "any" }],
+        ["etcd-3.4", 4, { delay: "sync", loss: 1, order: "any" }],
         ["etcd-3.4", 4, { delay: 0, loss: 1, maxCampaigns: 1 }],
-        ["etcd-3.5", 4, { delay: "sync", loss: 2 }],
       ] as const)
     : []),
 ];
@@ -87,18 +85,9 @@ function tellingSettled({
   regime,
 }: ModelSetup): (state: MachineState) => boolean {
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const byLossesLeft = Array.from({ length: regime.network.loss + 1 }, (_, loss) =>
-    createStableLeaderReduction(
-      rules,
-      overrideConfig(regime, { loss }),
-      scenario.budgets,
-      regime.network.loss,
-    ),
-  );
-  return ({ parts, shared }) => {
-    const settling = byLossesLeft[shared.left.losses] ?? null;
-    return settling !== null && settling.leaderOf(parts.map(settling.localView)) !== null;
-  };
+  const settling = createStableLeaderReduction(rules, regime, scenario.budgets);
+  return ({ parts }) =>
+    settling !== null && settling.leaderOf(parts.map(settling.localView)) !== null;
 }
 
 test("a cluster that is told to be settled is stable, and most stable ones are told", async () => {
@@ -120,7 +109,8 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
       told += 1;
     }
     const all = stable.reduce((sum, flag) => sum + flag, 0);
-    const least = (regime.loss ?? 0) > 1 ? 2 / 3 : 0.85;
+    // The reduction always allows for the whole loss budget, even once it is spent.
+    const least = (regime.loss ?? 0) > 0 ? 1 / 3 : 0.85;
     assert.ok(told > least * all, `${variant}: ${told} of ${all}`);
   }
 });
@@ -130,6 +120,8 @@ slowTest(
   async () => {
     for (const [variant, electionTick, regime] of [
       ["etcd-3.4", 5, { delay: 1 }],
+      ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
+
       ["etcd-3.5", 5, { delay: 0, loss: 1 }],
       ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
     ] as const) {
@@ -195,7 +187,7 @@ slowTest(
     ] as const) {
       const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploring(
-          createCluster(asked(variant, 3, { ...bounds, ...regime })),
+          createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...regime })),
         );
         const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
         return new Set(all.filter(isLeaderless).map(viewOf));

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import type { ConfigOverrides } from "../../../model/cluster/config.ts";
-import type { Member } from "../../../model/cluster/member.ts";
 import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
 import type { Step } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
@@ -169,7 +168,11 @@ test("a cluster reports the abstraction that it really uses", () => {
     const cluster = createCluster({ loss, abstraction: "safety" });
     const member = buildMember(oldVote);
     assert.equal(cluster.abstraction, "safety");
-    assert.equal(cluster.unreduced!.atRest(0, member), member);
+    assert.equal(
+      cluster.unreduced!.receive(0, member, oldVote.inbox[0]!.message).outcomes[0]!.part.inbox
+        .length,
+      2,
+    );
   }
   assert.equal(createCluster({ termNormalization: false }).canonical, null);
   assert.deepEqual(createCluster().canonical!.symmetries, []);
@@ -197,13 +200,13 @@ test("abstractions consume an ignored message on arrival", () => {
       no: [{}, { abstraction: "safety", delay: "sync" }, { ...free, abstraction: "none" }],
     },
   );
-  const cluster = createCluster(free);
+  const heartbeat = buildMessage("MsgHeartbeat");
   assert.deepEqual(
-    cluster.atRest(0, buildMember({ electionElapsed: 1 })),
-    cluster.atRest(0, buildMember({ electionElapsed: 2 })),
+    receive(free, { electionElapsed: 1 }, heartbeat),
+    receive(free, { electionElapsed: 2 }, heartbeat),
   );
-  const down = buildMember({ up: false, electionElapsed: 2 });
-  assert.equal(cluster.atRest(0, down), down);
+  const down = { up: false, electionElapsed: 2 };
+  assert.deepEqual(receive(free, down, heartbeat), buildMember(down));
 });
 
 test("each abstraction normalizes timers in its own way", () => {
@@ -218,35 +221,6 @@ test("each abstraction normalizes timers in its own way", () => {
   const stable = receiving({ timeout: 10 }, "MsgHeartbeat");
   assert.ok(hasAmple(stable, createCluster({ abstraction: "safety" })));
   assert.ok(!hasAmple(stable, createCluster({ abstraction: "safety", order: "any" })));
-});
-
-test("a loss is counted at one member, and canonicalization tells the others", () => {
-  for (const termNormalization of [true, false]) {
-    const cluster = createCluster({ abstraction: "safety", loss: 1, termNormalization });
-    const { moves } = cluster.moves(0, buildMember(receiving({}, "MsgHeartbeat")));
-    const take = (wanted: string) => moves.find(({ kind }) => kind === wanted)!.part;
-    const [lost, delivered] = [take("lose"), take("deliver")];
-    assertFields([lost, delivered], [{ lossesLeft: 0 }, { lossesLeft: 1 }]);
-    assert.notEqual(cluster.partKey(lost), cluster.partKey(delivered));
-    assert.notEqual(cluster.partName(lost), cluster.partName(delivered));
-
-    const { signature, relabelling } = cluster.canonical!;
-    const relabel = (...members: Member[]) =>
-      relabelling(members.map((member, i) => signature(i, member)));
-    // Once no loss is left, the heartbeat is certain to reset this member's timer.
-    const other = buildMember(
-      receiving({ id: 2, lead: 0, electionElapsed: 2 }, "MsgHeartbeat", { from: 3, to: 2 }),
-    );
-    const afterLoss = relabel(lost, other)!;
-    const updated = afterLoss.apply(1, other);
-    assertFields(updated, {
-      lossesLeft: 0,
-      node: { electionElapsed: 0, term: termNormalization ? 2 : 5 },
-    });
-    assertFields(afterLoss, { hit: null, other: undefined });
-    assert.notEqual(afterLoss.key, relabel(delivered, other)?.key);
-    assert.equal(relabel(afterLoss.apply(0, lost), updated), null);
-  }
 });
 
 test("a tick that is made up is not ample if it asks for pre-votes", () => {

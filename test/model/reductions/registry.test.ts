@@ -142,7 +142,7 @@ test("each reduction is described, can be selected, and is disabled by its optio
 test("a requested reduction is not selected unless its preconditions hold", () => {
   const progress = { abstraction: "progress" } as const;
   assert.ok(!select({ symmetry: true }, { flappingLinks: links }).includes("symmetry"));
-  assert.ok(select({ ...progress, loss: 3 }).includes("stable leader"));
+  assert.ok(!select({ ...progress, loss: 3 }).includes("stable leader"));
   assert.ok(!select({ ...progress, delay: 2 }).includes("stable leader"));
   assert.ok(!select(progress, withCondition("down")).includes("stable leader"));
   assert.ok(

@@ -23,11 +23,8 @@ import {
 } from "../../support/builders.ts";
 import type { Fields, MemberFields } from "../../support/builders.ts";
 
-const createReduction = (
-  config: ConfigOverrides = {},
-  rules: Fields<Rules> = {},
-  maxLosses?: number,
-) => createStableLeaderReduction(buildRules(rules), buildConfig(config), noFaults, maxLosses);
+const createReduction = (config: ConfigOverrides = {}, rules: Fields<Rules> = {}) =>
+  createStableLeaderReduction(buildRules(rules), buildConfig(config), noFaults);
 
 /** With a delay of 1, a follower waits up to 3 ticks for a heartbeat, and a round trip takes 4. */
 const delayed = createReduction({ delay: 1 })!;
@@ -126,20 +123,17 @@ test("an election that may be decided before the leader's message arrives preven
   );
 });
 
-test("after a loss, the leader needs an active quorum or time for a round trip", () => {
+test("if a round trip may take a whole timeout, the leader needs an active quorum", () => {
   const late = buildLeader({ electionElapsed: 1 });
   assertPredicate(
-    (node: MemberFields) => mayBeStable(node, createReduction({ delay: 1 }, {}, 1)!),
+    (node: MemberFields) => mayBeStable(node, createReduction({ delay: 1, loss: 1 })!),
     {
-      yes: [
-        leader,
-        { ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) },
-      ],
-      no: [late],
+      yes: [{ ...late, progress: late.progress.with(1, buildProgress(2, { recentActive: true })) }],
+      no: [leader, late],
     },
   );
   assert.ok(mayBeStable(late));
-  assert.ok(mayBeStable(late, createReduction({ delay: 1 }, { checkQuorum: false }, 1)!));
+  assert.ok(mayBeStable(late, createReduction({ delay: 1, loss: 1 }, { checkQuorum: false })!));
 });
 
 test("all members must agree on the leader and the term", () => {
