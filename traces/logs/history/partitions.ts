@@ -172,8 +172,13 @@ function findLeaderWitness(
     const span = { startMs: event.timeMs, endMs: event.timeMs + 1.5 * electionMs };
     // A follower of hashicorp/raft names its leader at arbitrary times, not when it is elected.
     const isElection = kind === "elected" || (kind === "followed" && profile.library === "etcd");
+    // Counter-evidence: the new leader replicated to the member.
+    const wasReached =
+      profile.library === "hashicorp" &&
+      sliceByTime(other.contacts.get(member) ?? [], span.startMs, span.endMs).length > 0;
     if (
       isElection &&
+      !wasReached &&
       leader !== member &&
       span.startMs > startMs - 2 * electionMs &&
       span.endMs <= endMs &&

@@ -104,16 +104,26 @@ export function findLateStepDowns(
         event.member !== member.id &&
         event.term > (observations.interpretations.get(stepDown.line)?.was.term ?? 0),
     );
-    if (successor === undefined || events[0]!.timeMs > successor.timeMs) continue;
-    const noticed = observations.leaderless.findLast(
+    // Without a quorum the others elect nobody, but a running leader would have noticed that as soon as they did.
+    const lostQuorum = sliceByTime(
+      observations.electionEvents,
+      stepDown.timeMs,
+      stepDown.timeMs,
+    ).some(({ kind }) => kind === "lostQuorum");
+    const leaderlessAtMs =
+      successor?.timeMs ?? stepDown.timeMs - pauseThresholdTimeouts * electionMs;
+    const noticed = observations.leaderless.find(
       (interval) =>
         interval.lostLeader === member.id &&
         interval.campaigns.length > 0 &&
-        containsTime(interval, successor.timeMs),
+        interval.startMs > silentSinceMs &&
+        containsTime(interval, leaderlessAtMs),
     );
+    const proof = successor?.event ?? (lostQuorum ? noticed?.first : undefined);
+    if (proof === undefined || events[0]!.timeMs > proof.timeMs) continue;
     const startMs = Math.max(
       silentSinceMs,
-      (noticed?.startMs ?? successor.timeMs) - profile.detectionTimeouts * electionMs,
+      (noticed?.startMs ?? proof.timeMs) - profile.detectionTimeouts * electionMs,
     );
     const endMs = stepDown.timeMs;
     periods.push({
@@ -123,8 +133,8 @@ export function findLateStepDowns(
       durationMs: endMs - startMs,
       startMs,
       endMs,
-      certainty: "confirmed",
-      evidence: [successor.event, stepDown],
+      certainty: successor === undefined ? "likely" : "confirmed",
+      evidence: [proof, stepDown],
     });
   }
   return periods;

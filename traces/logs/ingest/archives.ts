@@ -326,7 +326,7 @@ function plain(text: string): string {
   return ended.includes("\u001B") ? ended.replaceAll(/\u001B\[[0-9;]*[A-Za-z]/g, "") : ended;
 }
 
-export function concatBytes(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer> {
+function concatBytes(one: Uint8Array, other: Uint8Array): Uint8Array<ArrayBuffer> {
   const both = new Uint8Array(one.length + other.length);
   both.set(one);
   both.set(other, one.length);

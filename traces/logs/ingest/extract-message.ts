@@ -275,7 +275,7 @@ function beginnings(text: string): readonly number[] {
 const opening = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
 
 /** -1: there is none. */
-export function findJsonObjectStart(text: string, from: number): number {
+function findJsonObjectStart(text: string, from: number): number {
   if (!text.includes("{", from)) return -1;
   opening.lastIndex = from;
   return opening.exec(text)?.index ?? -1;
@@ -288,7 +288,7 @@ interface Found {
 }
 
 /** null: the object is incomplete. */
-export function parseJsonObjectAt(text: string, at: number): Found | null {
+function parseJsonObjectAt(text: string, at: number): Found | null {
   const spelled = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(at, at + 40))?.[1];
   if (spelled !== undefined) {
     const value = parseJsonObjectAt(unquoted(text.slice(at), spelled), 0)?.value;
@@ -363,7 +363,7 @@ export interface KeyValueLine {
  * Keys and values as logrus, logfmt and TiDB's programs write them, or as a truncated object still shows
  * them; null: there is no message among them.
  */
-export function parseKeyValueLine(text: string): KeyValueLine | null {
+function parseKeyValueLine(text: string): KeyValueLine | null {
   if (!["msg", "message", '] ["'].some((mark) => text.includes(mark))) return null;
   const short = text.slice(0, pairsTextMax);
   const fields = Object.create(null) as Record<string, unknown>;

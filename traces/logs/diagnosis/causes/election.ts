@@ -34,7 +34,9 @@ const linesOf = (events: readonly LoggedElectionEvent[]): HistoryEvent[] =>
 const plannedTransfer = defineCause({
   kind: "plannedTransfer",
   priority: "network",
-  detect({ raftEvents, serverEvents, outages, faults, electionMs }) {
+  detect({ raftEvents, serverEvents, outages, faults, electionMs, profile }) {
+    // hashicorp/raft logs no transfer. It is inferred from a campaign that no timeout precedes.
+    const certainty = profile.library === "etcd" ? "confirmed" : "likely";
     const requests = [
       ...raftEvents("startedElectionForTransfer").map((event) => ({
         event,
@@ -68,6 +70,7 @@ const plannedTransfer = defineCause({
         detectFromLines(
           [group[0]!.from],
           group.map(({ event }) => event),
+          certainty,
         ).map((found) => ({
           ...found,
           outages: outage === undefined ? [] : [outage],
@@ -204,7 +207,7 @@ const falseLeadLivelock = defineCause({
 const staleCandidate = defineCause({
   kind: "staleCandidate",
   priority: "election",
-  detect({ electionEvents, outages }) {
+  detect({ electionEvents, outages, summaries, electionMs }) {
     // Rejected pre-votes have no term, and disrupt nobody.
     const rejections = filterByKind("rejected", electionEvents).filter(
       ({ isBehind, term }) => isBehind && term !== null,
@@ -220,6 +223,18 @@ const staleCandidate = defineCause({
           outage?.faults.some(({ certainty }) => certainty !== "unknown")
         )
           return [];
+        // Counter-evidence: a member that had a leader until the outage only fell behind during it.
+        const hadLeader =
+          candidate === outage?.previous?.leader ||
+          summaries
+            .get(candidate)
+            ?.leaderless.some(
+              ({ lostLeader, startMs }) =>
+                lostLeader !== null &&
+                startMs > (outage?.startMs ?? Infinity) - electionMs &&
+                startMs < own[0]!.timeMs,
+            );
+        if (hadLeader) return [];
         if (outage !== undefined)
           return detectInOutage(outage, [candidate], linesOf(own), "likely");
         return outages.length > 0 ? [] : detectFromLines([candidate], linesOf(own), "likely");
