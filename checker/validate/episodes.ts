@@ -109,6 +109,16 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       ({ term, lead = "0" }) => lead !== "0" && lead === states[0]?.lead && term === latestTerm,
     );
   };
+  // A line about a pre-vote or a lease lacks the request's term, so with coarse timestamps it can be
+  // ordered before the campaign that caused it.
+  const precedesItsRequest = ({ kind, fields }: ExpectedLine, ms: number | null): boolean => {
+    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired")) return false;
+    const sender = readers.find(({ member }) => member.id === fields["from"]);
+    const request = sender?.lines[sender.next];
+    if (sender === undefined || request?.kind !== "startingElection") return false;
+    const { timestamp } = request.line;
+    return (clocks.msOf(sender.member.id, timestamp) ?? Infinity) - ms <= (timestamp?.resolutionMs ?? 0);
+  };
   const begin = () =>
     readers.map(({ state }) => ({
       before: state,
@@ -144,6 +154,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
     current = begin();
   };
 
+  let wasEarly = false;
   let previousMs: number | null = null;
   for (const { line, position, ms } of all) {
     const i = readers.findIndex(({ lines, next }) => lines[next]?.line === line);
@@ -162,10 +173,12 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
       current[i]!.before = reader.state;
     } else {
       const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
-      if ((triggerKinds.has(expected.kind) || wasQuiet) && isSettled()) {
+      const isEarly = precedesItsRequest(expected, ms);
+      if ((triggerKinds.has(expected.kind) || wasQuiet || isEarly) && !wasEarly && isSettled()) {
         // From etcd 3.5 on, a transfer prints two trigger lines in one step.
         if (current[i]!.lines.at(-1)?.kind !== "startedElectionForTransfer") finish();
       }
+      wasEarly = isEarly;
       current[i]!.lines.push({ ...expected, position });
       reader.state = applyLine(reader.state, expected);
     }

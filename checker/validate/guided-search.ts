@@ -38,6 +38,8 @@ export interface MatchNode extends MatchPosition {
   readonly matchedLines: number;
   /** The ticks of all members since the last matched line. */
   readonly silentTicks: number;
+  /** The members that have ticked, the least recent first. */
+  readonly tickOrder: readonly number[];
   readonly previous: { readonly node: MatchNode; readonly action: Action } | null;
 }
 
@@ -86,6 +88,8 @@ export class GuidedSearch {
   private readonly timing: EpisodeTiming;
   private readonly scenario: Scenario;
   private readonly cluster: Cluster;
+  /** The index of the member whose failure most likely began the episode, if it needs one. */
+  private readonly suspect: number | null;
   /** The highest index that a line mentions for each term. Client writes are tried up to it. */
   private readonly lastIndexByTerm = new Map<number, number>();
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
@@ -99,6 +103,7 @@ export class GuidedSearch {
     const transfers = episodeLines(episode).filter(
       ({ kind }) => kind === "startedElectionForTransfer",
     ).length;
+    this.suspect = transfers > 0 ? null : findSuspect(episode, scenario);
     this.scenario = {
       ...scenario,
       targets: episode.members.map(({ node }) => node),
@@ -154,7 +159,7 @@ export class GuidedSearch {
       if (pending === undefined) stacks.pop();
       const node = pending?.() ?? null;
       if (node === null) continue;
-      const key = `${node.state.parts.map(this.memberKey).join("|")}|${node.ticks.join()}|${node.cursors.join()}`;
+      const key = `${node.state.parts.map(this.memberKey).join("|")}|${node.ticks.join()}|${node.tickOrder.join()}|${node.cursors.join()}`;
       const zones = this.visited.get(key) ?? [];
       if (zones.some((zone) => zone.includes(node.zone))) continue;
       this.visited.set(key, [...zones.filter((zone) => !node.zone.includes(zone)), node.zone]);
@@ -201,7 +206,7 @@ export class GuidedSearch {
       ticks: zeros,
       cursors: zeros,
       matchedLines: 0,
-      silentTicks: 0,
+      silentTicks: 0, tickOrder: [],
       previous: null,
     };
   }
@@ -249,20 +254,17 @@ export class GuidedSearch {
     const { lines, followedBy } = this.episode.members[i]!;
     const isIdle = parts.every(({ inbox }) => inbox.length === 0);
     const isStart = node.ticks.every((ticks) => ticks === 0);
-    // Without a rejoin or a transfer, the leader's failure is the expected reason for an election.
-    const isExpectedFault =
-      member.node.role === "leader" &&
-      parts.every((other) => other.node.term <= member.node.term) &&
-      this.scenario.budgets.transfers === 0 &&
-      restartedMember(this.episode) === undefined;
-    const faultCost = isExpectedFault ? 0 : 1;
+    const faultCost = i === this.suspect ? 0 : 1;
     switch (kind) {
       case "tick": {
         if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length)
           return null;
         const isAhead = parts.some(({ up }, other) => up && node.ticks[other]! < node.ticks[i]!);
         const awaitsPeers = member.owedTicks > 0 && !member.cut;
-        return isIdle && !isAhead && !awaitsPeers ? 0 : 1;
+        // Periodic ticks keep their order, unless two phases are within the jitter of each other.
+        const isOutOfTurn = isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((other) => parts[other]!.up) !== i);
+        const lacksFault = this.suspect !== null && node.previous === null;
+        return isIdle && !isOutOfTurn && !awaitsPeers && !lacksFault ? 0 : 1;
       }
       case "lose":
         return 2;
@@ -289,9 +291,14 @@ export class GuidedSearch {
   /** Tests whether the next line of some member reports a message to or from member `i`. */
   private expectsContact({ cursors }: MatchNode, i: number): boolean {
     const { members } = this.episode;
+    // A suspect stays partitioned until some line shows it, and any member until its last solitary campaign.
+    const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
+    if (i === this.suspect && cursors.every((cursor) => cursor === 0)) return false;
+    const horizon = pending.filter(({ kind }) => kind === "startingElection")[1]?.position ?? Infinity;
     return members.some(({ lines }, other) => {
       const line = lines?.[cursors[other]!];
       if (line === undefined) return false;
+      if (line.position > horizon) return false;
       if (other === i) return line.kind !== "startingElection" && line.kind !== "quorumNotActive";
       return (line.fields["from"] ?? line.fields["lead"]) === members[i]!.id;
     });
@@ -344,7 +351,24 @@ export class GuidedSearch {
       cursors,
       matchedLines: node.matchedLines + printed,
       silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
+ tickOrder: ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((other) => other !== i), i],
       previous: { node, action: move.action },
     };
   }
+}
+
+/**
+ * Without a rejoin, an election has one of two usual causes. If nobody reacts to the first campaign
+ * before its member campaigns again, that member is partitioned. Otherwise the leader has failed.
+ */
+function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
+  const leader = cluster.findIndex(({ role }) => role === "leader");
+  if (leader === -1 || restartedMember(episode) !== undefined) return null;
+  if (cluster.some(({ term }) => term > cluster[leader]!.term)) return null;
+  const lines = episodeLines(episode);
+  const first = episode.members.findIndex((member) => member.lines?.[0] === lines[0]);
+  const id = episode.members[first]?.id;
+  const next = lines.slice(1).find(({ kind, fields }) => kind === "startingElection" || fields["node"] !== id);
+  const isAlone = next === undefined || next.fields["node"] === id;
+  return isAlone && episode.members[leader]?.lines !== null ? first : leader;
 }

@@ -20,13 +20,13 @@ const recording = (name: string): string =>
 
 function reproduce(
   history: History,
-  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, maxStates = 20_000 } = {},
+  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
 ): Reproduction {
   const limits = { maxStates, isTimeUp: () => false };
   const found = reproduceEpisode(
     splitIntoEpisodes(history)[episode]!,
     variantOf(variant),
-    { tickMs, electionTick: 5 },
+    { tickMs, electionTick },
     limits,
   );
   assertMatchesLogs(found.trace, history);
@@ -60,7 +60,7 @@ test("reproduces the last of several rejoins, which took 13 seconds, without fau
 
 for (const [name, variant, expected] of [
   ["leader-cut", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
-  ["away-16s-late-link", "etcd-3.1.4", { delay: 1, order: "fifo", partitions: 1 }],
+  ["away-16s-late-link", "etcd-3.1.4", { delay: "sync", order: "fifo", partitions: 1 }],
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
   test(`finds the network behaviour that ${name} needs`, async () => {
@@ -127,4 +127,10 @@ test("reports the longest prefix and the blocking line, and exits 3", async (con
 
 test("rejects options of the search without --out", async () => {
   assert.equal((await quorate("validate", recording("leader-cut"), "--max-states", "5")).code, 2);
+});
+
+test("keeps a pre-vote with its campaign when timestamps have one-second resolution", async () => {
+  const history = await historyIn(recording("prevote-leader-partitioned"));
+  const { match } = reproduce(history, { variant: "etcd-3.4+prevote", tickMs: 100, electionTick: 10 });
+  assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
 });
