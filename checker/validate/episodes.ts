@@ -112,12 +112,15 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
   // A line about a pre-vote or a lease lacks the request's term, so with coarse timestamps it can be
   // ordered before the campaign that caused it.
   const precedesItsRequest = ({ kind, fields }: ExpectedLine, ms: number | null): boolean => {
-    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired")) return false;
+    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
+      return false;
     const sender = readers.find(({ member }) => member.id === fields["from"]);
     const request = sender?.lines[sender.next];
     if (sender === undefined || request?.kind !== "startingElection") return false;
     const { timestamp } = request.line;
-    return (clocks.msOf(sender.member.id, timestamp) ?? Infinity) - ms <= (timestamp?.resolutionMs ?? 0);
+    return (
+      (clocks.msOf(sender.member.id, timestamp) ?? Infinity) - ms <= (timestamp?.resolutionMs ?? 0)
+    );
   };
   const begin = () =>
     readers.map(({ state }) => ({

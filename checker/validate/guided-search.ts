@@ -206,7 +206,8 @@ export class GuidedSearch {
       ticks: zeros,
       cursors: zeros,
       matchedLines: 0,
-      silentTicks: 0, tickOrder: [],
+      silentTicks: 0,
+      tickOrder: [],
       previous: null,
     };
   }
@@ -262,7 +263,8 @@ export class GuidedSearch {
         const isAhead = parts.some(({ up }, other) => up && node.ticks[other]! < node.ticks[i]!);
         const awaitsPeers = member.owedTicks > 0 && !member.cut;
         // Periodic ticks keep their order, unless two phases are within the jitter of each other.
-        const isOutOfTurn = isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((other) => parts[other]!.up) !== i);
+        const isOutOfTurn =
+          isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((other) => parts[other]!.up) !== i);
         const lacksFault = this.suspect !== null && node.previous === null;
         return isIdle && !isOutOfTurn && !awaitsPeers && !lacksFault ? 0 : 1;
       }
@@ -294,7 +296,8 @@ export class GuidedSearch {
     // A suspect stays partitioned until some line shows it, and any member until its last solitary campaign.
     const pending = members[i]!.lines?.slice(cursors[i]) ?? [];
     if (i === this.suspect && cursors.every((cursor) => cursor === 0)) return false;
-    const horizon = pending.filter(({ kind }) => kind === "startingElection")[1]?.position ?? Infinity;
+    const horizon =
+      pending.filter(({ kind }) => kind === "startingElection")[1]?.position ?? Infinity;
     return members.some(({ lines }, other) => {
       const line = lines?.[cursors[other]!];
       if (line === undefined) return false;
@@ -351,7 +354,8 @@ export class GuidedSearch {
       cursors,
       matchedLines: node.matchedLines + printed,
       silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
- tickOrder: ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((other) => other !== i), i],
+      tickOrder:
+        ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((other) => other !== i), i],
       previous: { node, action: move.action },
     };
   }
@@ -368,7 +372,9 @@ function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | 
   const lines = episodeLines(episode);
   const first = episode.members.findIndex((member) => member.lines?.[0] === lines[0]);
   const id = episode.members[first]?.id;
-  const next = lines.slice(1).find(({ kind, fields }) => kind === "startingElection" || fields["node"] !== id);
+  const next = lines
+    .slice(1)
+    .find(({ kind, fields }) => kind === "startingElection" || fields["node"] !== id);
   const isAlone = next === undefined || next.fields["node"] === id;
   return isAlone && episode.members[leader]?.lines !== null ? first : leader;
 }

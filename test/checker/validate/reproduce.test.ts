@@ -131,6 +131,10 @@ test("rejects options of the search without --out", async () => {
 
 test("keeps a pre-vote with its campaign when timestamps have one-second resolution", async () => {
   const history = await historyIn(recording("prevote-leader-partitioned"));
-  const { match } = reproduce(history, { variant: "etcd-3.4+prevote", tickMs: 100, electionTick: 10 });
+  const { match } = reproduce(history, {
+    variant: "etcd-3.4+prevote",
+    tickMs: 100,
+    electionTick: 10,
+  });
   assert.deepEqual([match.matchedLines, match.stopReason], [43, null]);
 });
