@@ -242,9 +242,9 @@ function votesBefore(
   const [granted, rejected] = [counted.granted - count(true), counted.rejected - count(false)];
   if (granted < 0 || rejected < 0 || granted + rejected === 0) return own;
   const isFree = (from: NodeId): boolean =>
-    from !== answering && own.every((one) => one.from !== from);
+    from !== answering && own.every((vote) => vote.from !== from);
   const added = voters.filter(isFree).slice(0, granted + rejected);
-  const ballots = added.map((from, at) => ({ from, granted: at < granted }));
+  const ballots = added.map((from, i) => ({ from, granted: i < granted }));
   return [...own, ...ballots].toSorted((a, b) => a.from - b.from);
 }
 

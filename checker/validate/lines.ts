@@ -101,10 +101,10 @@ const configuredIn = ({ parsed }: RaftLine): readonly string[] =>
 /** The only member of a cluster wins by its own vote; otherwise there are at least three. */
 const isAlone = ({ raft }: MemberHistory): boolean =>
   raft.some(
-    ({ parsed }, at) =>
+    ({ parsed }, i) =>
       parsed.kind === "receivedVote" &&
       parsed.fields.from === parsed.fields.node &&
-      ["becameLeader", "becameCandidate"].includes(raft[at + 1]?.parsed.kind ?? ""),
+      ["becameLeader", "becameCandidate"].includes(raft[i + 1]?.parsed.kind ?? ""),
   );
 
 const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): ExpectedLine => ({
@@ -157,7 +157,7 @@ export function inferInitialVoters(
   const asked = new Set([node, ...requests.map((line) => nodeOf(getStringField(line, "to")))]);
   // At a start, members are added one after another.
   const settled = members.flatMap(({ lines: all }) =>
-    (all ?? []).filter((line, at) => isConfiguration(line) && !isConfiguration(all?.[at + 1])),
+    (all ?? []).filter((line, i) => isConfiguration(line) && !isConfiguration(all?.[i + 1])),
   );
   if (settled.length === 0) return [undefined];
   const possible = [
@@ -166,7 +166,7 @@ export function inferInitialVoters(
   ].filter(
     ({ voters }) => voters.length < members.length && [...asked].every((id) => voters.includes(id)),
   );
-  const distinct = new Map(possible.map((one) => [one.voters.join(), one]));
+  const distinct = new Map(possible.map((membership) => [membership.voters.join(), membership]));
   return [undefined, ...distinct.values()];
 }
 

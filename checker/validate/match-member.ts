@@ -91,25 +91,25 @@ export function matchMemberLog(member: ObservedMember, setting: MatchContext): M
   );
   reached.set(0, begun);
   let [nearest, steps]: [readonly RejectedStep[], number] = [[], 0];
-  for (let at = 0; at < lines.length; at += 1) {
-    const here = reached.get(at);
+  for (let i = 0; i < lines.length; i += 1) {
+    const here = reached.get(i);
     if (here === undefined) continue;
-    reached.delete(at);
-    if (at % 64 === 0 && setting.isTimeUp()) {
-      return { outcome: "unknown", reached: at, last: here[0]?.taken ?? null, refused: [], steps };
+    reached.delete(i);
+    if (i % 64 === 0 && setting.isTimeUp()) {
+      return { outcome: "unknown", reached: i, last: here[0]?.taken ?? null, refused: [], steps };
     }
-    const ways = listCandidateSteps(lines, at, reader);
-    const asked = inferVotersFromCampaign(lines, at, member.node, reader.nodeOf);
-    const others = here.flatMap((one) => [...unsaved(one), ...unheard(one, asked)]);
+    const ways = listCandidateSteps(lines, i, reader);
+    const asked = inferVotersFromCampaign(lines, i, member.node, reader.nodeOf);
+    const others = here.flatMap((reached) => [...unsaved(reached), ...unheard(reached, asked)]);
     for (const one of [...here, ...others]) {
-      const anew = begunAnew(one, lines, at);
+      const anew = begunAnew(one, lines, i);
       if (anew !== null) {
         keep(reached, anew);
         continue;
       }
       for (const way of ways) {
         steps += 1;
-        const tried = taking(one, way, at, lines, setting);
+        const tried = taking(one, way, i, lines, setting);
         if ("why" in tried) {
           nearest = nearestOf(nearest, tried);
           continue;
@@ -122,7 +122,7 @@ export function matchMemberLog(member: ObservedMember, setting: MatchContext): M
       const last = here[0]?.taken ?? null;
       return {
         outcome: "unexplained",
-        reached: nearest[0]?.to ?? at,
+        reached: nearest[0]?.to ?? i,
         last,
         refused: nearest,
         steps,
@@ -134,10 +134,10 @@ export function matchMemberLog(member: ObservedMember, setting: MatchContext): M
 }
 
 /** The steps that agree with the log for longest. */
-function nearestOf(known: readonly RejectedStep[], one: RejectedStep): readonly RejectedStep[] {
+function nearestOf(known: readonly RejectedStep[], step: RejectedStep): readonly RejectedStep[] {
   const to = known[0]?.to ?? 0;
-  if (one.to > to) return [one];
-  return one.to === to ? [...known, one] : known;
+  if (step.to > to) return [step];
+  return step.to === to ? [...known, step] : known;
 }
 
 function readerOf(
@@ -153,10 +153,10 @@ function readerOf(
 function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
   const { standing } = taken;
   const known = reached.get(taken.to) ?? [];
-  const isSame = (one: Reached): boolean => keyOf(one.standing) === keyOf(standing);
+  const isSame = (reached: Reached): boolean => keyOf(reached.standing) === keyOf(standing);
   const same = known.find(isSame);
   if (same !== undefined && same.standing.missing <= standing.missing) return;
-  const others = known.filter((one) => one !== same);
+  const others = known.filter((reached) => reached !== same);
   const all = [...others, { standing, taken }];
   reached.set(
     taken.to,
@@ -301,7 +301,7 @@ export function matchEventsToLines(
     if (line === undefined || (to > at && line.beginsProcess && event.kind !== "newRaft")) break;
     // 3.1 sends its vote requests in the order of a Go map, which is random.
     const same = event.kind === "sentVoteRequest" ? asked : [event];
-    const found = same.findIndex((one) => matchesLine(one, line, members));
+    const found = same.findIndex((event) => matchesLine(event, line, members));
     if (found !== -1) {
       same.splice(found, 1);
       to += 1;

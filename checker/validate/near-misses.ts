@@ -35,10 +35,10 @@ export function findNearMisses(
 ): readonly NearMiss[] {
   const misses = new Map<string, NearMiss>();
   const printing = refused.filter(({ instead }) => instead !== null);
-  for (const one of [...printing, ...refused]) {
-    const action = describeInput(setting.members, one.input);
+  for (const step of [...printing, ...refused]) {
+    const action = describeInput(setting.members, step.input);
     if (misses.has(action)) continue;
-    misses.set(action, { action, guard: one.why ?? guardOf(one, lines, setting) });
+    misses.set(action, { action, guard: step.why ?? guardOf(step, lines, setting) });
   }
   return [...misses.values()].slice(0, missesMax);
 }
@@ -185,9 +185,9 @@ export function findCrossLogContradictions(
     return `${nameOf(other[0])} leads term ${led} (${placeOf(other[1])})`;
   };
   return members.flatMap((member) =>
-    (member.lines ?? []).flatMap((line, at) => {
+    (member.lines ?? []).flatMap((line, i) => {
       const why = against(member.id, line);
-      return why === null ? [] : [{ member, line: at, why }];
+      return why === null ? [] : [{ member, line: i, why }];
     }),
   );
 }

@@ -58,8 +58,8 @@ export function validateHistory(
   const clocks = estimateClockSkew(history);
   const first = firstStuck(outcomes, clocks);
   const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");
-  const sum = (count: (one: Outcome) => number): number =>
-    outcomes.reduce((total, one) => total + count(one), 0);
+  const sum = (count: (outcome: Outcome) => number): number =>
+    outcomes.reduce((total, outcome) => total + count(outcome), 0);
   return {
     format: "quorate-validation",
     version: 2,
@@ -72,7 +72,7 @@ export function validateHistory(
       missing: sum(({ followed }) => followed.last?.standing.missing ?? 0),
       ignored: sum(({ member }) => member.ignored),
     },
-    longestPrefix: outcomes.map((one) => prefixOf(one)),
+    longestPrefix: outcomes.map((outcome) => prefixOf(outcome)),
     firstUnexplained: first === null ? null : lineAt(first.member, first.stuck.at),
     nearMisses: first?.stuck.misses ?? [],
     refutedBy: first?.stuck.refutedBy ?? null,
@@ -87,7 +87,7 @@ function outcomesOf(members: readonly ObservedMember[], setting: MatchContext): 
     .filter(({ lines }) => lines !== null)
     .map((member) => {
       const followed = matchMemberLog(member, setting);
-      const refuted = contradictions.find((one) => one.member === member);
+      const refuted = contradictions.find((contradiction) => contradiction.member === member);
       const reached = followed.reached;
       if (refuted !== undefined && refuted.line < reached) {
         const misses = [{ action: "the logged step", guard: refuted.why }];
@@ -105,7 +105,7 @@ type StuckOutcome = Outcome & { readonly stuck: Stuck };
 function firstStuck(outcomes: readonly Outcome[], clocks: ClockSkewEstimate): StuckOutcome | null {
   const msOf = ({ member, stuck }: StuckOutcome): number =>
     clocks.msOf(member.id, member.lines?.[stuck.at]?.line.timestamp ?? null) ?? 0;
-  const stuck = outcomes.filter((one): one is StuckOutcome => one.stuck !== null);
+  const stuck = outcomes.filter((outcome): outcome is StuckOutcome => outcome.stuck !== null);
   return stuck.toSorted((a, b) => msOf(a) - msOf(b))[0] ?? null;
 }
 

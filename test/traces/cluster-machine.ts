@@ -23,8 +23,10 @@ export function machineOf(cluster: Cluster): StateMachine {
   return {
     members: defaultMemberIdentities(cluster.slots),
     initial: cluster.initial[0],
-    successors: (state) => outcomes(state).flatMap((one) => ("step" in one ? [one.step] : [])),
-    refusals: (state) => outcomes(state).flatMap((one) => ("step" in one ? [] : [one.refusedBy])),
+    successors: (state) =>
+      outcomes(state).flatMap((outcome) => ("step" in outcome ? [outcome.step] : [])),
+    refusals: (state) =>
+      outcomes(state).flatMap((outcome) => ("step" in outcome ? [] : [outcome.refusedBy])),
     hashOf: (state) => createHash("sha256").update(whole(state)).digest("hex").slice(0, 12),
     canonicalKey: whole,
   };
@@ -33,7 +35,7 @@ export function machineOf(cluster: Cluster): StateMachine {
 function outcomeOf(cluster: Cluster, state: MachineState, slot: number, move: Move): Outcome {
   const granted = move.demand === null ? null : cluster.guard(state.shared, move.demand);
   if (granted !== null && granted.shared === null) return { refusedBy: granted.refusedBy };
-  const parts = state.parts.map((part, at) => (at === slot ? move.part : part));
+  const parts = state.parts.map((part, i) => (i === slot ? move.part : part));
   for (const { to, message } of move.messages) {
     const receiver = parts[to];
     if (receiver === undefined) throw new Error(`no slot ${to}`);

@@ -83,7 +83,7 @@ test("a lasso edited in any field that a replay computes is refused", () => {
   const whole = copyOf(lassoTrace);
   const all = pathsIn(whole).filter(isRecomputed);
   assert.ok(all.length > 500);
-  const paths = all.filter((_, at) => isSlowSuite || at % 5 === 0);
+  const paths = all.filter((_, i) => isSlowSuite || i % 5 === 0);
   assert.equal(refusal(JSON.stringify(whole)), null);
   for (const path of paths) {
     const changed = JSON.stringify(edited(whole, path, another));

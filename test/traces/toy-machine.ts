@@ -204,9 +204,9 @@ function taken(
   { node, events, sent }: Turn,
   action: MachineStep["action"],
 ): MachineStep {
-  const parts = state.parts.map((other, at) => {
-    const own = at === slot ? { ...part, node } : other;
-    const posts = sent.filter(({ to }) => to === at + 1);
+  const parts = state.parts.map((other, i) => {
+    const own = i === slot ? { ...part, node } : other;
+    const posts = sent.filter(({ to }) => to === i + 1);
     const posted = posts.map((post) => ({ message: post, age: 0 }));
     return posted.length === 0 ? own : { ...own, inbox: [...own.inbox, ...posted] };
   });

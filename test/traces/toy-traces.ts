@@ -34,9 +34,9 @@ export function walk(
 ): readonly MachineStep[] {
   const path: MachineStep[] = [];
   let state: MachineState = toyMachine.initial;
-  for (let at = 0; at < steps; at += 1) {
+  for (let i = 0; i < steps; i += 1) {
     const successors = toyMachine.successors(state);
-    const step = successors[choose(successors.length, at)];
+    const step = successors[choose(successors.length, i)];
     if (step === undefined) return path;
     path.push(step);
     state = step.after;

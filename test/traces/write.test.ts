@@ -56,9 +56,9 @@ test("a name of a variant or property makes the name of a file and nothing more"
     "etcd-3.1.4.rejoin.ElectionSafety.trace.json",
   );
   fc.assert(
-    fc.property(fc.string(), fc.string(), (one, other) => {
-      assert.match(sanitizeFileName(one), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
-      assert.equal(sanitizeFileName(one) === sanitizeFileName(other), one === other);
+    fc.property(fc.string(), fc.string(), (a, b) => {
+      assert.match(sanitizeFileName(a), /^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
+      assert.equal(sanitizeFileName(a) === sanitizeFileName(b), a === b);
     }),
   );
   for (const name of ["..", "/etc/passwd", "a\\b", "", "-rf", "a b", "x".repeat(500)]) {

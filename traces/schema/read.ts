@@ -149,12 +149,12 @@ export function findInitialClusterError(
   where: string,
 ): string | null {
   const names = members.map(({ name }) => name);
-  if (cluster.length !== names.length || cluster.some(({ name }, at) => name !== names[at])) {
+  if (cluster.length !== names.length || cluster.some(({ name }, i) => name !== names[i])) {
     return `${where}: give each of ${names.join(", ")} once, in this order.`;
   }
-  for (const [at, member] of cluster.entries()) {
-    const invalid = invalidLog(member) ?? invalidRole(member, at + 1, cluster.length);
-    if (invalid !== null) return `${where}[${at}] (${member.name})${invalid}`;
+  for (const [i, member] of cluster.entries()) {
+    const invalid = invalidLog(member) ?? invalidRole(member, i + 1, cluster.length);
+    if (invalid !== null) return `${where}[${i}] (${member.name})${invalid}`;
   }
   return null;
 }
@@ -162,10 +162,10 @@ export function findInitialClusterError(
 function invalidLog({ log, term, commit, compacted = 0 }: InitialMemberSpec): string | null {
   if (compacted > commit)
     return `.compacted: is ${compacted}, expected at most the commit index, ${commit}.`;
-  for (const [at, run] of log.entries()) {
-    const before = log[at - 1] ?? { term: 0, last: 0 };
+  for (const [i, run] of log.entries()) {
+    const before = log[i - 1] ?? { term: 0, last: 0 };
     if (run.last <= before.last || run.term <= before.term) {
-      return `.log[${at}]: give entries by ascending term and index, each run with one at least.`;
+      return `.log[${i}]: give entries by ascending term and index, each run with one at least.`;
     }
   }
   const [lastTerm, last] = [log.at(-1)?.term ?? 0, log.at(-1)?.last ?? 0];

@@ -91,14 +91,14 @@ export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous
 
 /** Two values that belong together, such as a change's before and after. */
 export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
-  one: One,
-  other: TSchema = one,
+  a: One,
+  b: TSchema = a,
   description = "a pair: before and after",
 ) =>
   Type.Unsafe<[Static<One>, Static<Other>]>({
     description,
     type: "array",
-    prefixItems: [one, other],
+    prefixItems: [a, b],
     minItems: 2,
     items: false,
   });

@@ -22,7 +22,7 @@ import type {
 export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeline {
   let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
-  const moments = steps.map((step, at): TimelineStep => {
+  const moments = steps.map((step, i): TimelineStep => {
     const { member, atMs, facts, lines } = step;
     const after = new Map(before);
     for (const [name, fields] of Object.entries(step.fields)) {
@@ -32,16 +32,16 @@ export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeli
       facts.length > 0
         ? summarizeEvents(facts)
         : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
-    const moment = { at, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
+    const moment = { at: i, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
     before = after;
     return moment;
   });
-  const arrows = steps.flatMap(({ member, received }, at): readonly MessageArrow[] => {
+  const arrows = steps.flatMap(({ member, received }, i): readonly MessageArrow[] => {
     if (received === null) return [];
     const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
     const fate = isIgnored ? "ignored" : "delivered";
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, fate, isSendInferred, sentAt: sentIn ?? at, endsAt: at }];
+    return [{ ...message, fate, isSendInferred, sentAt: sentIn ?? i, endsAt: i }];
   });
   const unknown = {
     electionTick: null,
@@ -75,7 +75,7 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
     since?.led ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
   );
   let [before, tick]: [MemberStatesByName, number] = [initial, 0];
-  const moments = steps.map((step, at): TimelineStep => {
+  const moments = steps.map((step, i): TimelineStep => {
     const { member, action, log } = step;
     if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
     tick = Math.max(tick, ticks.get(member) ?? 0);
@@ -87,7 +87,7 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
     const facts = [
       ...(read === null ? [] : [read]),
       ...deriveEvents(trace, step, previous, current, knownLeaders),
-      ...(trace.kind === "counterexample" && at === (trace.violatedAt ?? steps.length - 1)
+      ...(trace.kind === "counterexample" && i === (trace.violatedAt ?? steps.length - 1)
         ? [{ kind: "violated", member, property: trace.property } as const]
         : []),
     ];
@@ -96,8 +96,8 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
     const lines = log.map((text) => ({ text, place: null }));
     // With free timers, ticks do not measure time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
-    const atMs = trace.history?.stepTimesMs[at] ?? tickTimeMs;
-    const moment = { at, member, tick, atMs, facts, says, lines, before, after, step };
+    const atMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
+    const moment = { at: i, member, tick, atMs, facts, says, lines, before, after, step };
     before = after;
     return moment;
   });
@@ -189,11 +189,11 @@ function deriveEvents(
         nameOf,
       );
       let before = previous;
-      return lines.flatMap((_, at) => {
+      return lines.flatMap((_, i) => {
         const { fact, stateDelta } = interpretRaftLine({
           member,
           lines,
-          at,
+          at: i,
           was: before,
           led: knownLeaders,
         });

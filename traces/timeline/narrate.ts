@@ -367,7 +367,7 @@ function describeTicks(
     return passed === 0 ? [] : [`${pluralize(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {
-    const names = up.filter((_, at) => counts[at] === count);
+    const names = up.filter((_, i) => counts[i] === count);
     const repetitions = count === 1 ? "" : ` ${count} times`;
     return count === 0
       ? []

@@ -84,8 +84,8 @@ export function recordTrace(
     reason,
     members: machine.members,
     initial: recordInitialState(machine),
-    steps: path.map((step, at) =>
-      recordStep(path[at - 1]?.after ?? machine.initial, step, machine, wording),
+    steps: path.map((step, i) =>
+      recordStep(path[i - 1]?.after ?? machine.initial, step, machine, wording),
     ),
     ...(loop === null ? {} : { loop, loopIterations: 2 }),
   };

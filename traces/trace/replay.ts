@@ -23,10 +23,10 @@ export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResu
   const start = invalidStart(trace, machine);
   if (start !== null) return { ok: false, step: -1, why: start };
   const states = [machine.initial];
-  for (const [at, step] of trace.steps.entries()) {
-    const before = states[at] ?? machine.initial;
+  for (const [i, step] of trace.steps.entries()) {
+    const before = states[i] ?? machine.initial;
     const next = retake(step, before, machine, trace.rules.wording);
-    if (!next.ok) return { ok: false, step: at, why: `steps[${at}]${next.why}` };
+    if (!next.ok) return { ok: false, step: i, why: `steps[${i}]${next.why}` };
     states.push(next.after);
   }
   const cycle = invalidCycle(trace, machine, states);

@@ -25,9 +25,9 @@ export function findJsonDifference(left: unknown, right: unknown): JsonDifferenc
 
 function arraysDiffer(left: readonly unknown[], right: readonly unknown[]): JsonDifference | null {
   const length = Math.max(left.length, right.length);
-  for (let at = 0; at < length; at += 1) {
-    const found = findJsonDifference(left[at], right[at]);
-    if (found !== null) return { ...found, path: `[${at}]${found.path}` };
+  for (let i = 0; i < length; i += 1) {
+    const found = findJsonDifference(left[i], right[i]);
+    if (found !== null) return { ...found, path: `[${i}]${found.path}` };
   }
   return null;
 }

@@ -29,5 +29,5 @@ export function formatUnknownName(noun: string, name: string, known: readonly st
 }
 
 /** Ignoring case. Only the beginnings of long names count. */
-const distanceOf = (one: string, other: string): number =>
-  leven(one.slice(0, 100).toLowerCase(), other.slice(0, 100).toLowerCase());
+const distanceOf = (a: string, b: string): number =>
+  leven(a.slice(0, 100).toLowerCase(), b.slice(0, 100).toLowerCase());

@@ -98,8 +98,8 @@ function Episode({ episode, steps }: EpisodeProps) {
       <h2>{escapeInvisibleCharacters(message)}</h2>
       <Evidence message={`Trigger: ${began.message}`} place={began} steps={steps} />
       {causes.length === 0 ? null : <h3>Causes</h3>}
-      {causes.map((cause, at) => (
-        <CauseText key={at} cause={cause} steps={steps} />
+      {causes.map((cause, i) => (
+        <CauseText key={i} cause={cause} steps={steps} />
       ))}
       {remedies.map(({ message: remedy, model }) =>
         model === null ? null : (
@@ -135,8 +135,8 @@ function CauseText({
       <p>{escapeInvisibleCharacters(message)}</p>
       <details open={evidence.length <= maxExpandedEvidence}>
         <summary>{`Evidence: ${pluralize(evidence.length, "line")}`}</summary>
-        {evidence.map((evidence, at) => (
-          <Evidence key={at} message={evidence.message} place={evidence} steps={steps} />
+        {evidence.map((evidence, i) => (
+          <Evidence key={i} message={evidence.message} place={evidence} steps={steps} />
         ))}
       </details>
     </div>

@@ -74,13 +74,13 @@ export function SequenceDiagram(props: DrawingProps) {
       </defs>
       <TimeLabels {...props} />
       <Cycle {...props} />
-      {lanes.map(({ name, bands, leads }, at) => (
+      {lanes.map(({ name, bands, leads }, i) => (
         <g key={name}>
           {bands.filter(isShown).map((run) => (
-            <BandShape key={run.from} run={run} x={laneX(geometry, at)} {...props} />
+            <BandShape key={run.from} run={run} x={laneX(geometry, i)} {...props} />
           ))}
           {leads.filter(isShown).map((run) => (
-            <LeadShape key={run.from} run={run} x={laneX(geometry, at)} {...props} />
+            <LeadShape key={run.from} run={run} x={laneX(geometry, i)} {...props} />
           ))}
         </g>
       ))}

@@ -60,8 +60,8 @@ function StepDescription({ moment: { says, lines } }: { readonly moment: Timelin
       <p class="description">{escapeInvisibleCharacters(says)}</p>
       {lines.length === 0 ? null : (
         <div class="log-lines">
-          {lines.map(({ text, place }, at) => (
-            <p key={at}>
+          {lines.map(({ text, place }, i) => (
+            <p key={i}>
               <span class="place">{place?.timestamp}</span> <SourceLocationLabel place={place} />{" "}
               <code>{escapeInvisibleCharacters(text)}</code>
             </p>

@@ -237,10 +237,10 @@ function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
   const now = timeline.moments[selected]?.after ?? timeline.initial;
   return (
     <div class="lane-heads" aria-hidden="true">
-      {timeline.members.map(({ name }, at) => {
+      {timeline.members.map(({ name }, i) => {
         const { role, term, up } = now.get(name) ?? {};
         const star = role === "leader" && up !== false ? "★ " : "";
-        const left = laneX(geometry, at) - geometry.lane / 2;
+        const left = laneX(geometry, i) - geometry.lane / 2;
         return (
           <div key={name} style={{ left: `${left}px`, width: `${geometry.lane}px` }}>
             <b>{escapeInvisibleCharacters(name)}</b>

@@ -54,7 +54,7 @@ test("the logs of every real cluster are explained, whole, torn and with lines m
   }
 });
 
-const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
+const seeds = Array.from({ length: 20 }, (_, i) => i + 1);
 
 for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "etcd-3.6"]) {
   test(`what ${variant} prints in the model is explained by it, and torn as well`, () => {

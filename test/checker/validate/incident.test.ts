@@ -133,7 +133,7 @@ test("a leader that crashes may lack entries that it had not saved, but none tha
   const verdictOf = async (last: number): Promise<string> => {
     const lines = [...restart(8, 8, 2), ...leads, ...restart(last, Math.min(last, 8), 3)];
     const text = lines.map(
-      (line, at) => `Mar 13 05:51:0${at % 10} host etcd[${at < 12 ? 10 : 11}]: ${line}`,
+      (line, i) => `Mar 13 05:51:0${i % 10} host etcd[${i < 12 ? 10 : 11}]: ${line}`,
     );
     return asked(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
   };

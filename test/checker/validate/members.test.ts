@@ -27,7 +27,7 @@ test("changes of membership and snapshots are explained, every line of them", ()
 
 for (const variant of ["etcd-3.4", "etcd-3.5", "etcd-3.6"]) {
   test(`what ${variant} prints in the model while members come and go is explained by it`, () => {
-    const seeds = Array.from({ length: 10 }, (_, at) => at + 1);
+    const seeds = Array.from({ length: 10 }, (_, i) => i + 1);
     for (const history of seeds.map((seed) => changingHistory(variant, seed, 1500))) {
       const { verdict, lines, firstUnexplained } = asked(history, variant, 5);
       assert.deepEqual([verdict, lines.missing], ["explained", 0], firstUnexplained?.text);

@@ -71,7 +71,7 @@ export function changingHistory(variant: string, seed: number, steps: number): H
 }
 
 function historyOf(cluster: Cluster, steps: number, next: () => void): History {
-  for (let at = 0; at < steps; at += 1) {
+  for (let i = 0; i < steps; i += 1) {
     cluster.now += 1;
     next();
   }

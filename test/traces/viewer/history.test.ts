@@ -43,7 +43,7 @@ test("no message arrives before it is sent, and no time goes back on the axis", 
   const { positions, breaks } = createTimeScale(story, 10);
   assert.deepEqual(
     positions,
-    positions.toSorted((one, other) => one - other),
+    positions.toSorted((a, b) => a - b),
   );
   assert.equal(breaks.length, 1, "mn-1 is away for 16 s in which nothing happens");
 });

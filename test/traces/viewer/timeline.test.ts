@@ -80,8 +80,8 @@ test("a lane's bands follow each other without a gap, and say what the states sa
   for (const { name, bands } of buildMemberLanes(story)) {
     assert.equal(bands[0]?.from, -1);
     assert.equal(bands.at(-1)?.to, story.moments.length);
-    for (const [at, { from, value }] of bands.entries()) {
-      if (at > 0) assert.equal(from, bands[at - 1]?.to);
+    for (const [i, { from, value }] of bands.entries()) {
+      if (i > 0) assert.equal(from, bands[i - 1]?.to);
       const fields = from < 0 ? story.initial.get(name) : story.moments[from]?.after.get(name);
       assert.equal(value.term, fields?.term);
       assert.equal(value.role, fields?.role);
@@ -128,16 +128,16 @@ test("a text is found in lines, in any case", async () => {
 test("the colours of neighbouring terms differ for every kind of colour vision", () => {
   const after = (at: number): string => termColours[at % termColours.length] ?? "#000000";
   for (const ground of ["#ffffff", "#14171c"]) {
-    for (const [at, colour] of termColours.entries()) {
+    for (const [i, colour] of termColours.entries()) {
       for (const ahead of [1, 2]) {
         assert.ok(
-          minPerceivedDistance(colour, after(at + ahead)) > 15,
-          `${colour} ${after(at + ahead)}`,
+          minPerceivedDistance(colour, after(i + ahead)) > 15,
+          `${colour} ${after(i + ahead)}`,
         );
         const band = (one: string): string =>
           culori.formatHex(culori.interpolate([ground, one])(followerBandOpacityPercent / 100));
         assert.ok(
-          minPerceivedDistance(band(colour), band(after(at + ahead))) > 7,
+          minPerceivedDistance(band(colour), band(after(i + ahead))) > 7,
           `${colour} on ${ground}`,
         );
       }

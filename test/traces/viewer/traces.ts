@@ -14,8 +14,8 @@ export async function foundFrom(variant: string, property: string): Promise<Trac
 
 /** For looks alone: the steps again and again, as many as are wanted. */
 export function lengthened(trace: Trace, count: number): Trace {
-  const steps = Array.from({ length: count }, (_, at) => {
-    const step = trace.steps[at % trace.steps.length];
+  const steps = Array.from({ length: count }, (_, i) => {
+    const step = trace.steps[i % trace.steps.length];
     if (step === undefined) throw new Error("a trace without steps cannot be made longer");
     return step;
   });
