@@ -7,8 +7,7 @@ import type {
   SearchStatistics,
   CheckReport,
   PropertyResult,
-  Trace,
-} from "../../traces/schema/documents.ts";
+  Trace, CheckSummary } from "../../traces/schema/documents.ts";
 import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { traceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
@@ -22,6 +21,7 @@ import { runWithProgress } from "../check/search-context.ts";
 import type { SearchContext } from "../check/search-context.ts";
 import { resolveSetup, resolveVariant } from "../check/setup.ts";
 import type { ModelSetup } from "../check/setup.ts";
+import { buildCheckSummary } from "../report/assumptions.ts";
 import { isInconclusive } from "../report/expectations.ts";
 import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
@@ -38,6 +38,7 @@ export interface BugsOptions {
 export interface KnownBugResult {
   readonly exhibit: KnownBug;
   readonly result: PropertyResult;
+  readonly summary: CheckSummary;
   /** The worst case of ticks until there is a stable leader; null: not asked, or none. */
   readonly ticks: number | null;
   /** The best trace for the result: a cycle if there is one, or a fix's longest way to a stable leader. */
@@ -140,8 +141,9 @@ export async function checkKnownBug(
     return null;
   };
   const asked = resolveProperties([property, ...also]);
+  const setup = setupFor(exhibit, variant);
   const { results, explorations } = await evaluateProperties(
-    setupFor(exhibit, variant),
+    setup,
     asked,
     run,
     keep,
@@ -155,6 +157,7 @@ export async function checkKnownBug(
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
     exhibit,
+    summary: buildCheckSummary(setup, asked, explorations),
     explorations,
     result,
     ticks: typeof worst === "number" ? worst : null,
@@ -228,6 +231,7 @@ function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
 const reportOf = (shown: readonly KnownBugResult[]): CheckReport => ({
   format: "quorate-report",
   version: 2,
+  checks: shown.map(({ summary }) => summary),
   results: shown.map(({ result }) => result),
   explorations: shown.flatMap(({ explorations }) => explorations),
 });

@@ -205,7 +205,7 @@ test("a cell is left out where all of an exclusion fits, and included cells come
   const plan = planOf({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
-    include: [{ variant: "raft-basic", ask: "odds", electionTick: 5, loss: 1 }],
+    include: [{ variant: "raft-basic", ask: "odds", electionTick: 5 }],
   });
   assert.deepEqual(commandsOf(plan), [
     "compare etcd-3.4 --election-tick 3 --loss 0",
@@ -245,11 +245,7 @@ test("a cell's id is of its question: what asks the same is one cell, and what d
   const all = changes.flatMap(ids);
   assert.equal(new Set(all).size, all.length);
   assert.deepEqual(ids({}), ids({ electionTick: [5], tickMs: [300] }), "defaults may be named");
-  assert.equal(
-    ids({ ask: ["odds"], delay: ["sync", 0, 1] }).length,
-    1,
-    "odds do not depend on the delay",
-  );
+  assert.throws(() => ids({ ask: ["odds"], delay: [0] }), /odds take no network/);
 });
 
 test("a variant's file beside the plan is part of the question", (context) => {
