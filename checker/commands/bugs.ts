@@ -7,7 +7,9 @@ import type {
   SearchStatistics,
   CheckReport,
   PropertyResult,
-  Trace, CheckSummary } from "../../traces/schema/documents.ts";
+  Trace,
+  CheckSummary,
+} from "../../traces/schema/documents.ts";
 import { formatUnknownName } from "../../traces/util/suggest.ts";
 import { traceFileName, writeDocument, writeFileAtomic } from "../../traces/schema/write.ts";
 import type { KnownBugEntry } from "../../traces/viewer/page.tsx";
@@ -142,12 +144,7 @@ export async function checkKnownBug(
   };
   const asked = resolveProperties([property, ...also]);
   const setup = setupFor(exhibit, variant);
-  const { results, explorations } = await evaluateProperties(
-    setup,
-    asked,
-    run,
-    keep,
-  );
+  const { results, explorations } = await evaluateProperties(setup, asked, run, keep);
   const by = (name: string) => results.find((result) => result.property === name);
   const result = by(property);
   if (result === undefined) throw new Error(`${exhibit.name}: no answer about ${property}`);

@@ -30,11 +30,10 @@ import {
   tryResolve,
 } from "../../support/random-config.ts";
 import type { RandomConfig } from "../../support/random-config.ts";
-import { isSlowSuite } from "../../support/suite.ts";
 import { quorate } from "../commands/in-process.ts";
 
-const numRuns = isSlowSuite ? 6 : 1;
-const maxStates = isSlowSuite ? 2000 : 400;
+const numRuns = 6;
+const maxStates = 2000;
 
 interface Case {
   readonly config: RandomConfig;
