@@ -1,4 +1,4 @@
-/** The model in a page's worker. */
+/** The entry point of the web worker that runs the model inside an HTML report. */
 
 import { listNextSteps } from "./live.ts";
 import type { NextStepsRequest } from "../../traces/viewer/live-panel.tsx";

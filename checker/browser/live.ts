@@ -1,4 +1,4 @@
-/** Leaves a trace at any of its steps: what can happen there, and what follows. */
+/** Continues a trace from any of its steps, for interactive exploration in the browser. */
 
 import { uniformBudgets, overrideConfig } from "../../model/cluster/config.ts";
 import type { Trace, TraceStep } from "../../traces/schema/documents.ts";
@@ -9,7 +9,11 @@ import type { NextStepsRequest, NextStepsResponse } from "../../traces/viewer/li
 import { createClusterForTrace, createStateMachine } from "../check/concretize.ts";
 import type { TraceSetup } from "../check/concretize.ts";
 
-/** Throws if the trace does not fit the model. */
+/**
+ * Replays a prefix of a trace, takes the chosen steps, and lists the steps that are then enabled.
+ *
+ * @throws If the prefix does not replay or a chosen step is not enabled.
+ */
 export function listNextSteps({
   trace,
   after,
@@ -46,7 +50,7 @@ function stateAfter(
   return replayed.states.at(-1) ?? machine.initial;
 }
 
-/** How often each fault may happen from here on. */
+/** The fault budgets after the branch, if the user enables faults. */
 const faults = uniformBudgets(2);
 const losses = 3;
 

@@ -1,4 +1,4 @@
-/** Puts the analysis of the incident into words, for both the terminal and the HTML report. */
+/** Summarizes the analysis of the incident for both the terminal and the HTML report. */
 
 import type { PropertyResult, Trace } from "../../traces/schema/documents.ts";
 import { formatTimeOfDay } from "../../traces/logs/history/timestamps.ts";
@@ -74,7 +74,7 @@ const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 const formatStates = ({ explorations }: CheckedSetup): string =>
   explorations.reduce((sum, { states }) => sum + states, 0).toLocaleString("en");
 
-/** Reads the names, terms, counts and times of the root cause from the log. */
+/** Describes the root cause, using the names, terms, counts and times in the log. */
 function describeCause(
   episode: LogEpisode,
 ): Pick<IncidentSummary, "title" | "causeSummary" | "cause"> {

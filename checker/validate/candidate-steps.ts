@@ -1,6 +1,7 @@
 /**
- * What can print a line: for each kind, the member's state just before, as far as the line and the rest of
- * its step show it, and its input. The model then decides whether the member prints it.
+ * Lists the steps that could have printed a log line. A candidate step consists of an input and of
+ * what the log reveals about the member's preceding state. The caller runs the model to see whether
+ * the step really prints the line.
  */
 
 import type { Membership, Role } from "../../model/raft/node.ts";
@@ -11,7 +12,7 @@ import type { Rules } from "../../model/raft/rules.ts";
 import { parseMembership, getNumberField, getStringField } from "./lines.ts";
 import type { ExpectedLine } from "./lines.ts";
 
-/** An input of the member whose lines are followed. */
+/** An input to the member whose log is being matched. */
 export type StepInput = Extract<Input, { readonly kind: "tick" | "deliver" | "restart" }>;
 
 export interface CandidateStep {
@@ -19,33 +20,32 @@ export interface CandidateStep {
   readonly input: StepInput;
 }
 
-/** A member just before a step. Absent fields are unknown. */
+/** Constraints on a member's state just before a step. Absent fields are unknown. */
 export interface Precondition {
   readonly term?: number | undefined;
-  /** The term was lower than this. */
+  /** An exclusive upper bound on the term. */
   readonly termBelow?: number;
   readonly roles?: readonly Role[];
   readonly vote?: NodeId;
   readonly lead?: NodeId;
   readonly hasLead?: boolean;
-  /** The end of its log. */
+  /** The position of the last entry in the Raft log. */
   readonly end?: LogPosition;
-  /** The log that a restart or a snapshot finds. */
+  /** The commit index, which is logged at a restart and when a snapshot is restored. */
   readonly commit?: number;
-  /** The membership that a restart finds, or that a line of the same step shows. */
+  /** The membership loaded at a restart, or logged during the same step. */
   readonly membership?: Membership;
-  /** The membership after a change that is still to be applied. */
+  /** The membership that results from a change that is yet to be applied. */
   readonly changesTo?: Membership;
-  /** A change is committed, and its server does not apply it yet. */
+  /** True if a membership change is committed but the server has not applied it. */
   readonly holdsChange?: boolean;
-  /** Ticks since it heard from its leader; absent: its lease has run out. */
+  /** The ticks on the election timer. If absent, a follower's lease has expired. */
   readonly elapsed?: number;
-  /** The answers to its campaign so far, except the one of `answering`. */
+  /** The vote responses received so far, excluding that of `responder`. */
   readonly counted?: { readonly granted: number; readonly rejected: number };
   readonly answering?: NodeId;
-  /** One more vote wins. */
   readonly isNearlyWon?: boolean;
-  /** For a leader: it has heard from nobody since its last check. */
+  /** True for a leader that has heard from no peer since its last quorum check. */
   readonly isAlone?: boolean;
 }
 
@@ -54,11 +54,11 @@ export interface LogPosition {
   readonly index: number;
 }
 
-/** The member whose lines these are, and the members that they name. */
+/** Identifies the member whose log is being matched, and resolves the IDs in its lines. */
 export interface CandidateStepContext {
   readonly self: NodeId;
   readonly rules: Rules;
-  /** 0 for "0" and for an id that belongs to no member. */
+  /** Maps a hexadecimal ID to a member number. Returns 0 for "0" and for unknown IDs. */
   readonly nodeOf: (id: string) => NodeId;
 }
 
@@ -66,6 +66,7 @@ const nobody = 0 as NodeId;
 const campaigners: readonly Role[] = ["candidate", "preCandidate"];
 export const nonLeaderRoles: readonly Role[] = ["follower", ...campaigners];
 
+/** Lists the steps whose first logged line could be `lines[lineIndex]`. */
 export function listCandidateSteps(
   lines: readonly ExpectedLine[],
   at: number,
@@ -83,7 +84,7 @@ export function listCandidateSteps(
   }));
 }
 
-/** Lines about members and snapshots do not have the member's term. */
+/** Lines about membership and snapshots do not contain the member's term. */
 const termless = new Set([
   "switchedConfiguration",
   "restoringSnapshot",
@@ -91,7 +92,7 @@ const termless = new Set([
   "tookSnapshot",
 ]);
 
-/** The term at a line; if the line has none, that of the next line with one. */
+/** Returns the member's term at a line, looking ahead if the line does not contain it. */
 function termAt(lines: readonly ExpectedLine[], at: number): number | undefined {
   if (termless.has(lines[at]?.kind ?? "")) return undefined;
   const next = lines.slice(at, at + linesOfStepMax);
@@ -101,7 +102,7 @@ function termAt(lines: readonly ExpectedLine[], at: number): number | undefined 
   return getNumberField(naming, "term") - (isLater ? 1 : 0);
 }
 
-/** Lines that can begin a step; others may continue one. */
+/** The kinds of line that always begin a step. Other kinds may continue one. */
 const beginnings = new Set([
   "restoringSnapshot",
   "startingElection",
@@ -117,7 +118,7 @@ const beginnings = new Set([
 
 const leads = new Set(["electedLeader", "changedLeader", "lostLeader"]);
 
-/** The lines that one step can have printed, starting here. */
+/** Returns the lines from `lineIndex` on that a single step could have printed. */
 function stepFrom(lines: readonly ExpectedLine[], at: number): readonly ExpectedLine[] {
   const rest = lines.slice(at, at + linesOfStepMax);
   const end = rest.findIndex((line, offset) => {
@@ -128,20 +129,20 @@ function stepFrom(lines: readonly ExpectedLine[], at: number): readonly Expected
     if (line.kind === "switchedConfiguration") return before.kind !== "restoringSnapshot";
     if (before.kind === "switchedConfiguration" && !before.beginsProcess)
       return line.kind !== "restoredSnapshot";
-    // node.go compares the lead only after the step.
+    // node.go logs a change of leader only after the step, so that line comes last.
     return line.beginsProcess || leads.has(before.kind) || isAnswer || beginnings.has(line.kind);
   });
   return end === -1 ? rest : rest.slice(0, end);
 }
 
-/** A campaign prints a line for each peer; etcd advises at most seven members. */
+/** A campaign prints one line per peer, and etcd recommends at most seven members. */
 const linesOfStepMax = 16;
 
 interface Told {
-  /** What the lines of the step show of the state before it. */
+  /** What the step's lines reveal about the preceding state. */
   readonly before: Precondition;
   readonly lead: ExpectedLine | undefined;
-  /** Its answer to a vote request. */
+  /** The member's response to a vote request. */
   readonly answer: ExpectedLine | undefined;
   readonly tally: ExpectedLine | undefined;
   readonly restart: ExpectedLine | undefined;
@@ -172,7 +173,7 @@ function toldBy(step: readonly ExpectedLine[], { nodeOf }: CandidateStepContext)
     },
     lead,
     answer,
-    // Later ones belong to a campaign that begins with this step.
+    // A later tally belongs to a campaign that this step starts.
     tally: step.slice(0, 2).find(({ kind }) => kind === "tally"),
     restart: find("newRaft"),
     follower: find("becameFollower"),
@@ -214,7 +215,7 @@ function waysOf(
     case "tally":
       return [
         ...counts(told.tally, term, isPreVote, reader),
-        // From 3.6 on it counts its own vote in this way too.
+        // From etcd 3.6 on, the candidate's own vote also prints a tally.
         ...(isPreVote ? [campaign(term, reader)] : candidacy(term, reader)),
       ];
     case "becameLeader":
@@ -250,25 +251,27 @@ function waysOf(
 
 const tick: StepInput = { kind: "tick", fires: true, draws: "open" };
 
-/** Its election timeout expires. */
+/** Returns the step in which the election timeout expires. */
 const campaign = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
   before: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
   input: tick,
 });
 
-/** It enters this term as a candidate: its timeout has expired, or it has won the pre-vote. */
+/**
+ * Lists the steps that make the member a candidate of `term`: a timeout, or a successful pre-vote.
+ */
 const candidacy = (term: number, reader: CandidateStepContext): readonly CandidateStep[] => [
   campaign(term - 1, reader),
   ...counts(undefined, term - 1, true, reader),
 ];
 
-/** A leader's check finds no quorum. */
+/** Returns the step in which a leader's quorum check fails. */
 const alone = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
   before: { term, roles: ["leader"], elapsed: rules.electionTick - 1, isAlone: true },
   input: tick,
 });
 
-/** It gets an answer to its campaign from a member that the line names. */
+/** Lists the steps that deliver a vote response from a known sender. */
 function answered(
   from: NodeId,
   isGranted: boolean,
@@ -288,7 +291,7 @@ function answered(
         };
   const type = isPreVote ? "MsgPreVoteResp" : "MsgVoteResp";
   const role: Role = isPreVote ? "preCandidate" : "candidate";
-  // A pre-vote is granted with the request's term, or before 3.4 with the voter's own.
+  // A granted pre-vote carries the request's term or, before etcd 3.4, the voter's own term.
   const offsets = isPreVote && isGranted ? [1, 0] : [0];
   return offsets.map((offset) => ({
     before: { term, ...counted, roles: [role], answering: from },
@@ -296,7 +299,7 @@ function answered(
   }));
 }
 
-/** An answer without a line decides the campaign. */
+/** Lists the steps in which a vote response from an unknown sender decides the campaign. */
 function counts(
   tally: ExpectedLine | undefined,
   term: number,
@@ -328,12 +331,12 @@ function ofOtherTerm(
   const at = getNumberField(line, "messageTerm");
   const before = { term: getNumberField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
-  // A granted pre-vote does not show a higher term.
+  // A granted pre-vote never raises the receiver's term, so a MsgPreVoteResp must be a rejection.
   const asked =
     isRequest && answer !== undefined ? request(answer) : { reject: type === "MsgPreVoteResp" };
   const ways = [{ before, input: deliver(reader, type, from, at, asked) }];
   if (type !== "MsgVote") return ways;
-  // A leader transfer is accepted even during a lease.
+  // A vote request for a leadership transfer bypasses the lease.
   const context = "CampaignTransfer";
   return [...ways, { before, input: deliver(reader, type, from, at, { ...asked, context }) }];
 }
@@ -343,7 +346,7 @@ const request = (line: ExpectedLine): Partial<Message> => ({
   index: getNumberField(line, "messageIndex") as Index,
 });
 
-/** It gets a request for a vote or a pre-vote. */
+/** Lists the steps that deliver a vote or pre-vote request. */
 function requested(line: ExpectedLine, reader: CandidateStepContext): readonly CandidateStep[] {
   const { nodeOf, rules } = reader;
   const type = getStringField(line, "type") as MessageType;
@@ -363,7 +366,7 @@ function requested(line: ExpectedLine, reader: CandidateStepContext): readonly C
   return vote === nobody ? [here, { before: { termBelow: term }, input: ask(term) }] : [here];
 }
 
-/** It starts with a configuration, gets one with a snapshot, or applies a change. */
+/** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */
 function configured(
   line: ExpectedLine,
   told: Told,
@@ -384,7 +387,9 @@ function configured(
   return [change, restored(line, told, reader), ...(line.beginsProcess ? [start] : [])];
 }
 
-/** Its leader sends a snapshot; the term in the line is that of the snapshot's last entry. */
+/**
+ * Returns the step that delivers a snapshot. The logged term is that of the snapshot's last entry.
+ */
 function restored(line: ExpectedLine, told: Told, reader: CandidateStepContext): CandidateStep {
   const { configuration, snapshot = line, lead } = told;
   const [index, logTerm] = [
@@ -421,7 +426,10 @@ function restarted(
   };
 }
 
-/** It becomes a follower again: after a restart, a lost campaign, or a message without a line. */
+/**
+ * Lists the steps that begin with "became follower": a restart, a lost campaign, a failed quorum
+ * check, or a message whose receipt is not in the log.
+ */
 function followed(
   line: ExpectedLine,
   told: Told,
@@ -453,7 +461,7 @@ function followed(
   ];
 }
 
-/** The lead has changed, and no line before shows why. */
+/** Lists the steps that change the known leader when no preceding line shows the cause. */
 function ofLead(
   line: ExpectedLine,
   told: Told,

@@ -32,7 +32,9 @@ export const electionLineKinds: ReadonlySet<string> = new Set([
   "lostLeader",
 ]);
 
-/** A member's Raft state as far as its log shows it. Members are hexadecimal ids; "0" is none. */
+/**
+ * A member's Raft state as far as its log shows it. Members are hexadecimal IDs, or "0" for none.
+ */
 export interface LoggedState {
   readonly term?: number;
   readonly vote?: string;
@@ -53,7 +55,7 @@ export interface EpisodeMember extends ObservedMember {
   readonly restartLines: readonly ExpectedLine[];
   /** What the member's log continues with after the episode. */
   readonly followedBy: "lines" | "restart" | "nothing";
-  /** The range of what must be added to its timestamps to get the reference member's time. */
+  /** The offset to add to this member's timestamps to get the reference member's time. */
   readonly clockOffset: { readonly estimateMs: number; readonly errorMs: number };
 }
 

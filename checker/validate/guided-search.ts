@@ -74,7 +74,7 @@ const maxSilentTimeouts = 3;
 const faultFreePatience = 10_000;
 const faultyPatience = 1500;
 
-/** How many more deviations than its best execution has the search tries before it starts over. */
+/** A pass of the search allows this many more deviations than its best execution has. */
 const deviationsPerPass = 4;
 
 /** Writes are not deviations, so pursuing an index that is out of reach would starve the search. */
@@ -248,7 +248,10 @@ export class GuidedSearch {
     });
   }
 
-  /** Returns by how much a move deviates from a healthy synchronous cluster, or null to skip it. */
+  /**
+   * Returns the number of deviations from a healthy synchronous cluster, or null to skip the
+   * transition.
+   */
   private countDeviations(node: MatchNode, i: number, { kind }: MemberTransition): number | null {
     const { parts } = node.state;
     const member = parts[i]!;
@@ -307,7 +310,10 @@ export class GuidedSearch {
     });
   }
 
-  /** Returns how many of its member's next lines a move prints, or null if it prints anything else. */
+  /**
+   * Returns how many of the member's next lines a transition prints, or null if it prints any
+   * other.
+   */
   private countMatches(node: MatchNode, i: number, move: MemberTransition): number | null {
     const { members } = this.episode;
     const { lines, followedBy } = members[i]!;
@@ -362,8 +368,9 @@ export class GuidedSearch {
 }
 
 /**
- * Without a rejoin, an election has one of two usual causes. If nobody reacts to the first campaign
- * before its member campaigns again, that member is partitioned. Otherwise the leader has failed.
+ * Returns the index of the member whose failure most likely began the episode, or null if no
+ * failure is needed. If no peer reacts to the first campaign before its candidate campaigns again,
+ * the candidate is partitioned. Otherwise the leader has failed.
  */
 function findSuspect(episode: LogEpisode, { cluster = [] }: Scenario): number | null {
   const leader = cluster.findIndex(({ role }) => role === "leader");

@@ -1,7 +1,7 @@
 /**
- * What may have happened to a member between two lines of its log. New entries, commits and timers print
- * nothing, so they are whatever the next line needs. Changes of terms, votes, leaders and roles print
- * lines: if one changed without a line, a line is missing.
+ * Infers what happened to a member between two lines of its log. Appends, commits and ticks are not
+ * logged, so they are assumed to be whatever the next line requires. Changes of term, vote, leader
+ * and role are logged, so each one that has to be assumed counts as a missing line.
  */
 
 import type { ReceivedVote, Membership, NodeState, Progress, Role } from "../../model/raft/node.ts";
@@ -12,21 +12,21 @@ import { nonLeaderRoles } from "./candidate-steps.ts";
 import type { Precondition, LogPosition } from "./candidate-steps.ts";
 
 /**
- * How much of the state is known. "begins": only what lines have shown since the log began; "missing": all
- * except what the missing line would have shown; or everything.
+ * How much of a member's state is known: only what the lines have revealed since the log began,
+ * everything except what a missing line would have revealed, or everything.
  */
 export type StateKnowledge = "begins" | "missing" | "all";
 
 export interface InferredMemberState {
   readonly node: NodeState;
   readonly known: StateKnowledge;
-  /** How many lines must be missing before this one. */
+  /** The minimum number of lines missing from the log so far. */
   readonly missing: number;
 }
 
 const nobody = 0 as NodeId;
 
-/** A member of which nothing is known, except perhaps who votes. */
+/** Creates the state of a member before its first line, when at most the membership is known. */
 export const createUnknownMemberState = (
   id: NodeId,
   { electionTick }: Rules,
@@ -56,7 +56,11 @@ export const createUnknownMemberState = (
   missing: 0,
 });
 
-/** The member as it must be before a step, or a sentence that says why it cannot be so. */
+/**
+ * Advances a member's state by unlogged steps until it satisfies a precondition.
+ *
+ * @returns The new state, or the reason why no such state is reachable.
+ */
 export function satisfyPrecondition(
   standing: InferredMemberState,
   before: Precondition,
@@ -99,7 +103,7 @@ function termBefore(
   return term > node.term ? term : `it is at term ${node.term}, and a term never goes back`;
 }
 
-/** It reached this term by missing lines; a log that begins here lacks none. */
+/** Raises the member's term. This counts as a missing line, except at the start of the log. */
 function inLaterTerm(
   { node, known, missing }: InferredMemberState,
   term: number,
@@ -121,8 +125,11 @@ function inLaterTerm(
 }
 
 /**
- * A log never becomes shorter: a leader has every committed entry and sends all that it has. But a restart
- * finds only saved entries, which are at least the committed ones.
+ * Returns the Raft log that the precondition requires, or the reason why it is impossible.
+ *
+ * A log never becomes less up to date, because a leader has every committed entry and sends all
+ * that it has. A restart, however, recovers only persisted entries, which include the committed
+ * ones.
  */
 function endBefore(
   node: NodeState,
@@ -151,7 +158,9 @@ const endOf = ({ log }: NodeState): LogPosition => {
   return { term, index: last };
 };
 
-/** Nothing is known of entries before the last one, and no line that is followed needs them. */
+/**
+ * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
+ */
 function logUpTo({ term, index }: LogPosition, commit: number): NodeState["log"] {
   const at = Math.min(index, commit) as Index;
   const run = { term: term as Term, last: index as Index };
@@ -160,7 +169,7 @@ function logUpTo({ term, index }: LogPosition, commit: number): NodeState["log"]
 
 type Printed = { readonly node: NodeState; readonly changed: boolean };
 
-/** Role, vote, lead and answers: each would have printed a line if it had changed. */
+/** Infers the role, vote, leader and received votes, all of whose changes are logged. */
 function printedBefore(
   { node, known }: InferredMemberState,
   before: Precondition,
@@ -172,7 +181,7 @@ function printedBefore(
   const vote = role === "candidate" || role === "leader" ? node.id : (before.vote ?? node.vote);
   if (node.vote !== nobody && vote !== node.vote)
     return `its vote of term ${node.term} is given already`;
-  // Before 3.3 a member may follow a false leader until it hears from the real one.
+  // Before etcd 3.3, a member may follow a false leader until it hears from the real one.
   const isSure = known === "all" && rules.higherTermLead === "leadersOnly";
   const lead = leadBefore({ ...node, role, vote }, isSure, before);
   if (lead === null) return `it follows another leader in term ${node.term}`;
@@ -184,7 +193,7 @@ function printedBefore(
 
 const leading: readonly Role[] = ["leader"];
 
-/** Within a term, as a campaign starts a new one. */
+/** The roles reachable within one term. Becoming a candidate starts a new term. */
 const rolesAfter: Readonly<Record<Role, readonly Role[]>> = {
   follower: ["preCandidate"],
   preCandidate: ["follower"],
@@ -197,7 +206,7 @@ function roleBefore(
   known: StateKnowledge,
   before: Precondition,
 ): Role | null {
-  // A member is its own leader only if it leads.
+  // Only a leader records itself as the leader.
   const byLead = before.lead === undefined ? [role] : before.lead === id ? leading : nonLeaderRoles;
   const roles = before.roles ?? byLead;
   if (roles.includes(role)) return role;
@@ -224,7 +233,7 @@ function leadBefore(
   return isOther && isSure ? null : lead;
 }
 
-/** Its own vote, and as many other answers as are counted before the next one. */
+/** Returns a candidate's own vote and as many other responses as the precondition counts. */
 function votesBefore(
   { id, role, votes, log }: NodeState,
   { counted: told, answering, isNearlyWon }: Precondition,
@@ -235,7 +244,7 @@ function votesBefore(
   const voters = log.base.membership?.voters ?? members;
   const nearlyWon = { granted: Math.floor(voters.length / 2), rejected: 0 };
   const counted = told ?? (isNearlyWon === true ? nearlyWon : undefined);
-  // A repeated answer is not counted again.
+  // A duplicate response is not counted again.
   if (counted === undefined || own.some(({ from }) => from === answering)) return own;
   const count = (isGranted: boolean): number =>
     own.filter(({ granted }) => granted === isGranted).length;
@@ -248,7 +257,7 @@ function votesBefore(
   return [...own, ...ballots].toSorted((a, b) => a.from - b.from);
 }
 
-/** Timers, and a leader's progress: they print nothing when they change. */
+/** Sets the timers and a leader's replication progress, whose changes are never logged. */
 function withTimers(
   node: NodeState,
   before: Precondition,

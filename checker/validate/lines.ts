@@ -1,4 +1,4 @@
-/** The lines of a history that `validate` follows, member by member, and what they say of the members. */
+/** Selects the log lines that `validate` checks, and infers the membership from them. */
 
 import type { ConfChange, Membership, NodeState } from "../../model/raft/node.ts";
 import type { Index, NodeId } from "../../model/raft/ids.ts";
@@ -9,30 +9,31 @@ import type {
   RaftLine,
 } from "../../traces/logs/history/history.ts";
 
+/** A log line that the model must print. */
 export interface ExpectedLine {
   readonly line: RaftLine;
   readonly kind: string;
-  /** As in the log: members are hexadecimal ids. */
+  /** The parsed fields, in which members are hexadecimal IDs. */
   readonly fields: Readonly<Record<string, unknown>>;
-  /** The member's process begins with this line. */
+  /** True for the first validated line of a process. */
   readonly beginsProcess: boolean;
 }
 
 export interface ObservedMember {
-  /** From 1, by ascending id, as etcd orders members. */
+  /** The member's number, from 1. Like etcd, validation orders members by ID. */
   readonly node: NodeId;
   readonly name: string;
-  /** Hexadecimal; empty: no line names this member. */
+  /** The hexadecimal ID, or "" if no line mentions this member. */
   readonly id: string;
-  /** null: there is no log of this member, so it may have done anything. */
+  /** Null if the member's log was not given, which leaves its behaviour unconstrained. */
   readonly lines: readonly ExpectedLine[] | null;
-  /** How many lines of raft were left out; see `followed`. */
+  /** The number of Raft lines whose kind is not in `validatedLineKinds`. */
   readonly ignored: number;
 }
 
 /**
- * Lines about terms, votes, leaders, restarts, members and snapshots. The others are about entries or
- * leader transfers, or are printed only for debugging.
+ * The kinds of line about terms, votes, leaders, restarts, membership and snapshots. The remaining
+ * kinds concern replication or leadership transfer, or are debug output.
  */
 export const validatedLineKinds: ReadonlySet<string> = new Set([
   "becameFollower",
@@ -62,11 +63,11 @@ export const validatedLineKinds: ReadonlySet<string> = new Set([
   "changeNotApplied",
 ]);
 
-/** Every member that has lines, that lines name, or that the cluster must have. */
+/** Lists every member that has a log, is mentioned in a log, or is implied by the cluster size. */
 export function listObservedMembers(
   history: Pick<History, "members" | "absent"> & Partial<Pick<History, "clusterSize">>,
 ): readonly ObservedMember[] {
-  // A member whose lines name no id has no line of raft.
+  // A member without a known ID has no Raft lines.
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
@@ -98,7 +99,10 @@ const configuredIn = ({ parsed }: RaftLine): readonly string[] =>
     ? [...parsed.fields.voters, ...parsed.fields.learners]
     : [];
 
-/** The only member of a cluster wins by its own vote; otherwise there are at least three. */
+/**
+ * Detects a member that wins with only its own vote. Any other cluster is assumed to have at least
+ * three members.
+ */
 const isAlone = ({ raft }: MemberHistory): boolean =>
   raft.some(
     ({ parsed }, i) =>
@@ -114,23 +118,25 @@ const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): Expected
   beginsProcess: all[at - 1]?.process !== line.process,
 });
 
-/** A number in a field; 0 if the line has no such field. */
+/** Returns a numeric field of a line, or 0 if the line has no such field. */
 export const getNumberField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): number => {
   const value = fields[name];
   return typeof value === "number" ? value : 0;
 };
 
+/** Returns a string field of a line, or "" if the line has no such field. */
 export const getStringField = ({ fields }: Pick<ExpectedLine, "fields">, name: string): string => {
   const value = fields[name];
   return typeof value === "string" ? value : "";
 };
 
 /*
- * Who is a member, as far as a log shows it: by its configurations, or by whom a campaign asks. A change is
- * a step of its own, as the server applies entries apart from raft's steps (node.go `ApplyConfChange`).
+ * Membership is inferred from configuration lines and from the recipients of vote requests. A
+ * change is a separate step, because the server applies entries outside Raft's Step (node.go
+ * `ApplyConfChange`).
  */
 
-/** The members in a line about a configuration. */
+/** Returns the membership in a "switched to configuration" line. */
 export function parseMembership(
   { fields }: ExpectedLine,
   nodeOf: (id: string) => NodeId,
@@ -141,8 +147,9 @@ export function parseMembership(
 }
 
 /**
- * Who votes at the start of a log that does not say so: those whom this member asks before its first
- * configuration, or a configuration of any log; undefined: all members.
+ * Lists the possible memberships at the start of a member's log: the recipients of its vote
+ * requests before its first configuration line, and each compatible configuration in any log. The
+ * entry `undefined` means that all members vote.
  */
 export function inferInitialVoters(
   { node, lines }: ObservedMember,
@@ -155,7 +162,7 @@ export function inferInitialVoters(
   if (before.length === 0) return [undefined];
   const requests = before.filter(({ kind }) => kind === "sentVoteRequest");
   const asked = new Set([node, ...requests.map((line) => nodeOf(getStringField(line, "to")))]);
-  // At a start, members are added one after another.
+  // At startup, members are added one at a time, so only the last consecutive configuration counts.
   const settled = members.flatMap(({ lines: all }) =>
     (all ?? []).filter((line, i) => isConfiguration(line) && !isConfiguration(all?.[i + 1])),
   );
@@ -170,7 +177,10 @@ export function inferInitialVoters(
   return [undefined, ...distinct.values()];
 }
 
-/** The members that a campaign asks if it begins here, with the candidate; null: none begins. */
+/**
+ * Returns the candidate and the recipients of its vote requests, or null if no campaign begins at
+ * `lineIndex`.
+ */
 export function inferVotersFromCampaign(
   lines: readonly ExpectedLine[],
   at: number,
@@ -192,7 +202,7 @@ const campaigning = new Set(["startingElection", "becamePreCandidate", "becameCa
 const isConfiguration = (line: ExpectedLine | undefined): boolean =>
   line?.kind === "switchedConfiguration";
 
-/** A member with this membership and nothing left to apply. */
+/** Sets a node's membership and marks all committed entries as applied. */
 export function withMembership(node: NodeState, membership: Membership | undefined): NodeState {
   if (membership === undefined) return node;
   const { base, runs } = node.log;
@@ -201,8 +211,9 @@ export function withMembership(node: NodeState, membership: Membership | undefin
 }
 
 /**
- * A member that has committed a change to this membership but not applied it. `isKnown` is false if one
- * change does not lead there: earlier ones are then not in the log.
+ * Gives a node a committed but unapplied change that results in the membership `to`. `isKnown` is
+ * false if that takes more than one change, in which case the earlier changes are missing from the
+ * log.
  */
 export function withPendingConfChange(
   node: NodeState,
@@ -222,7 +233,10 @@ export function withPendingConfChange(
   };
 }
 
-/** One member at a time; null if that is not enough. To change nothing, it adds a voter again. */
+/**
+ * Returns the single-member change between two memberships, or null if they differ in several
+ * members. For equal memberships, it returns a change that adds an existing voter.
+ */
 function changeBetween(from: Membership, to: Membership): ConfChange | null {
   const placeIn = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] =>
     voters.includes(id) ? "addVoter" : learners.includes(id) ? "addLearner" : "remove";

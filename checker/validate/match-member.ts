@@ -1,6 +1,6 @@
 /**
- * Follows one member's log line by line: could the model's member print it, whatever the others did? Of all
- * ways to reach a line, those with the fewest missing lines are kept.
+ * Checks whether the model can print one member's log, given arbitrary messages from its peers.
+ * Among the states that reach each line, the search keeps those with the fewest missing lines.
  */
 
 import type { RaftEvent } from "../../model/raft/events.ts";
@@ -21,42 +21,43 @@ import type { ExpectedLine, ObservedMember } from "./lines.ts";
 import { listCandidateSteps } from "./candidate-steps.ts";
 import type { StepInput, CandidateStepContext, CandidateStep } from "./candidate-steps.ts";
 
-/** One step of the member and the lines that it prints, from `from` up to but not including `to`. */
+/** A step that prints the lines from `from` (inclusive) to `to` (exclusive). */
 export interface MatchedStep {
   readonly from: number;
   readonly to: number;
   readonly input: StepInput;
-  /** The member after it. */
+  /** The member's state after the step. */
   readonly standing: InferredMemberState;
   readonly before: MatchedStep | null;
-  /** Where one of its lines is missing; the log may have another line there. */
+  /**
+   * The first line of the step that the log lacks, as a near miss, or null if the log has them all.
+   */
   readonly nearly: RejectedStep | null;
 }
 
-/** A step that does not print the line. */
+/** A candidate step that does not print the logged lines. */
 export interface RejectedStep {
   readonly input: StepInput;
   readonly node: NodeState;
   readonly from: number;
-  /** The step agrees with the log up to here. */
+  /** The index of the first line at which the step disagrees with the log. */
   readonly to: number;
-  /** Why the member cannot be in the state that this step needs, or null. */
+  /** Why the step is impossible, or null if it is possible but prints other lines. */
   readonly why: string | null;
-  /** What it prints where the log differs. */
+  /** The event that the step prints at the first disagreement, if any. */
   readonly instead: RaftEvent | null;
 }
 
 export interface MemberMatchResult {
   readonly outcome: "explained" | "unexplained" | "unknown";
-  /** How many lines are explained, up to the first that is not. */
+  /** The length of the matching prefix, in lines. */
   readonly reached: number;
   readonly last: MatchedStep | null;
-  /** The nearest misses for the first line that is not explained. */
+  /** The steps that come closest to printing the first unmatched line. */
   readonly refused: readonly RejectedStep[];
   readonly steps: number;
 }
 
-/** The model's own function, passed in. */
 export type StepFunction = (node: NodeState, input: Input, rules: Rules, holds?: boolean) => Step;
 
 export interface MatchContext {
@@ -66,19 +67,21 @@ export interface MatchContext {
   readonly isTimeUp: () => boolean;
 }
 
-/** How many ways to reach a line are kept. */
 const maxRecords = 8;
 
-/** A log may lack this share of its lines: a shipper that drops one in fifty loses half as many. */
+/**
+ * Returns how many lines a log may lack: twice as many as a log shipper with a 2% loss rate drops.
+ */
 const missingMax = (lines: number): number => 2 + Math.floor(lines / 25);
 
 interface Reached {
   readonly standing: InferredMemberState;
   readonly taken: MatchedStep | null;
-  /** Its last step is not on its disk, so only a restart may follow. */
+  /** True if the last step was not persisted, so that only a restart may follow. */
   readonly isUnsaved?: boolean;
 }
 
+/** Finds the longest prefix of a member's log that the model can print. */
 export function matchMemberLog(member: ObservedMember, setting: MatchContext): MemberMatchResult {
   const lines = member.lines ?? [];
   const reader = readerOf(member, setting);
@@ -133,7 +136,7 @@ export function matchMemberLog(member: ObservedMember, setting: MatchContext): M
   return { outcome: "explained", reached: lines.length, last, refused: [], steps };
 }
 
-/** The steps that agree with the log for longest. */
+/** Keeps the rejected steps that agree with the log the longest. */
 function nearestOf(known: readonly RejectedStep[], step: RejectedStep): readonly RejectedStep[] {
   const to = known[0]?.to ?? 0;
   if (step.to > to) return [step];
@@ -149,7 +152,9 @@ function readerOf(
   return { self: node, rules, nodeOf };
 }
 
-/** The fewest missing lines first, and one of equal members. */
+/**
+ * Adds the result of a step to the frontier, merging equal states and preferring few missing lines.
+ */
 function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
   const { standing } = taken;
   const known = reached.get(taken.to) ?? [];
@@ -165,8 +170,8 @@ function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
 }
 
 /**
- * etcd prints a step before it saves it. A member that is killed in between restarts as if the step had not
- * happened.
+ * Returns the state before the last step, if there is one. etcd logs a step before persisting it,
+ * so a member that is killed in between restarts as if the step had not happened.
  */
 function unsaved({ standing, taken }: Reached): readonly Reached[] {
   const saved = taken?.before?.standing;
@@ -174,7 +179,9 @@ function unsaved({ standing, taken }: Reached): readonly Reached[] {
   return [{ standing: { ...saved, missing: standing.missing }, taken, isUnsaved: true }];
 }
 
-/** The line of a membership change may be missing; a campaign then shows who votes. */
+/**
+ * Assumes that the line of a membership change is missing if a campaign reveals different voters.
+ */
 function unheard(
   { standing, taken }: Reached,
   asked: readonly NodeId[] | null,
@@ -186,7 +193,7 @@ function unheard(
   return [{ standing: { ...standing, node: changed, missing: missing + 1 }, taken }];
 }
 
-/** A new member enters term 1 by itself, without an input (node.go `StartNode`). */
+/** Matches the step in which a new member enters term 1 without any input (node.go `StartNode`). */
 function begunAnew(
   { standing, taken }: Reached,
   lines: readonly ExpectedLine[],
@@ -239,7 +246,7 @@ function taking(
   if (fit.missing > missingOfStepMax || fit.to === at) return refused;
   const isKnown = done.node.term !== node.term || isRestart;
   const membership = before.changesTo ?? done.node.log.base.membership;
-  // A restart finds what the member had committed, if that was saved.
+  // Only a restart proves that a commit index was persisted.
   const kept = isRestart ? done.node : { ...done.node, commit: from.node.commit };
   const after: InferredMemberState = {
     node: withMembership(kept, membership),
@@ -250,7 +257,7 @@ function taking(
   return { from: at, to: fit.to, input: whole, standing: after, before: taken, nearly };
 }
 
-/** A process whose first lines are not in the log: only its disk is known. */
+/** Resets the volatile state for a process whose startup lines are not in the log. */
 const inNewProcess = ({ node, known, missing }: InferredMemberState): InferredMemberState => ({
   node: { ...node, role: "follower", lead: 0 as NodeId, votes: [], progress: [] },
   known: known === "all" ? "begins" : known,
@@ -272,17 +279,16 @@ function wholeInput(input: StepInput, node: NodeState): StepInput {
 interface Fit {
   readonly to: number;
   readonly missing: number;
-  /** The first event that is not in the log, and how far the log agrees; null: all are in it. */
+  /** The first event that the log lacks, or null. The log agrees with the step up to `agreesTo`. */
   readonly instead: RaftEvent | null;
   readonly agreesTo: number;
 }
 
-/** How many consecutive lines of one step may be missing. */
 const missingOfStepMax = 2;
 
 /**
- * Compares the lines that a step prints with those of the log, in order. A log or a process may begin and
- * end within a step; everywhere else, missing lines are counted.
+ * Compares a step's events with the log from `lineIndex` on, and counts the missing lines. A log or
+ * a process may begin or end in the middle of a step, so lines missing there are not counted.
  */
 export function matchEventsToLines(
   events: readonly RaftEvent[],
@@ -299,7 +305,7 @@ export function matchEventsToLines(
   for (const event of printed) {
     const line = lines[to];
     if (line === undefined || (to > at && line.beginsProcess && event.kind !== "newRaft")) break;
-    // 3.1 sends its vote requests in the order of a Go map, which is random.
+    // etcd 3.1 sends vote requests in the random order of a Go map.
     const same = event.kind === "sentVoteRequest" ? asked : [event];
     const found = same.findIndex((event) => matchesLine(event, line, members));
     if (found !== -1) {
@@ -317,7 +323,9 @@ export function matchEventsToLines(
 }
 
 const ids = new Set(["node", "from", "to", "lead", "vote"]);
-/** The model does not know what the server has applied and stored, nor the peers that newRaft names. */
+/**
+ * Fields that are not compared: the server's applied and stored state, and the peers in "newRaft".
+ */
 export const unmodelledLogFields: ReadonlySet<string> = new Set([
   "peers",
   "applied",
@@ -339,7 +347,9 @@ export function matchesLine(
   );
 }
 
-/** A field as its line is parsed: members by their ids, several of them in one text. */
+/**
+ * Returns an event's field as it appears in a log: members as IDs, and lists separated by spaces.
+ */
 export function getEventField(
   event: RaftEvent,
   name: string,

@@ -1,6 +1,6 @@
 /**
- * Why a line cannot be: each step that comes near, and what prevents it; and what the other members' logs say
- * against it.
+ * Explains why a log line is impossible: which steps almost print it, and which lines of other
+ * members contradict it.
  */
 
 import type { RaftEvent } from "../../model/raft/events.ts";
@@ -18,16 +18,17 @@ import type { StepInput } from "./candidate-steps.ts";
 import { isLeaderMessageType } from "../../traces/logs/history/message-edges.ts";
 import { getNumberField, getStringField } from "./lines.ts";
 
+/** A step of the model that almost prints a log line. */
 export interface NearMiss {
-  /** The step, in words. */
+  /** Describes the step. */
   readonly action: string;
-  /** The rule, or the part of the state, that prevents the line. */
+  /** Describes the rule or state that prevents the step from printing the line. */
   readonly guard: string;
 }
 
 const missesMax = 6;
 
-/** Steps that differ in one value say most; then those that print something else. */
+/** Describes rejected steps, starting with those that are possible but print a different line. */
 export function findNearMisses(
   refused: readonly RejectedStep[],
   lines: readonly ExpectedLine[],
@@ -57,7 +58,7 @@ function guardOf(
   return `${differs === null ? "" : `${differs}; `}it prints "${printed}" instead`;
 }
 
-/** With which other value of each rule would the step print the line? */
+/** The rules that are varied to find a value under which the step would print the line. */
 const otherValues: Readonly<
   Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
 > = {
@@ -89,7 +90,7 @@ function refusingRule(
   return null;
 }
 
-/** Steps that print the same kind of line with other values. */
+/** Lists the fields in which an event differs from a line of the same kind, or returns null. */
 function fieldsThatDiffer(
   event: RaftEvent,
   line: ExpectedLine | undefined,
@@ -119,8 +120,6 @@ function describeInput(members: readonly ObservedMember[], input: StepInput): st
   }
 }
 
-/* Do the members' logs agree with each other? */
-
 /** A line that another member's line contradicts. */
 interface Contradiction {
   readonly member: ObservedMember;
@@ -129,8 +128,9 @@ interface Contradiction {
 }
 
 /**
- * Each log was followed alone, and the other members could send whatever its lines needed. If they have
- * logs too, those show which votes they requested, for whom they voted and who led.
+ * Finds lines that contradict another member's log. Matching a single log allows arbitrary messages
+ * from peers, but the peers' own logs show which votes they requested and cast, and which terms
+ * they led.
  */
 export function findCrossLogContradictions(
   members: readonly ObservedMember[],

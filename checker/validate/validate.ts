@@ -1,6 +1,6 @@
 /**
- * Is a history a behaviour of a variant? It is if the model can print each member's lines, given messages
- * that the others' lines allow, and if one order of all lines fits both messages and times.
+ * Checks whether a history conforms to a variant. It does if the model can print each member's log,
+ * and the logs agree on votes and leaders.
  */
 
 import type { Rules, VersionRules } from "../../model/raft/rules.ts";
@@ -21,7 +21,7 @@ import {
 
 export interface CandidateRules {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
-  /** ticks */
+  /** The election timeout, in ticks. */
   readonly electionTick: number;
 }
 
@@ -29,7 +29,7 @@ export interface CandidateRules {
 interface Outcome {
   readonly member: ObservedMember;
   readonly followed: MemberMatchResult;
-  /** The number of the first line that is impossible, and why; null: none is, or the search was cut. */
+  /** The first impossible line, or null if there is none or the time limit was reached first. */
   readonly stuck: Stuck | null;
 }
 
@@ -39,6 +39,10 @@ interface Stuck {
   readonly refutedBy: "member" | "others";
 }
 
+/**
+ * Checks a history against one variant. The verdict is "unknown" if `isTimeUp` stops the check
+ * before it finds an impossible line.
+ */
 export function validateHistory(
   history: History,
   { variant, electionTick }: CandidateRules,
@@ -101,7 +105,7 @@ function outcomesOf(members: readonly ObservedMember[], setting: MatchContext): 
 
 type StuckOutcome = Outcome & { readonly stuck: Stuck };
 
-/** The earliest impossible line, by the members' aligned clocks. */
+/** Returns the member with the earliest impossible line, after correcting for clock skew. */
 function firstStuck(outcomes: readonly Outcome[], clocks: ClockSkewEstimate): StuckOutcome | null {
   const msOf = ({ member, stuck }: StuckOutcome): number =>
     clocks.msOf(member.id, member.lines?.[stuck.at]?.line.timestamp ?? null) ?? 0;
@@ -123,7 +127,7 @@ function lineAt({ name, lines }: ObservedMember, at: number): Validation["firstU
   return line === undefined ? null : { member: name, ...line.place, text: line.text };
 }
 
-/** The first place in each member's log where lines are missing. */
+/** Returns a note for each log that lacks lines, with the location of the first gap. */
 function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
   return outcomes.flatMap(({ member, followed }) => {
     const count = followed.last?.standing.missing ?? 0;
@@ -146,15 +150,13 @@ const clockNotes = ({ differences }: ClockSkewEstimate, { members }: History): r
       return `the stamps of ${name} fit no steady clock: it was set, or lines are out of order`;
     });
 
-/* What `validate` needs besides the lines: the election timeout, and the variant that ran. */
-
-/** etcd's defaults: 1000 ms and 100 ms. */
+/** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */
 const defaultElectionTick = 10;
 const defaultTickMs = 100;
 
 /**
- * The election timeout in ticks. If no line says it, the lowest that the leases in the lines allow, by the
- * ticks that they have left.
+ * Returns the election timeout in ticks: the logged setting or etcd's default, raised if a logged
+ * lease has more ticks remaining.
  */
 export function inferElectionTick({ members }: Pick<History, "members">): number {
   const told = members.map(({ settings }) => settings);
@@ -168,8 +170,8 @@ export function inferElectionTick({ members }: Pick<History, "members">): number
 }
 
 /**
- * The variants that may have written these logs, the likeliest first: that of the logged version, or those
- * with this wording.
+ * Lists the variants that may have written these logs, most likely first. A logged version decides;
+ * otherwise the wording of the lines determines the order.
  */
 export function rankLikelyVariants({ members }: Pick<History, "members">): readonly string[] {
   const settings = {
@@ -183,14 +185,14 @@ export function rankLikelyVariants({ members }: Pick<History, "members">): reado
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
     versions.flatMap((version) => variantNameForVersion(version, settings) ?? []);
   const names = parsed === null ? [] : namesOf([parsed]);
-  // Other programs have raft without check-quorum.
+  // Other programs use the Raft library without CheckQuorum.
   const all = names.length > 0 ? names : [...namesOf([worded, ...everyVersion]), "raft-basic"];
   return [...new Set(all)];
 }
 
 const everyVersion = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 
-/** From settings or from votes; null: the version's default. */
+/** Infers from settings or votes whether PreVote is on. Returns null if the logs do not show it. */
 function preVoteOf(members: readonly MemberHistory[]): boolean | null {
   const set = members.flatMap(({ settings }) => settings.preVote ?? []);
   const asksPreVotes = members.some(({ raft }) =>

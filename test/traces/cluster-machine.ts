@@ -1,4 +1,4 @@
-/** The real cluster as a machine, in the plainest way: every move, leave, and post, one by one. */
+/** A minimal `StateMachine` adapter for the cluster model, independent of the checker's adapter. */
 
 import { createHash } from "node:crypto";
 

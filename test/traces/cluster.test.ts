@@ -31,7 +31,7 @@ const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): Sta
     ),
   );
 
-/** A walk in which `choices` pick among the enabled steps; deliveries come first where `prompt`. */
+/** Records the walk in which `choices` select among the enabled steps. */
 function walked(asked: Asked, choices: readonly number[], prompt: boolean): Trace {
   const machine = machineFor(asked);
   const path: MachineStep[] = [];
@@ -71,7 +71,7 @@ const faulty: SearchConfig = overrideConfig(defaultSearchConfig, {
   por: false,
 });
 
-test("every walk of the real cluster is read, replays, and can be told", () => {
+test("random walks of the cluster model can be parsed, replayed and exported", () => {
   const someVariant = fc.constantFrom(...variants.map(({ name }) => name));
   const someScenario = fc.constantFrom(...scenarios.map(({ name }) => name));
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
@@ -93,16 +93,16 @@ test("every walk of the real cluster is read, replays, and can be told", () => {
   );
 });
 
-/** The first enabled step, always: a fixed run of the incident's start. */
+/** Always taking the first enabled step gives a fixed execution from the post-reboot state. */
 const firsts = new Array<number>(60).fill(0);
 const everyOrder: SearchConfig = overrideConfig(defaultSearchConfig, { por: false });
 const rejoin = walked(asked("etcd-3.1.4", "rejoin", everyOrder), firsts, true);
 
-test("the incident's start reads like the incident's analysis", () => {
+test("the Markdown narrative of a rejoin matches its golden file", () => {
   matchesGolden("rejoin-walk.md", exportMarkdown(rejoin));
 });
 
-test("a trace with other rules, another start or another regime written into it is refused", () => {
+test("rejects a trace whose rules, scenario or configuration were edited", () => {
   const others: readonly Partial<Asked>[] = [
     { rules: { ...rejoin.rules, higherTermLead: "leadersOnly" } },
     { rules: { ...rejoin.rules, wording: "3.4" } },

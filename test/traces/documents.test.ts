@@ -16,7 +16,7 @@ import type { QuorateDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 
 const count = fc.maxSafeNat();
-/** As a key the first of these is refused, which another test shows. */
+/** "__proto__" is excluded because the parser rejects it as a key. */
 const name = fc.stringMatching(/^[\w.+: -]{1,20}$/).filter((text) => text !== "__proto__");
 const verdict = fc.constantFrom("holds", "violated", "unknown");
 const worst = fc.oneof(count, fc.constant("unbounded"));
@@ -182,6 +182,6 @@ function readsBack(some: fc.Arbitrary<QuorateDocument>): void {
   fc.assert(back);
 }
 
-test("a random report, comparison, odds or variant file is read back as it was written", () => {
+test("random reports, comparisons, odds and variant files round-trip", () => {
   for (const document of [report, comparison, odds, variantFile]) readsBack(document);
 });

@@ -9,27 +9,27 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { matchesGolden } from "./golden.ts";
 import { lassoTrace, walk, walkTrace } from "./toy-traces.ts";
 
-test("the log of a lasso is etcd's lines with tick and member", () => {
+test("prefixes each exported log line with its tick and member", () => {
   const log = exportLog(lassoTrace);
   matchesGolden("toy-lasso.log", log);
   for (const line of log.trimEnd().split("\n")) assert.match(line, /^tick \d+ [\w-]+: \S/);
 });
 
-test("the narrative of a lasso tells stem and loop apart", () => {
+test("separates the prefix and the cycle in the narrative of a lasso", () => {
   matchesGolden("toy-lasso.md", exportMarkdown(lassoTrace));
 });
 
-test("a trace whose steps print nothing is told in one sentence", () => {
+test("summarizes steps without log lines in one sentence", () => {
   const passages = narrate(buildTraceTimeline(walkTrace(walk(6, () => 0))));
   assert.deepEqual(passages, [{ kind: "quiet", at: 0, to: 5, says: "2 ticks pass." }]);
 });
 
-test("a lost message is told", () => {
+test("describes a lost message", () => {
   const path = walk(12, (count, at) => (at === 7 ? count - 1 : 0));
   assert.match(exportMarkdown(walkTrace(path)), /mn-0's MsgVote of term 152 to sn-2 is lost/);
 });
 
-test("every step of the trace is in one passage, and every line in an event", () => {
+test("assigns every step to one passage and every log line to an event", () => {
   const { moments } = buildTraceTimeline(lassoTrace);
   const passages = narrate(buildTraceTimeline(lassoTrace));
   const told = passages.flatMap(({ at, to }) => moments.slice(at, to + 1));
@@ -43,7 +43,7 @@ test("every step of the trace is in one passage, and every line in an event", ()
 
 const hostile = "_a_*b*`c`<script>[x](y)#|\\ ${z}";
 
-/** The toy's trace with mn-0 named otherwise, and that name in a log line too. */
+/** Renames mn-0 and inserts a code fence into a log line. */
 function renamed(trace: Trace, name: string): Trace {
   const text = JSON.stringify(trace).replaceAll('"mn-0"', JSON.stringify(name));
   const read = parseDocument(
@@ -54,7 +54,7 @@ function renamed(trace: Trace, name: string): Trace {
   return read.value;
 }
 
-test("a name or line with Markdown in it stays text", () => {
+test("escapes Markdown in names and log lines", () => {
   const markdown = exportMarkdown(renamed(lassoTrace, hostile));
   const prose = markdown.replaceAll(/^(`{3,})text\n[^]*?^\1$/gm, "");
   assert.doesNotMatch(prose, /became/);

@@ -1,4 +1,7 @@
-/** Expected texts that a person has read. `UPDATE=1` writes them anew; the diff is to be read. */
+/**
+ * Compares output with reviewed golden files. Run with `UPDATE=1` to rewrite them, then review the
+ * diff.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -31,7 +31,7 @@ function errorOf(read: Result<unknown>): string {
 const errorOfVariant = (changes: object): string =>
   errorOf(parseDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
 
-test("a variant file as in the manual is read", () => {
+test("parses a valid variant file", () => {
   const rules = { preVote: true };
   const read = parseDocument(
     "quorate-variant",
@@ -40,7 +40,7 @@ test("a variant file as in the manual is read", () => {
   assert.deepEqual(read, { ok: true, value: { ...variant, description: "…", rules } });
 });
 
-test("an error says where, what and how to mend it", () => {
+test("a schema error gives the location, the problem and the expected value", () => {
   const cases: readonly (readonly [object, string])[] = [
     [{ rules: { prevote: true } }, 'rules: no field "prevote" is known; did you mean "preVote"?'],
     [{ rules: { preVote: "yes" } }, 'rules.preVote: is "yes"; give a boolean.'],
@@ -68,7 +68,7 @@ test("an error in a step names the step", () => {
   assert.equal(error, 'steps[0].action: lacks "member"; add it.');
 });
 
-test("a text that is not whole JSON says where it ends or breaks", () => {
+test("reports truncated or empty input as invalid JSON", () => {
   const text = serializeDocument(lassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
@@ -86,7 +86,7 @@ test("a byte order mark is skipped", () => {
   assert.ok(parseDocument("quorate-trace", `\ufeff${serializeDocument(lassoTrace)}`).ok);
 });
 
-test("a key named __proto__ is refused, wherever it stands", () => {
+test("rejects a key named __proto__ at any depth", () => {
   const text = serializeDocument(lassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
@@ -103,7 +103,7 @@ test("a key named __proto__ is refused, wherever it stands", () => {
   assert.equal(Object.hasOwn(Object.prototype, "x"), false);
 });
 
-test("numbers beyond all bounds, deep nesting and wrong types are refused, never thrown", () => {
+test("returns errors for out-of-range numbers, wrong types and deep nesting without throwing", () => {
   const text = serializeDocument(lassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(
@@ -115,7 +115,7 @@ test("numbers beyond all bounds, deep nesting and wrong types are refused, never
   for (const format of formats) errorOf(parseDocument(format, deep));
 });
 
-test("whatever is given, a reader answers in one line", () => {
+test("returns a one-line error for arbitrary input", () => {
   const some = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(some, fc.constantFrom(...formats), (text, format) => {

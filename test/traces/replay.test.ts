@@ -18,7 +18,7 @@ type Path = readonly (string | number)[];
 
 const copyOf = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
 
-/** Is this text refused, by the reader or by the replay? Returns the sentence, or null. */
+/** Returns the error from parsing or replaying a trace, or null if both succeed. */
 function refusal(text: string): string | null {
   const read = parseDocument("quorate-trace", text);
   if (!read.ok) return read.error;
@@ -26,7 +26,7 @@ function refusal(text: string): string | null {
   return replayed.ok ? null : replayed.why;
 }
 
-/** The paths of all values inside, containers too. */
+/** Lists the paths of all nested values, including arrays and objects. */
 function pathsIn(value: Json, at: Path = []): readonly Path[] {
   if (typeof value !== "object" || value === null) return [at];
   const inner = Object.entries(value).flatMap(([key, own]) =>
@@ -56,12 +56,15 @@ function another(value: Json): Json {
   return Array.isArray(value) ? [...value, value[0] ?? "x"] : { ...value, extra: 1 };
 }
 
-/** The steps of the stem will do: those of the laps are alike. */
+/**
+ * Selects the fields that a replay recomputes. The cycle is skipped because it resembles the
+ * prefix.
+ */
 const isRecomputed = ([first, at]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||
   (first === "steps" && Number(at ?? 0) < (lassoTrace.loop ?? 0));
 
-test("a recorded lasso is read and replays", () => {
+test("parses and replays a recorded lasso", () => {
   const read = parseDocument("quorate-trace", serializeDocument(lassoTrace));
   assert.ok(read.ok, JSON.stringify(read));
   const replayed = replaySteps(read.value, toyMachine);
@@ -70,7 +73,7 @@ test("a recorded lasso is read and replays", () => {
   assert.equal(replayed.states.length, lassoTrace.steps.length + 1);
 });
 
-test("every walk is read and replays", () => {
+test("parses and replays random walks", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
       const trace = walkTrace(walk(choices.length, (count, at) => (choices[at] ?? 0) % count));
@@ -79,7 +82,7 @@ test("every walk is read and replays", () => {
   );
 });
 
-test("a lasso edited in any field that a replay computes is refused", () => {
+test("rejects a lasso in which any recomputed field was edited", () => {
   const whole = copyOf(lassoTrace);
   const all = pathsIn(whole).filter(isRecomputed);
   assert.ok(all.length > 500);
@@ -93,7 +96,7 @@ test("a lasso edited in any field that a replay computes is refused", () => {
   }
 });
 
-test("the refusal names step, field, recorded and computed value", () => {
+test("a mismatch names the step, the field, and the recorded and computed values", () => {
   const whole = copyOf(lassoTrace);
   const at: Path = ["steps", 6];
   const term: Path = [...at, "changes", "members", "mn-0", "term"];
@@ -111,7 +114,7 @@ test("the refusal names step, field, recorded and computed value", () => {
   }
 });
 
-test("an action that is not enabled is told from the nearest that is", () => {
+test("compares a disabled action with the closest enabled one", () => {
   const whole = copyOf(lassoTrace);
   const at = lassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", at, "action"];
@@ -130,7 +133,7 @@ test("an action that is not enabled is told from the nearest that is", () => {
   );
 });
 
-test("a lasso that does not come back, or in which a member's time stands, is refused", () => {
+test("rejects a lasso whose cycle does not close or in which a member never ticks", () => {
   const early = recordTrace(lassoHeader, toyMachine, lassoPath, 1);
   const back = replaySteps(early, toyMachine);
   assert.ok(!back.ok);

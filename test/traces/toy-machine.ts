@@ -1,6 +1,7 @@
 /**
- * A toy of three members under no rules of etcd: mn-0 campaigns when its timer runs out, is granted
- * every vote, leads, and steps down two ticks later. So it goes round for ever, a term higher each.
+ * A toy three-member state machine that does not use the Raft model. mn-0 campaigns when its timer
+ * expires, wins every vote, and steps down two ticks later. This repeats forever with increasing
+ * terms.
  */
 
 import { createHash } from "node:crypto";
@@ -107,7 +108,7 @@ interface Turn {
   readonly sent: readonly Message[];
 }
 
-/** A member may tick while no other lags behind it. */
+/** A member may tick only if no other member's clock is behind its own. */
 function ticks(state: MachineState, slot: number): readonly MachineStep[] {
   const part = partAt(state, slot);
   const clocks = state.shared.clocks.map((at, other) => (other === slot ? at + 1 : at));

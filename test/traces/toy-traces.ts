@@ -1,4 +1,4 @@
-/** Traces of the toy: its endless round as a lasso, and walks through it. */
+/** Traces of the toy machine: its election cycle as a lasso, and arbitrary walks. */
 
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -27,7 +27,7 @@ export const toyHeader: TraceHeader = {
   reason: "It shows nothing.",
 };
 
-/** Takes `steps` steps; `choose` picks one of so many. */
+/** Takes up to `steps` steps. `choose` returns an index among the `count` enabled steps. */
 export function walk(
   steps: number,
   choose: (count: number, at: number) => number,
@@ -47,12 +47,12 @@ export function walk(
 export const walkTrace = (path: readonly MachineStep[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
-/** One round: 3 ticks and a campaign, 4 deliveries, 2 ticks; each tick is one of every member. */
+/** A round has 3 ticks per member until the campaign, 4 deliveries, and 2 more ticks per member. */
 const round = 3 * 3 + 4 + 2 * 3;
 
 /**
- * The first step that is enabled, always: with nobody ahead mn-0 ticks first. The stem is one
- * round, as the initial state knows no vote yet.
+ * The path that always takes the first enabled step. Its prefix is one round long, because no
+ * member has voted in the initial state.
  */
 export const lassoPath = walk(3 * round, () => 0);
 export const lassoHeader: TraceHeader = {

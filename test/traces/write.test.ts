@@ -23,7 +23,7 @@ function inFolder(run: (folder: string) => void): void {
   }
 }
 
-test("a document is written whole, twice the same, and nothing else stays behind", () => {
+test("writes and overwrites a document without leaving temporary files", () => {
   inFolder((folder) => {
     const out = join(folder, "new", "out");
     for (const name of [traceFileName(lassoTrace), traceFileName(lassoTrace)]) {
@@ -35,7 +35,7 @@ test("a document is written whole, twice the same, and nothing else stays behind
   });
 });
 
-test("a document that cannot be written leaves what was there, and one error", () => {
+test("a failed write returns an error and leaves existing files intact", () => {
   inFolder((folder) => {
     mkdirSync(join(folder, "taken", "inner"), { recursive: true });
     const failed = writeDocument(folder, "taken", lassoTrace);
@@ -49,7 +49,7 @@ test("a document that cannot be written leaves what was there, and one error", (
   });
 });
 
-test("a name of a variant or property makes the name of a file and nothing more", () => {
+test("sanitized file names are safe and distinct", () => {
   assert.equal(sanitizeFileName("etcd-3.4+prevote"), "etcd-3.4+prevote");
   assert.equal(
     traceFileName({ variant: "etcd-3.1.4", scenario: "rejoin", property: "ElectionSafety" }),

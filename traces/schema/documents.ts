@@ -1,4 +1,6 @@
-/** The documents that quorate writes and reads. Each is defined once, with its type and its JSON Schema. */
+/**
+ * The JSON Schemas of the documents that quorate reads and writes, and the types derived from them.
+ */
 
 import Type from "typebox";
 import type { Static } from "typebox";
@@ -57,18 +59,21 @@ export type FieldChanges<Fields> = {
 
 const object = Type.Object({});
 
-/** What the model computes anew in a replay, which checks it; so its schema is loose. */
+/**
+ * One step of a trace. The schema can be lenient, because a replay recomputes and compares every
+ * field.
+ */
 const traceStep = strictObject({
-  /** As in the model: members by number, every field of a message. */
+  /** The model's input, with members as numbers and with every message field. */
   action: actionSchema,
-  /** The name of the member whose step it is. */
+  /** The name of the member that takes the step. */
   member: nameSchema,
   /** The lines that etcd prints at level "info" and above. */
   log: Type.Array(textSchema),
   changes: Type.Unsafe<StateChanges>(object),
-  /** All messages that the rules sent, also those that a broken link then lost. */
+  /** All messages sent, including those dropped by a broken link. */
   sent: Type.Unsafe<readonly TraceMessage[]>(Type.Array(object)),
-  /** A hash of the whole state afterwards. */
+  /** A hash of the entire state after the step. */
   hash: hashSchema,
 });
 export type TraceStep = InferReadonly<typeof traceStep>;
@@ -89,20 +94,23 @@ export const traceSchema = documentSchema(
   {
     kind: traceKind,
     variant: nameSchema,
-    /** In full, so that a variant from a user's file can be replayed too. */
+    /** The complete rules, so that a user-defined variant can be replayed without its file. */
     rules: rulesSchema,
     scenario: nameSchema,
     scenarioSettings: scenarioSchema,
     ...configFields,
     property: nameSchema,
-    /** The file of a user's own property; a replay needs it again. */
+    /** The file that defines a user's property. It is needed for a replay. */
     propertyFrom: optional(nameSchema),
     /** Why the last state violates the property, or what a lasso, witness or walk shows. */
     reason: textSchema,
     members: Type.Array(memberIdentitySchema, { minItems: 1, maxItems: 7 }),
     initial: Type.Unsafe<InitialState>(object),
     steps: Type.Array(traceStep),
-    /** For a lasso: the index of the first step of its cycle, which fills the rest `laps` times. */
+    /**
+     * For a lasso, the index at which the cycle starts. The remaining steps are `loopIterations`
+     * iterations.
+     */
     loop: optional(countSchema),
     loopIterations: optional(Type.Literal(2)),
     /** For a counterexample that continues after the violation: the index of the violating step. */
@@ -115,7 +123,9 @@ export const traceSchema = documentSchema(
         toleranceMs: countSchema,
         /** The time of each step since the initial state. */
         stepTimesMs: Type.Array(countSchema),
-        /** By member: what its clock read in the initial state, on the scale of its log's timestamps. */
+        /**
+         * Each member's clock reading in the initial state, on the scale of its log's timestamps.
+         */
         clockStartMs: Type.Record(Type.String(), Type.Number()),
         /** The location of each matched line, and the index of the step that prints it. */
         lines: Type.Array(strictObject({ step: countSchema, file: textSchema, line: countSchema })),
@@ -130,7 +140,10 @@ export type Verdict = Static<typeof verdictSchema>;
 const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
   description: 'a whole number from 0, "unbounded", or null where the search was cut',
 });
-/** A worst case over all executions; null: unknown, as the search was cut or a bound could hide it. */
+/**
+ * The worst case over all executions, or null if the search was incomplete or a bound could hide
+ * it.
+ */
 export type WorstCaseValue = Static<typeof worst>;
 
 /** The over-approximation that gave a result. Absent for the exact search. */
@@ -150,13 +163,13 @@ const resultFields = {
     }),
   ),
   depth: optional(countSchema),
-  /** The name of the trace's file. */
+  /** The name of the trace file. */
   trace: optional(nameSchema),
   /** The name of the counterexample's HTML report. */
   html: optional(nameSchema),
-  /** The verdict that `--expect` asked for. */
+  /** The verdict given with `--expect`. */
   expected: optional(verdictSchema),
-  /** What limits the verdict, in words: a bound that was hit, or a property that nothing exercised. */
+  /** Caveats, such as a bound that was hit or a property that no execution exercised. */
   notes: optional(Type.Array(textSchema)),
 };
 const result = strictObject(resultFields);
@@ -170,13 +183,13 @@ const exploration = strictObject({
   depth: countSchema,
   /** The reductions that were applied (`quorate list reductions`). */
   reductions: optional(Type.Array(nameSchema)),
-  /** How often each bound refused a step. */
+  /** How often each bound disabled a step. */
   boundHits: countsByNameSchema,
   /** How often each kind of action was taken. */
   actions: countsByNameSchema,
-  /** States whose successors are unknown: none unless cut. */
+  /** The number of unexplored states, which is 0 after a complete search. */
   frontier: optional(countSchema),
-  /** Stopped before every state was visited, as every property was violated. */
+  /** True if the search stopped because every property was already violated. */
   endedEarly: optional(Type.Boolean()),
   /** Which limit was reached, if `stopReason` is "memory". */
   memoryLimit: optional(stringEnum("machine", "heap", "kernel")),
@@ -207,7 +220,9 @@ const checkSummary = strictObject({
   scenarioSettings: scenarioSchema,
   network: configFields.network,
   bounds: configFields.bounds,
-  /** An over-approximation covers more than the three fields above; `assumptions` says what. */
+  /**
+   * An over-approximation covers more than the three fields above, as described in `assumptions`.
+   */
   method,
   /** The term-by-term search's only bound: the number of entries in each log. */
   maxEntries: optional(countSchema),
@@ -242,7 +257,7 @@ export const variantFileSchema = documentSchema(
   {
     name: nameSchema,
     description: optional(textSchema),
-    /** The variant that it extends. */
+    /** The name of the built-in variant on which this one is based. */
     extends: nameSchema,
     rules: Type.Partial(Type.Object(ruleFieldSchemas), noAdditionalProperties),
   },
@@ -262,7 +277,7 @@ const comparisonRow = strictObject({
   stableLeaderReachable: verdictSchema,
   meanSeconds: nullableAmountSchema,
   p99Seconds: nullableAmountSchema,
-  /** The probability of 13 seconds or more. */
+  /** The probability that recovery takes 13 seconds or more. */
   atLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
     type: ["number", "null"],
@@ -278,9 +293,9 @@ const comparisonRow = strictObject({
   steps: optional(textSchema),
   /** How often a member with a stale log deposes a leader that has its quorum. */
   disruptions: worst,
-  /** For worst cases that are null: the most that was found. */
+  /** For each worst case that is null, the largest value found. */
   lowerBounds: countsByNameSchema,
-  /** Bounds that were hit and could hide something, and how often. */
+  /** The hit count of each bound that may have affected the results. */
   limitingBounds: countsByNameSchema,
   members: optional(countSchema),
   /** The bounds and faults under which the row was computed. */
@@ -290,7 +305,7 @@ const comparisonRow = strictObject({
   depth: countSchema,
   /** Why the search stopped early, or null. */
   stopReason: nullableTextSchema,
-  /** By finding: the name of the file that shows it. */
+  /** The name of the trace file for each finding. */
   traces: Type.Record(Type.String(), nameSchema),
 });
 export type ComparisonRow = InferReadonly<typeof comparisonRow>;
@@ -309,16 +324,17 @@ export type Comparison = InferReadonly<typeof comparisonSchema>;
 const linksRow = Type.Object(
   {
     variant: nameSchema,
-    /** Such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
+    /** The broken links, such as "mn-0--sn-2" (both ways) or "mn-0->sn-2" (one way). */
     broken: Type.Array(nameSchema, { maxItems: 20 }),
-    /** The leader stays, another one takes over, or nobody can lead for good. */
+    /** Whether the leader is undisturbed, a stable leader emerges, or no leader is ever stable. */
     outcome: stringEnum("undisturbed", "settles", "never"),
-    /** Members that are linked both ways with a majority, themselves included. */
+    /** The members that have two-way links to a quorum, counting themselves. */
     couldLead: Type.Array(nameSchema),
-    /** Members that are up but not linked both ways with the leader. */
+    /** The running members that lack a two-way link to the leader. */
     lockedOut: Type.Array(nameSchema),
     /**
-     * Ticks until the last election: at most, on average, and in 99 of 100 cases; null: never, or unknown.
+     * The worst-case number of ticks until the last election, followed by its mean and 99th
+     * percentile. Each is null if it is unknown or the cluster never stabilizes.
      */
     worst: Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
       description: 'a whole number from 0, "unbounded" or null',
@@ -326,9 +342,12 @@ const linksRow = Type.Object(
     meanTicks: nullableAmountSchema,
     p99Ticks: nullableAmountSchema,
     states: countSchema,
-    /** "states": the search stopped before the worst case was known. */
+    /** "states" if the state limit was reached before the worst case was known, otherwise null. */
     stopReason: nullableTextSchema,
-    /** Not every state was visited: that it settles rests on an argument (analysis/odds/settling.ts). */
+    /**
+     * True if the outcome follows from an argument in checker/analysis/odds instead of a complete
+     * search.
+     */
     isArgued: optional(Type.Boolean()),
   },
   noAdditionalProperties,
@@ -359,22 +378,24 @@ export const oddsSchema = documentSchema(
     term: optional(countSchema),
     electionTick: countSchema,
     tickMs: countSchema,
-    /** [ticks, probability], by ascending ticks. */
+    /** Pairs of ticks and probability, in ascending order of ticks. */
     distribution: Type.Array(
       pairSchema(countSchema, probabilitySchema, "a pair of ticks and their probability"),
     ),
-    /** These four are in ticks; null if too much probability was cut off to know them. */
+    /**
+     * The mean and the quantiles are null if too much probability was truncated to determine them.
+     */
     meanTicks: nullableAmountSchema,
     medianTicks: nullableAmountSchema,
     p90Ticks: nullableAmountSchema,
     p99Ticks: nullableAmountSchema,
     expectedCampaigns: nullableAmountSchema,
     expectedStepDowns: nullableAmountSchema,
-    /** The probability of executions that were not followed to their end. */
+    /** The total probability of the executions that were truncated. */
     truncatedProbability: probabilitySchema,
     /** The probability that the cluster never becomes stable. */
     neverStableProbability: optional(probabilitySchema),
-    /** The probability of so many seconds (so many ticks) or more, including what was cut off. */
+    /** Tail probabilities of the recovery time. They include `truncatedProbability`. */
     atLeast: optional(
       Type.Array(
         Type.Object(
@@ -390,7 +411,7 @@ export const oddsSchema = documentSchema(
         ),
       ),
     ),
-    /** Of all chains together. */
+    /** The total number of states in all Markov chains. */
     states: optional(countSchema),
     assumptions: optional(Type.Array(textSchema)),
     /** Why the figures are approximate. If empty, they are exact up to `truncatedProbability`. */
@@ -440,11 +461,12 @@ export const validationSchema = documentSchema(
   {
     variant: nameSchema,
     verdict: stringEnum("explained", "unexplained", "unknown"),
-    /** ticks */
+    /** The election timeout, in ticks. */
     electionTick: countSchema,
     /**
-     * `raft`: lines about terms, votes, leaders and members; `matched`: those explained; `missing`: how many
-     * more must have been printed; `ignored`: other lines of raft.
+     * Line counts. `raft` counts the lines about terms, votes, leaders and membership, and
+     * `matched` those that conform. `missing` counts lines that must have been printed but are
+     * absent, and `ignored` the other Raft lines.
      */
     lines: strictObject({
       raft: countSchema,
@@ -452,7 +474,7 @@ export const validationSchema = documentSchema(
       missing: countSchema,
       ignored: countSchema,
     }),
-    /** How many lines of each member are explained; `last`: the number of the last one in its file. */
+    /** Each member's conforming prefix. `last` is the line number in the file at which it ends. */
     longestPrefix: Type.Array(
       strictObject({
         member: nameSchema,
@@ -461,19 +483,19 @@ export const validationSchema = documentSchema(
         last: nullableCountSchema,
       }),
     ),
-    /** null: every line is explained. */
+    /** The first impossible line, or null if none was found. */
     firstUnexplained: Type.Union([unexplainedLine, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
-     * "member": that member's log alone is impossible, whatever the others did; "others": another member's
-     * line contradicts it.
+     * "member" if the member's log is impossible on its own, or "others" if another member's log
+     * contradicts it.
      */
     refutedBy: Type.Unsafe<"member" | "others" | null>({ enum: ["member", "others", null] }),
-    /** The other variants that explain every line. */
+    /** The other variants to which the logs conform. */
     explainedBy: Type.Array(nameSchema),
     /** Present with `--out`. */
     episodes: optional(Type.Array(episodeMatch)),
-    /** How often the model was stepped for this variant. */
+    /** The number of candidate steps tried for this variant. */
     steps: countSchema,
     notes: optional(Type.Array(textSchema)),
     run: optional(runTimingsSchema),
@@ -499,12 +521,12 @@ type InFile = Omit<InitialMemberSpec, "vote" | "lead" | "id" | "electionElapsed"
 };
 export type ScenarioFileMember = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
 
-/** A user's own scenario. Absent fields are as in the scenario that it extends. */
 const linksInFile = Type.Array(nameSchema, {
   description: 'an array of links such as "mn-0--mn-1" (both ways) or "mn-0->mn-1" (one way)',
   maxItems: 20,
 });
 
+/** A user-defined scenario. Absent fields are inherited from the scenario that it extends. */
 export const scenarioFileSchema = documentSchema(
   "quorate-scenario",
   "scenario-file",
@@ -515,7 +537,7 @@ export const scenarioFileSchema = documentSchema(
     extends: nameSchema,
     members: optional(clusterSizeSchema),
     term: optional(countSchema),
-    /** ticks */
+    /** The election timeout, in ticks. */
     electionTick: optional(electionTickSchema),
     tickMs: optional(tickMsSchema),
     budgets: optional(
@@ -523,7 +545,6 @@ export const scenarioFileSchema = documentSchema(
         Type.Partial(Type.Object(budgetFieldSchemas), noAdditionalProperties),
       ),
     ),
-    /** By name. */
     targets: optional(
       Type.Array(nameSchema, {
         description: "an array of the names of members that may be crashed, cut and restarted",
@@ -531,22 +552,27 @@ export const scenarioFileSchema = documentSchema(
       }),
     ),
     oneEntryPerAppend: optional(Type.Boolean()),
-    /** Links that are broken from the start, and links that the environment breaks and heals. */
+    /** `broken` links fail from the start; `flappingLinks` fail and heal any number of times. */
     broken: optional(linksInFile),
     flappingLinks: optional(linksInFile),
-    /** A target is paused for so many ticks instead of cut off. */
+    /** Pauses a target for this many ticks instead of partitioning it. */
     pauseTicks: optional(pauseTicksSchema),
-    /** Cuts and stalls go on for ever, and spend no budget. */
+    /** Allows any number of partitions and pauses, regardless of the budgets. */
     unlimitedFaults: optional(Type.Literal(true)),
-    /** By name: rules and settings in which single members differ from the variant. */
+    /**
+     * The rules and settings in which individual members differ from the variant, by member name.
+     */
     memberOverrides: optional(Type.Record(Type.String(), memberOverridesSchema)),
-    /** By name: the voters at the start of the logs; the other members are learners. */
+    /** The names of the voters before the first log entry. The other members are learners. */
     voters: optional(Type.Array(nameSchema, { minItems: 1, maxItems: 5 })),
-    /** An operator's steps, which replace the member before the leader with the last member. */
+    /**
+     * The steps by which an operator replaces the member listed before the leader with the last
+     * member.
+     */
     changes: optional(Type.Array(replacementStepSchema)),
     /**
-     * Every member; by default it is up, a follower without a vote, and follows the leader of its term, if
-     * any.
+     * The initial state of every member. By default a member is running, has not voted, and follows
+     * the leader of its term, if there is one.
      */
     cluster: optional(
       Type.Array(Type.Unsafe<ScenarioFileMember>(memberInFile), {
@@ -562,9 +588,9 @@ export type ScenarioFile = InferReadonly<typeof scenarioFileSchema>;
 const simulationResult = strictObject({
   ...resultFields,
   verdict: stringEnum("violated", "unknown"),
-  /** The seed of the walk that violated the property first, which finds it again; null: none did. */
+  /** The seed of the first walk that violated the property, or null if none did. */
   seed: nullableCountSchema,
-  /** The length of that walk up to there; `depth` is its length after shrinking. */
+  /** The length of that walk up to the violation. `depth` is its length after shrinking. */
   walkSteps: nullableCountSchema,
 });
 export type SimulationResult = InferReadonly<typeof simulationResult>;
@@ -582,13 +608,13 @@ export const simulationSchema = documentSchema(
     seed: countSchema,
     assumptions,
     walksAsked: countSchema,
-    /** The most steps of a walk. */
+    /** The maximum length of a walk. */
     stepsOfWalk: countSchema,
-    /** Walks that were started, and the steps of all of them. */
+    /** The number of walks started. `steps` is their total length. */
     walks: countSchema,
     steps: countSchema,
     results: Type.Array(simulationResult),
-    /** Why it stopped before all walks were done, or null. */
+    /** Why the simulation stopped early, or null. */
     stopReason: Type.Unsafe<"time" | "interrupted" | null>({ enum: ["time", "interrupted", null] }),
     run: optional(runTimingsSchema),
   },

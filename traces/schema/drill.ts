@@ -17,26 +17,26 @@ import type { InferReadonly } from "./shared-types.ts";
 
 /** The results of `explain` and `validate` on the members' logs. */
 const judgedLogs = Type.Object({
-  /** The variant of the model, and the one found from the logs. */
+  /** The variant that models the servers. `variantTold` is the variant inferred from their logs. */
   variant: nameSchema,
   variantTold: nullableNameSchema,
   verdict: stringEnum("explained", "unexplained", "unknown"),
   raftLines: countSchema,
   unexplained: countSchema,
-  /** The first line that is impossible, or null. */
+  /** The first impossible line, or null. */
   first: nullableTextSchema,
-  /** Lines about raft that could not be parsed. */
+  /** The number of Raft lines that could not be parsed. */
   unparsed: countSchema,
   episodes: countSchema,
   withoutCause: countSchema,
-  /** Safety rules that the logs violate. */
+  /** The safety invariants that the logs violate. */
   brokenChecks: Type.Array(nameSchema),
 });
 export type DrillLogAnalysis = InferReadonly<typeof judgedLogs>;
 
 /**
- * From the return of the member that was away, with its timer advanced and its peers connected; if none was,
- * from the fault on.
+ * The measurements of one run. They start when the partitioned member has rejoined, advanced its
+ * timer and connected to its peers. In a run without a rejoin, they start at the fault.
  */
 const drillRun = Type.Object({
   campaigns: countSchema,
@@ -44,10 +44,16 @@ const drillRun = Type.Object({
   elections: countSchema,
   stepDowns: countSchema,
   timeToStableMs: Type.Number({ description: "a number from 0", minimum: 0 }),
-  /** While it was away: its campaigns, and whether the others accepted writes. */
+  /**
+   * The member's campaigns during the partition. `wroteMeanwhile` is true if its peers accepted
+   * writes then.
+   */
   soloCampaigns: countSchema,
   wroteMeanwhile: Type.Boolean(),
-  /** The leader or the drill itself had to wait, for the processor or a disk: one more fault. */
+  /**
+   * True if CPU or disk contention delayed the leader or the drill, which amounts to an extra
+   * fault.
+   */
   wasBusy: Type.Boolean(),
 });
 export type DrillRun = InferReadonly<typeof drillRun>;
@@ -56,17 +62,20 @@ const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], 
   description: 'a whole number, "unbounded", or null where it is not known',
 });
 
-/** null: unknown, or no bound. */
+/** The model's predictions. A value is null if it is unknown. */
 const drillModel = Type.Object({
   scenario: nameSchema,
-  /** Only for a member that restarts one term ahead. */
+  /** Null unless a member restarts one term ahead of its peers. */
   odds: Type.Union([oddsSchema, Type.Null()]),
   campaignsMax: bound,
-  /** 0: the leader may stay; 1: it is deposed in every execution. */
+  /** 0 if the leader may keep its role, or 1 if it is deposed in every execution. */
   electionsMin: nullableAmountSchema,
   electionsMax: bound,
   maxStepDowns: bound,
-  /** If messages arrive before the next tick of any member; the others: before their receiver's next tick. */
+  /**
+   * The bound on a synchronous network. The other bounds assume delivery before the receiver's next
+   * tick.
+   */
   maxStepDownsSync: bound,
   ticksMax: bound,
 });
@@ -75,38 +84,38 @@ export type DrillPrediction = InferReadonly<typeof drillModel>;
 const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() });
 export type DrillCheck = InferReadonly<typeof drillCheck>;
 
-/** Of linearizable or of serializable reads. */
+/** Statistics on either linearizable or serializable reads. */
 const readsSeen = Type.Object({
   reads: countSchema,
-  /** Somebody had been told something newer before it was asked. */
+  /** The number of reads that began after some client had already seen a newer value. */
   stale: countSchema,
-  /** For how long, at most. */
+  /** The maximum staleness of a read. */
   behindMs: countSchema,
 });
 export type ReadStatistics = InferReadonly<typeof readsSeen>;
 
-/** One setting of the servers. */
+/** The results for one server configuration. */
 const drillRow = Type.Object({
-  /** The fault (`quorate drill --help`). */
+  /** The injected fault; see `quorate drill --help`. */
   fault: stringEnum("rejoin", "link", "flapping", "pause", "short-pause"),
   variant: nameSchema,
   preVote: Type.Boolean(),
   tickAdvance: Type.Boolean(),
   logger: stringEnum("zap", "capnslog"),
   runs: Type.Array(drillRun),
-  /** Only with `--clients`. */
+  /** Present with `--clients`. */
   clients: Type.Optional(
     Type.Object({
       linearizable: readsSeen,
       serializable: readsSeen,
-      /** Acknowledged writes. */
+      /** The number of acknowledged writes. */
       writes: countSchema,
-      /** Operations that were refused or timed out. */
+      /** An operation fails if it is rejected or times out. */
       failedWrites: countSchema,
       failedReads: countSchema,
     }),
   ),
-  /** Of each cluster that was started; it serves several runs. */
+  /** One entry per cluster started. A cluster serves several runs. */
   logs: Type.Array(judgedLogs),
   model: drillModel,
   checks: Type.Array(drillCheck),
@@ -121,12 +130,13 @@ export const drillSchema = documentSchema(
     etcd: nameSchema,
     heartbeatMs: countSchema,
     electionMs: countSchema,
-    /** Why relays stood between the members; null: each had a network namespace, a machine of its own. */
+    /**
+     * Why the members were connected through relays, or null if each had its own network namespace.
+     */
     relaysBecause: nullableTextSchema,
     rows: Type.Array(drillRow),
-    /** What was assumed to compare measured times with the model. */
+    /** The assumptions under which measured times were compared with the model. */
     assumptions: Type.Array(textSchema),
-    /** When, and for how long: real servers never take the same time twice. */
     run: Type.Optional(runTimingsSchema),
   },
 );

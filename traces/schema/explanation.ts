@@ -1,4 +1,4 @@
-/** The document of `quorate explain`: what happened, why, and what would have prevented it. */
+/** The schema of the diagnosis that `quorate explain` writes. */
 
 import Type from "typebox";
 import type { Static } from "typebox";
@@ -7,7 +7,7 @@ import { documentSchema, strictObject } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
 import type { HistoryInvariantName } from "../logs/history/invariants.ts";
 
-// Text from logs is data here, whatever it holds; who prints it makes it harmless.
+// Text from logs is stored verbatim. Code that displays it must escape it.
 const text = Type.String();
 const flag = Type.Boolean();
 const number = Type.Integer({ minimum: 0 });
@@ -24,7 +24,7 @@ const oneOf = <const Words extends readonly (string | null)[]>(...words: Words) 
 
 const place = { file: text, line: number };
 
-/** A line, and what it shows. */
+/** A log line that supports a finding. */
 const evidence = strictObject({ message: text, member: text, ...place });
 export type Evidence = InferReadonly<typeof evidence>;
 
@@ -86,7 +86,7 @@ const action = oneOf(
 export type ActionKind = Static<typeof action>;
 
 const answer = strictObject({
-  /** At the end of the logs; `member` by name. */
+  /** The leader at the end of the logs. `member` is its name. */
   leader: strictObject({
     state: oneOf("leads", "none", "unknown"),
     member: textOrNull,
@@ -101,9 +101,12 @@ const answer = strictObject({
   /** True if the diagnosis of this product has not met the accuracy bar on real servers. */
   experimental: flag,
   otherCauses: list(kind),
-  /** Most useful first. */
+  /** The recommended actions, most useful first. */
   actions: list(strictObject({ kind: action, message: text })),
-  /** The answer in words. `scope` names logs that were left out because they belong to another cluster. */
+  /**
+   * The text of the summary. `scope` names logs that were excluded because they belong to another
+   * cluster.
+   */
   summary: strictObject({
     status: text,
     cause: text,
@@ -115,7 +118,7 @@ const answer = strictObject({
 });
 export type Answer = InferReadonly<typeof answer>;
 
-/** null: no line says so. */
+/** The logged server settings. Each is null if no line states it. */
 const settings = {
   heartbeatMs: amountOrNull,
   electionMs: amountOrNull,
@@ -131,9 +134,9 @@ const estimate = strictObject({
 
 const clusterSettings = strictObject({
   ...settings,
-  /** electionMs / heartbeatMs: what raft counts in. */
+  /** The election timeout in ticks: `electionMs / heartbeatMs`. */
   electionTick: numberOrNull,
-  /** Where no line tells the times: what the members' campaigns and leases suggest. */
+  /** Timer settings estimated from campaigns and leases, if no line states them. */
   estimated: Type.Union([estimate, Type.Null()]),
 });
 export type ExplainedSettings = InferReadonly<typeof clusterSettings>;
@@ -155,7 +158,7 @@ const member = strictObject({
 });
 export type ExplainedMember = InferReadonly<typeof member>;
 
-/** `atMs`: since the episode began, on one clock for all; null: no timestamp tells. */
+/** `atMs` is the skew-corrected time since the episode began, or null without timestamps. */
 const at = { member: text, term: number, ...place, atMs: amountOrNull };
 const campaign = strictObject({ ...at, why: oneOf("timeout", "transfer") });
 
@@ -171,7 +174,10 @@ export type TimelineEntry = InferReadonly<typeof timelineEntry>;
 const cause = strictObject({ kind, message: text, evidence: list(evidence) });
 export type ExplainedCause = InferReadonly<typeof cause>;
 
-/** Of the exact distribution of the time to a stable leader, messages prompt (quorate odds). */
+/**
+ * Statistics of the time to a stable leader on a synchronous network, as computed by `quorate
+ * odds`.
+ */
 const odds = strictObject({
   variant: text,
   scenario: text,
@@ -179,16 +185,19 @@ const odds = strictObject({
   tickMs: amount,
   meanMs: amountOrNull,
   p99Ms: amountOrNull,
-  /** The longest time of any execution; null: there is no bound. */
+  /** The worst case over all executions, or null if it is unbounded. */
   maxMs: amountOrNull,
   expectedCampaigns: amountOrNull,
   expectedStepDowns: amountOrNull,
-  /** The probability to take as long as this episode took, or longer. */
+  /** The probability that recovery takes at least as long as this episode did. */
   atLeastAsLong: amountOrNull,
 });
 export type ModelOdds = InferReadonly<typeof odds>;
 
-/** From this line on; the next one ends it. `leader`: null: nobody led, for `lastedMs`. */
+/**
+ * A period that lasts from the given line to the next period. `leader` is null if there was no
+ * leader.
+ */
 const leadershipPeriod = strictObject({
   leader: textOrNull,
   term: numberOrNull,
@@ -206,20 +215,20 @@ export type StaleReadRisk = InferReadonly<typeof staleReads>;
 const remedy = strictObject({
   action,
   message: text,
-  /** The causes that it removes or softens. */
+  /** The causes that the action removes or mitigates. */
   against: list(kind),
-  /** What the model says of the same start, before and after; null: the model has no such thing. */
+  /** The model's prediction without and with the action, or null if the model does not cover it. */
   model: Type.Union([strictObject({ now: odds, then: odds }), Type.Null()]),
 });
 export type Remedy = InferReadonly<typeof remedy>;
 
 const episode = strictObject({
   number,
-  /** "isolation": one member alone; the others did not notice. */
+  /** An "isolation" affects a single member and goes unnoticed by its peers. */
   kind: oneOf("disturbance", "isolation"),
-  /** In one sentence. */
+  /** A one-sentence summary. */
   message: text,
-  /** `timestamp`: as the line has it. */
+  /** The event that began the episode. `timestamp` is not corrected for clock skew. */
   began: strictObject({
     what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "unknown"),
     member: text,
@@ -228,7 +237,7 @@ const episode = strictObject({
     timestamp: textOrNull,
   }),
   campaigns: list(campaign),
-  /** Pre-votes asked for: they raise no term. */
+  /** The pre-vote rounds, which do not raise the term. */
   preCampaigns: list(campaign),
   elections: list(strictObject(at)),
   stepDowns: list(
@@ -244,9 +253,9 @@ const episode = strictObject({
   stable: Type.Union([strictObject({ leader: text, term: number }), Type.Null()]),
   /** How long the cluster had no stable leader; this is the duration that reports print. */
   outageMs: amountOrNull,
-  /** From the beginning to the election of the stable leader; 0 if the leader stayed. */
+  /** The time until the stable leader was elected, or 0 if the leader did not change. */
   timeToStableMs: amountOrNull,
-  /** By so much it may be more or less, as stamps and clock differences leave it open. */
+  /** The margin of error due to timestamp resolution and clock skew. */
   timeToStableUncertaintyMs: amountOrNull,
   timeline: list(timelineEntry),
   causes: list(cause),
@@ -264,7 +273,7 @@ const clockDifference = strictObject({
 });
 export type ExplainedClock = InferReadonly<typeof clockDifference>;
 
-/** A check of the history, whether it holds, and where not. */
+/** The result of checking one invariant on the history. */
 const check = strictObject({
   name: Type.Unsafe<HistoryInvariantName>(text),
   description: text,
@@ -279,13 +288,13 @@ export const explanationSchema = documentSchema(
   "What quorate explain found.",
   {
     answer,
-    /** What the advice would change, by the model; null: the model does not answer that. */
+    /** The predicted effect of the recommended action, or null if the model does not cover it. */
     expectedEffect: Type.Union([expectedEffect, Type.Null()]),
-    /** A read that may have returned old data; null: no line suggests it. */
+    /** Evidence that a read may have been stale, or null if there is none. */
     staleReads: Type.Union([staleReads, Type.Null()]),
-    /** Where the trouble that the answer names begins; null: there is none. */
+    /** The line at which the main finding begins, or null if there is no finding. */
     finding: Type.Union([strictObject({ ...place, episode: numberOrNull }), Type.Null()]),
-    /** Who led, in order. */
+    /** The leaders in chronological order. */
     leadershipPeriods: list(leadershipPeriod),
     /** Each member's consecutive states. `timestamp` is a time of day; the last state has no duration. */
     timelines: list(
@@ -301,14 +310,14 @@ export const explanationSchema = documentSchema(
       }),
     ),
     members: list(member),
-    /** Named in lines, without a log. */
+    /** The members that the logs mention but whose own logs were not given. */
     absent: list(strictObject({ name: text, id: text })),
     clusterSize: numberOrNull,
     settings: clusterSettings,
     episodes: list(episode),
     clockDifferences: list(clockDifference),
     checks: list(check),
-    /** How many lines of each kind a file has. */
+    /** The line counts of each input file, by category. */
     sources: list(
       strictObject({
         file: text,
@@ -321,9 +330,11 @@ export const explanationSchema = documentSchema(
         warnings: list(text),
       }),
     ),
-    /** Lines that speak of raft and could not be read: the first of each source. */
+    /** The first lines of each source that appear to be about Raft but could not be parsed. */
     unparsed: list(strictObject({ ...place, text, why: text })),
-    /** Whether every episode has a cause; what is missing, if not. */
+    /**
+     * True if every episode has a cause. Otherwise `missing` lists the information that is lacking.
+     */
     complete: flag,
     missing: list(text),
   },

@@ -1,6 +1,6 @@
 /**
- * Schemas of the model's own types, as far as traces contain them. Each names every field of its type and
- * every word of its unions, so that a new one does not compile until it is here.
+ * Schemas for the model types that appear in traces. Each must list every field and union member of
+ * its type, so extending a type without updating its schema is a compile error.
  */
 
 import Type from "typebox";
@@ -45,7 +45,7 @@ const oneOf = <Word extends string>(words: Readonly<Record<Word, true>>) =>
 
 const boolean = Type.Boolean();
 const optional = Type.Optional;
-/** Of one cluster. */
+/** The maximum cluster size. */
 export const maxMembers = 7;
 const node = integerSchema(`a member's number, from 1 to ${maxMembers}`, 1, maxMembers);
 
@@ -88,7 +88,7 @@ const eachRule = <Name extends string>(
     Object.entries<RuleDefinition>(rules).map(([name, rule]) => [name, schemaOf(rule)]),
   ) as Record<Name, TSchema>;
 
-/** Without the planted bug, which users' variants do not have. */
+/** The rules that a variant file may set, which exclude mutations and modules. */
 export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
   ...eachRule(requiredRuleDefinitions, valueOf),
   ...eachRule(optionalRuleDefinitions, (rule) => optional(valueOf(rule))),
@@ -229,7 +229,7 @@ export interface TraceMessage extends Readonly<Partial<Record<Counts, number>>> 
   readonly context?: string;
 }
 
-/** A replay checks the rest. */
+/** Checks only the outline of an action, because a replay checks every field. */
 export const actionSchema = Type.Unsafe<Action>(
   Type.Object({
     kind: nameSchema,
@@ -239,8 +239,8 @@ export const actionSchema = Type.Unsafe<Action>(
 );
 
 /**
- * Fields that a trace writes differently from the model: members by name, null for none. A field that may
- * be absent becomes null when it disappears.
+ * The fields that a trace represents differently from the model. Members appear by name, or as null
+ * for none. An optional field changes to null when it is removed.
  */
 interface Shown {
   readonly vote: string | null;
@@ -252,11 +252,11 @@ interface Shown {
   /** The term and index of the last entry. */
   readonly logTerm: number;
   readonly index: number;
-  /** The number of messages in its inbox. */
+  /** The number of messages in the member's inbox. */
   readonly inbox: number;
   /**
-   * Single broken links of the member: they carry nothing to these members, nor from them, unless only one
-   * way is broken.
+   * The member's broken links. Messages to `to` are dropped, and so are those from it unless
+   * `oneWay` is set.
    */
   readonly broken?: readonly { readonly to: string; readonly oneWay: boolean }[] | null;
 }
@@ -265,7 +265,7 @@ type Plain<Fields> = {
   readonly [Name in keyof Fields]: Fields[Name] extends number ? number : Fields[Name];
 };
 
-/** A member as one flat set of fields; times are in ticks. */
+/** A member's state as a flat record. Times are in ticks. */
 export type MemberFields = Plain<Omit<Member & NodeState, keyof Shown | "node" | "id">> & Shown;
 
 export type EnvironmentFields = Readonly<Omit<Environment, "left">> & RemainingBudget;

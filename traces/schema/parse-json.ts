@@ -1,10 +1,13 @@
-/** Parses JSON from a stranger, or says in one sentence where it stops being JSON; compares JSON values. */
+/** Parses untrusted JSON. */
 
 import type { Result } from "../util/result.ts";
 import { err } from "../util/result.ts";
 import { stripLeadingDot, formatPathSegment } from "../util/json-diff.ts";
 
-/** Skips a byte order mark at the start, which some editors write. */
+/**
+ * Parses JSON text, ignoring a leading byte order mark. Invalid or unsafe input yields a one-line
+ * error.
+ */
 export function parseJson(text: string): Result<unknown> {
   const bare = text.startsWith("\ufeff") ? text.slice(1) : text;
   if (bare.trim() === "") return err("the document: is empty; give a JSON document.");
@@ -22,12 +25,14 @@ export function parseJson(text: string): Result<unknown> {
 const reasonIn = (error: unknown): string =>
   String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
 
-/** No document of quorate nests a fifth as deep. The limit protects recursive readers and printers. */
+/** Protects recursive readers and printers. Valid documents are far shallower. */
 const depthMax = 200;
 
 /**
- * What is refused anywhere: a key named `__proto__`, which could set a prototype when an object is copied,
- * and too deep nesting. null: none. It uses its own stack, as a hostile text nests deeply.
+ * Checks for excessive nesting and for keys named `__proto__`, which could set a prototype when an
+ * object is copied. The traversal is iterative, so deep input cannot overflow the stack.
+ *
+ * @returns An error message, or null if the value is safe.
  */
 export function findUnsafeJson(value: unknown): string | null {
   const waiting = [{ value, path: "", depth: 0 }];
@@ -47,5 +52,5 @@ export function findUnsafeJson(value: unknown): string | null {
   return null;
 }
 
-/** Only a stranger's text nests so deeply; its path is shortened. */
+/** Keeps the end of a very long path. */
 const shortened = (path: string): string => (path.length > 200 ? `…${path.slice(-150)}` : path);

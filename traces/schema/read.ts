@@ -1,4 +1,4 @@
-/** Turns text into a checked document, or says in one sentence what is wrong with it. */
+/** Parses documents, validates them against their schemas, and formats validation errors. */
 
 import { Ajv2020 } from "ajv/dist/2020.js";
 import type { ErrorObject, ValidateFunction } from "ajv/dist/2020.js";
@@ -75,10 +75,13 @@ export const schemasByFormat: Readonly<Record<Format, object>> = {
   "quorate-explanation": explanationSchema,
 };
 
-/** Every document is at version 2. */
+/** The current format version of all documents. */
 const version = 2;
 
-/** Names of variants, scenarios and members in a user's own file are left to the caller. */
+/**
+ * Parses and validates a document, or returns a one-line error. The caller must check that the
+ * variants, scenarios and members named in the document exist.
+ */
 export function parseDocument<Name extends Format>(
   format: Name,
   text: string,
@@ -90,7 +93,7 @@ export function parseDocument<Name extends Format>(
   if (foreign !== null) return err(foreign);
   const fits = validatorOf(format);
   if (!fits(value)) {
-    // If none of several schemas fits, the last error is about the whole choice.
+    // If no alternative of a union matches, the last error describes the union itself.
     const error = fits.errors?.at(-1);
     if (error === undefined) throw new Error("ajv refused a document and gave no error");
     return err(describeSchemaError(error, value));
@@ -100,7 +103,7 @@ export function parseDocument<Name extends Format>(
   return invalid === null ? { ok: true, value: value as DocumentOf<Name> } : err(invalid);
 }
 
-/** Why this is not a document of this format and version, or null. */
+/** Returns an error message if the value has another format or version, otherwise null. */
 function foreignFormat(format: Format, value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     return `the document: is ${formatValueForError(value)}; give an object with "format": "${format}".`;
@@ -123,7 +126,7 @@ function foreignFormat(format: Format, value: unknown): string | null {
 
 const compiled = new Map<Format, ValidateFunction>();
 
-/** Compiled when first needed, as most commands read at most one document. */
+/** Compiles a validator on first use, because most commands read at most one document. */
 function validatorOf(format: Format): ValidateFunction {
   const known = compiled.get(format);
   if (known !== undefined) return known;
@@ -134,15 +137,19 @@ function validatorOf(format: Format): ValidateFunction {
   return found;
 }
 
-/* What a schema cannot check in a start: that its logs, votes and leaders are possible. */
-
-/** The rest of a trace is checked by a replay. */
+/** Checks a trace's initial cluster. A replay checks the rest of the trace. */
 const invalidStart = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
   cluster === undefined
     ? null
     : findInitialClusterError(cluster, members, "scenarioSettings.cluster");
 
-/** One sentence on the first thing that is impossible in a cluster, or null. */
+/**
+ * Checks that the logs, votes and roles of an initial cluster are consistent, which a schema cannot
+ * express.
+ *
+ * @param location - The prefix of the error message.
+ * @returns The first error, or null if there is none.
+ */
 export function findInitialClusterError(
   cluster: readonly InitialMemberSpec[],
   members: readonly { readonly name: string }[],
@@ -198,8 +205,6 @@ function invalidRole(member: InitialMemberSpec, own: number, members: number): s
     : ".vote: a leader has voted for itself; leave vote and lead out.";
 }
 
-/* The errors of ajv as one sentence: where, what, and how to fix it. */
-
 export function describeSchemaError(
   error: ErrorObject,
   value: unknown,
@@ -240,7 +245,7 @@ const article = (type: string): string =>
 const oneOf = (values: readonly unknown[]): string =>
   `one of ${values.map(formatValueForError).join(", ")}`;
 
-/** A JSON pointer in a readable form: `steps[3].action.kind`; numbers are indexes of arrays. */
+/** Converts a JSON pointer into `value` to a path such as `steps[3].action.kind`. */
 function pathOf(pointer: string, value: unknown): string {
   let at = value;
   let path = "";
@@ -254,7 +259,9 @@ function pathOf(pointer: string, value: unknown): string {
 
 const quoted = (name: unknown): string => formatValueForError(String(name));
 
-/** A value in an error message: as JSON, on one line, not too long. */
+/**
+ * Formats a value for an error message: a scalar as truncated JSON, and anything else by its type.
+ */
 export function formatValueForError(value: unknown): string {
   if (value === undefined) return "absent";
   if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";

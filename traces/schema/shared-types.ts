@@ -1,12 +1,12 @@
 /**
- * Parts that documents share. Each document is defined once, with TypeBox: `type X = Document<typeof x>` is
- * its type, and the same object is its JSON Schema. A `description` is what an error asks for.
+ * Building blocks for document schemas. A TypeBox definition is a JSON Schema, and `InferReadonly`
+ * derives its type. In error messages, a schema's `description` follows the word "expected".
  */
 
 import Type from "typebox";
 import type { Static, TProperties, TSchema } from "typebox";
 
-/** Documents are readonly. */
+/** The deeply readonly type of the values that a schema accepts. */
 export type InferReadonly<Schema extends TSchema> = Frozen<Static<Schema>>;
 
 type Plain = string | number | boolean | null | undefined;
@@ -14,12 +14,12 @@ type Frozen<Value> = Value extends Plain
   ? Value
   : { readonly [Key in keyof Value]: Frozen<Value[Key]> };
 
-/** An object without other fields. */
 export const noAdditionalProperties = { additionalProperties: false } as const;
+/** Creates an object schema that rejects unknown fields. */
 export const strictObject = <Fields extends TProperties>(fields: Fields) =>
   Type.Object(fields, noAdditionalProperties);
 
-/** A document; its schema is published as `schema/FILE.json`. */
+/** Creates the schema of a versioned document, which is published as `schema/FILE.json`. */
 export const documentSchema = <const Format extends string, Fields extends TProperties>(
   format: Format,
   file: string,
@@ -83,13 +83,13 @@ export const hashSchema = Type.String({
 });
 export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 
-/** One of a few words. */
+/** Creates a schema that accepts exactly the given strings. */
 export const stringEnum = <const Words extends readonly string[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
 export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
-/** Two values that belong together, such as a change's before and after. */
+/** Creates the schema of a two-element tuple. */
 export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
   a: One,
   b: TSchema = a,
@@ -103,14 +103,16 @@ export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
     items: false,
   });
 
-/** Times and rates: the only part that differs between two runs of the same question. */
+/**
+ * Timing statistics, the only part of a report that differs between two runs of the same search.
+ */
 export const runTimingsSchema = Type.Record(
   Type.String(),
   Type.Union([Type.Number(), Type.String()], { description: "a number or a text" }),
   { description: "times and rates" },
 );
 
-/** The same, such as a schema, for each name. */
+/** Returns an object that maps every key of `names` to `value`. */
 export const mapKeysToConstant = <Name extends string, Same>(
   names: Readonly<Record<Name, unknown>>,
   same: Same,

@@ -1,4 +1,4 @@
-/** The documents of a sweep: its plan, and the report with all answers. */
+/** The schemas of a sweep's plan and report. */
 
 import Type from "typebox";
 import type { TSchema } from "typebox";
@@ -16,7 +16,7 @@ import {
 } from "./shared-types.ts";
 import type { InferReadonly } from "./shared-types.ts";
 
-/** What a plan may set, under the names of the command line's options. */
+/** The parameters that a plan may set, named after the command-line options. */
 const fields = {
   ...scalarOptionSchemas,
   variant: nameSchema,
@@ -40,7 +40,7 @@ export type SweepParameters = InferReadonly<typeof cellFields>;
 
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 
-/** A value of the field; for numbers also a range, with both ends. */
+/** Extends a numeric schema to accept an inclusive range such as "3..20". */
 const valueOf = (field: TSchema): TSchema => {
   const isText = !("anyOf" in field) && !("minimum" in field);
   if (isText) return field;
@@ -62,7 +62,7 @@ const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[
   ),
 );
 
-/** By field: one value or several, one of which a question must have. */
+/** Matches the cells in which each listed parameter has one of the given values. */
 const match = Type.Unsafe<
   Partial<Record<SweepParameterName, SweepParameterValue | SweepParameterValue[]>>
 >(
@@ -83,20 +83,20 @@ export const sweepPlanSchema = documentSchema(
   {
     name: nameSchema,
     description: Type.Optional(textSchema),
-    /** Every combination is a question, except those that `exclude` matches. */
+    /** Every combination of values is a cell, unless `exclude` matches it. */
     matrix: axes,
     exclude: Type.Optional(Type.Array(match)),
-    /** Further questions, also if `exclude` matches them. */
+    /** Additional cells, to which `exclude` does not apply. */
     include: Type.Optional(Type.Array(cellFields)),
-    /** For the search of each question. */
+    /** The search limits of each cell. */
     limits: Type.Optional(limits),
-    /** Other limits for matching questions; the last match counts. */
+    /** Limits for the cells that match a filter. The last matching entry wins. */
     overrides: Type.Optional(Type.Array(strictObject({ match, limits }))),
   },
 );
 export type SweepPlan = InferReadonly<typeof sweepPlanSchema>;
 
-/** What the question's command prints with `--format json`, without its times. */
+/** The output of a cell's command with `--format json`, without timing statistics. */
 export type JobResult = Comparison | CheckReport | Odds;
 
 const answer = Type.Unsafe<JobResult>({
@@ -107,19 +107,19 @@ const answer = Type.Unsafe<JobResult>({
 export const sweepSchema = documentSchema("quorate-sweep", "sweep", "The answers of a sweep.", {
   name: nameSchema,
   description: Type.Optional(textSchema),
-  /** The version of the sources that answered. */
+  /** Identifies the version of the source code that computed the results. */
   rules: textSchema,
   cells: Type.Array(
     strictObject({
-      /** A hash of the question. */
+      /** A hash of the cell's job. */
       id: nameSchema,
-      /** What the plan sets for it. */
+      /** The parameters that the plan sets for this cell. */
       fields: cellFields,
-      /** The same question on the command line. */
+      /** The equivalent command line. */
       command: Type.String(),
-      /** null: not answered, or see `failed`. */
+      /** The result, or null if the cell has not run or has failed. */
       answer: Type.Union([answer, Type.Null()]),
-      /** Why there is no answer. */
+      /** The error message, if the cell failed. */
       failed: Type.Optional(Type.String()),
     }),
   ),

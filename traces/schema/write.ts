@@ -1,4 +1,4 @@
-/** Writes a document completely or not at all. */
+/** Writes documents atomically and chooses their file names. */
 
 import { createHash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -8,11 +8,11 @@ import { err } from "../util/result.ts";
 import type { Result } from "../util/result.ts";
 import type { QuorateDocument } from "./read.ts";
 
-/** The same document gives the same bytes. */
+/** Serializes a document deterministically. */
 export const serializeDocument = (document: QuorateDocument): string =>
   `${JSON.stringify(document, null, 1)}\n`;
 
-/** Returns the path. */
+/** Writes a document atomically and returns its path. */
 export const writeDocument = (
   folder: string,
   name: string,
@@ -20,8 +20,10 @@ export const writeDocument = (
 ): Result<string> => writeFileAtomic(folder, name, serializeDocument(document));
 
 /**
- * Makes the folder if it is missing. The text goes to a temporary file beside its place, which is then
- * renamed, so that nobody ever sees half of it.
+ * Writes a temporary file and renames it, so that readers never see partial content. Creates the
+ * directory if necessary.
+ *
+ * @returns The path of the file, or an error message.
  */
 export function writeFileAtomic(folder: string, name: string, text: string): Result<string> {
   const path = join(folder, name);
@@ -39,23 +41,26 @@ export function writeFileAtomic(folder: string, name: string, text: string): Res
   }
 }
 
-/** In folders such as /proc, Node's recursive version never returns. */
+/**
+ * Creates a directory and its parents. Node's `recursive` option hangs in directories such as
+ * /proc.
+ */
 export function makeFolder(folder: string): void {
   if (existsSync(folder)) return;
   makeFolder(dirname(folder));
   try {
     mkdirSync(folder);
   } catch (error) {
-    // Another process may have made it meanwhile.
+    // Another process may have created it concurrently.
     if (!existsSync(folder)) throw error;
   }
 }
 
-/** What the system says, without its repetition of the path. */
+/** Returns the message of a system error without the trailing system call and path. */
 export const describeSystemError = (error: unknown): string =>
   error instanceof Error ? error.message.replace(/, \w+(?: '.*')?$/, "") : String(error);
 
-/** The file of a trace: `etcd-3.1.4.rejoin.ElectionSafety.trace.json`. */
+/** Returns a file name such as `etcd-3.1.4.rejoin.ElectionSafety.trace.json`. */
 export const traceFileName = (trace: {
   readonly variant: string;
   readonly scenario: string;
@@ -64,8 +69,8 @@ export const traceFileName = (trace: {
   `${[trace.variant, trace.scenario, trace.property].map(sanitizeFileName).join(".")}.trace.json`;
 
 /**
- * A name as part of a file's name: no separators, no leading dot, no spaces, not too long. If it had to
- * change, it ends in a hash of the original, so that two names never share a file.
+ * Makes a name safe for use in a file name: short, and without separators, spaces or a leading dot.
+ * A modified name ends with a hash of the original, so that distinct names stay distinct.
  */
 export function sanitizeFileName(name: string): string {
   const safe = name

@@ -104,7 +104,6 @@ function codeBlock(lines: readonly string[]): string {
   return [fence + "text", ...lines, fence].join("\n");
 }
 
-/** Escapes Markdown syntax. */
 const escapeMarkdown = (text: string): string => text.replaceAll(/[\\`*_{}[\]<>#|~&!$@]/g, "\\$&");
 
 /** Lists each member's changes of term, last log entry and leader. */
@@ -140,10 +139,7 @@ function describeCycle({ loop, moments, initial }: Timeline): string | null {
   return `Each iteration of ${loop.lap} steps returns the cluster to an equivalent state${terms}.`;
 }
 
-/**
- * Exports newline-terminated lines such as `tick 12 mn-0: 4bc7141c11bf71da became leader at term
- * 152`.
- */
+/** Exports a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
 export const exportLog = (trace: Trace): string =>
   buildTraceTimeline(trace)
     .moments.flatMap(({ tick, member, lines }) =>

@@ -1,6 +1,5 @@
 /**
- * Records a path of the model as a trace, and replays traces. The model is passed in as a `StateMachine`, because
- * `traces/` runs nothing of the model itself.
+ * Records an execution of the model as a trace. The checker supplies the model as a `StateMachine`.
  */
 
 import { overrideConfig } from "../../model/cluster/config.ts";
@@ -26,17 +25,19 @@ import type {
 import type { EnvironmentFields, MemberFields, TraceMessage } from "../schema/model-schema.ts";
 import { isJsonEqual } from "../util/json-diff.ts";
 
-/** A system that can be stepped, as far as recording and replaying need it. */
+/** The operations that recording and replay need from the model. */
 export interface StateMachine {
-  /** In the order of `parts`. */
+  /** The members, in the same order as their local states. */
   readonly members: readonly MemberIdentity[];
   readonly initial: MachineState;
   readonly successors: (state: MachineState) => readonly MachineStep[];
-  /** 12 hex digits that stand for the whole state. */
+  /** Hashes the entire state to 12 hexadecimal digits. */
   readonly hashOf: (state: MachineState) => string;
-  /** Equal for states that differ only by a shift of terms and log positions. */
+  /**
+   * Returns a key that is equal for states that differ only by a shift of terms and log indexes.
+   */
   readonly canonicalKey: (state: MachineState) => string;
-  /** The bounds that refuse steps here. */
+  /** Returns the names of the bounds that disable steps in this state. */
   readonly refusals: (state: MachineState) => readonly string[];
 }
 
@@ -52,7 +53,7 @@ export interface MachineStep {
   readonly after: MachineState;
 }
 
-/** What was asked, and what the path shows. A setup (checker/check/setup.ts) has the first three fields. */
+/** The configuration of a trace, as in `ModelSetup`, and the result that the trace demonstrates. */
 export interface TraceHeader {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   readonly scenario: Scenario;
@@ -62,7 +63,11 @@ export interface TraceHeader {
   readonly reason: string;
 }
 
-/** `loop`: for a lasso, the index in `path` at which the cycle starts, which must follow twice. */
+/**
+ * Records a path from the machine's initial state.
+ *
+ * @param loop - For a lasso, the index in `path` at which two iterations of the cycle start.
+ */
 export function recordTrace(
   header: TraceHeader,
   machine: StateMachine,
@@ -187,7 +192,7 @@ const environmentFields = ({ left, ...counts }: Environment): EnvironmentFields 
   ...left,
 });
 
-/** The base, where etcd has compacted the log, is in brackets. */
+/** Describes a Raft log, with its compacted prefix in parentheses. */
 function describeLog({ base, runs }: Log, nameOf: MemberNameLookup): string {
   const changes = { addVoter: "adds", addLearner: "adds the learner", remove: "removes" };
   const run = ({ term, last, change }: EntryRun): string =>
@@ -203,7 +208,7 @@ function describeProgress(peer: Progress, nameOf: MemberNameLookup): string {
   return `${nameOf(id)}: match ${match}, next ${next}, ${flags.join(", ")}${flight}`;
 }
 
-/** With members' names, without fields that are zero, false or empty. */
+/** Replaces member numbers with names, and omits fields that are zero, false or empty. */
 export function toTraceMessage(message: Message, nameOf: MemberNameLookup): TraceMessage {
   const { type, from, to, reject, entries, context, ...counts } = message;
   const given = Object.entries(counts).filter(([, count]) => count !== 0);

@@ -8,17 +8,22 @@ import type { StateMachine, MachineState, MachineStep } from "./record.ts";
 import { recordInitialState, recordStep } from "./record.ts";
 
 export type StepReplayResult =
-  /** `states`: the initial one and one per step, so that the property can be evaluated again. */
+  /**
+   * `states` holds the initial state and the state after each step, for re-evaluating the property.
+   */
   | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
   | ({ readonly ok: false } & Invalid);
 
 interface Invalid {
-  /** The index of the step; -1: the initial state, or the header before it, does not fit. */
+  /** The index of the mismatching step, or -1 if the mismatch is outside the steps. */
   readonly step: number;
   readonly why: string;
 }
 
-/** The machine must be built from the trace's own rules, scenarioSettings and regime. */
+/**
+ * Replays a trace. The machine must be built from the trace's own rules, scenario and
+ * configuration.
+ */
 export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResult {
   const start = invalidStart(trace, machine);
   if (start !== null) return { ok: false, step: -1, why: start };
@@ -75,7 +80,7 @@ type Retaken =
   | { readonly ok: true; readonly after: MachineState }
   | { readonly ok: false; readonly why: string };
 
-/** Takes one step again. If an action has several outcomes, the hash tells them apart. */
+/** Replays one step. If its action has several outcomes, the recorded hash selects among them. */
 function retake(
   recorded: TraceStep,
   before: MachineState,
@@ -93,7 +98,9 @@ function retake(
   return why === null ? { ok: true, after: step.after } : { ok: false, why };
 }
 
-/** A lasso's cycle must return to its start in every lap, and time must pass in each. */
+/**
+ * Checks that each iteration of a lasso's cycle returns to an equivalent state and lets time pass.
+ */
 function invalidCycle(
   trace: Trace,
   machine: StateMachine,
@@ -127,8 +134,8 @@ function invalidCycle(
 }
 
 /**
- * The name of a member that is up at the start of a lap and never ticks in it, or null. Time also passes for
- * a member that stands still.
+ * Returns a member that is running at the start of an iteration but never ticks in it, or null. A
+ * pause counts as a tick, because time also passes for a paused member.
  */
 function withoutTick(
   { steps }: Trace,
@@ -148,21 +155,26 @@ function withoutTick(
   return members.find(({ node }) => node === idle)?.name ?? null;
 }
 
-/** Like `.term[1]: recorded 153, computed 152.`; null if they are equal. */
+/**
+ * Returns a message such as `.term[1]: recorded 153, computed 152.`, or null if the values are
+ * equal.
+ */
 function differsFrom(recorded: unknown, computed: unknown): string | null {
   const found = findJsonDifference(recorded, computed);
   if (found === null) return null;
   return `${found.path}: recorded ${asJson(found.left)}, computed ${asJson(found.right)}.`;
 }
 
-/** Cut to a length that fits a line. */
+/** Formats a value as JSON, truncating it if it is long. */
 function asJson(value: unknown): string {
   if (value === undefined) return "nothing";
   const text = JSON.stringify(value);
   return text.length > 160 ? `${text.slice(0, 160)}…` : text;
 }
 
-/** Why an action cannot be taken: the nearest one that can, and the bounds that refuse steps. */
+/**
+ * Explains why an action is not enabled, naming the closest enabled action and any limiting bounds.
+ */
 function notEnabled(
   { action, member }: TraceStep,
   successors: readonly MachineStep[],
@@ -183,7 +195,7 @@ function notEnabled(
   return `${why}${nearest ?? whatItCan(member, own)}${refused}.`;
 }
 
-/** The enabled action of the same kind with the most equal fields, and the first difference. */
+/** Describes the first difference from the enabled action that has the most fields in common. */
 function nearestTo(action: Action, ofSameKind: readonly Action[]): string | null {
   const scored = ofSameKind
     .map((other) => ({ other, shared: sharedFields(action, other) }))
@@ -202,7 +214,7 @@ function sharedFields(action: Action, other: Action): number {
   return [...fields].filter(([name, value]) => others.get(name) === value).length;
 }
 
-/** The action's fields and its message's together, so that each counts the same. */
+/** Merges the fields of an action and its message, so that all have the same weight. */
 const flat = (action: Action): ReadonlyMap<string, string> =>
   new Map(
     Object.entries({ ...action, ...messageOf(action) }).map(([name, value]) => [

@@ -1,6 +1,9 @@
 /** Parses durations in Go's syntax, as etcd's flags and logs write them. */
 
-/** A Go duration, such as "1.263337456s", "61.15ms" or "1m2s", in milliseconds; null: none. */
+/**
+ * Parses a duration such as "61.15ms" or "1m2s" into milliseconds. Returns null if the text has
+ * none.
+ */
 export function parseGoDurationMs(text: string): number | null {
   let totalMs: number | null = null;
   for (let part = durationPart.exec(text); part !== null; part = durationPart.exec(text))

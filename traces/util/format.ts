@@ -9,7 +9,7 @@ export function formatList(items: readonly string[]): string {
     : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
 }
 
-/** Enough to name every member of a large cluster. */
+/** The limit is high enough to name every member of a large cluster. */
 const maxListedNames = 9;
 
 /** Formats a count with a regular noun: "1 tick", "3 ticks". */
@@ -29,7 +29,7 @@ export function formatDuration(ms: number): string {
 
 export const defaultLineWidth = 80;
 
-/** Breaks a text into lines; `first` and `rest` stand before the first line and the others. */
+/** Wraps text at spaces. Each prefix counts towards the width of its line. */
 export function wrapText(
   text: string,
   first: string,
@@ -47,6 +47,7 @@ export function wrapText(
   return lines;
 }
 
+/** Formats a number with thousands separators. */
 export const formatCount = (value: number): string => value.toLocaleString("en");
 
 /**

@@ -1,13 +1,13 @@
 /** Compares JSON values and locates their first difference. */
 
-/** The path at the start of a sentence. */
+/** Turns a path such as ".steps[0]" into "steps[0]". */
 export const stripLeadingDot = (path: string): string =>
   path.startsWith(".") ? path.slice(1) : path;
 
 export interface JsonDifference {
-  /** Like `.changes.members["mn-1"].term[1]`; empty: the values themselves. */
+  /** A path such as `.changes.members["mn-1"].term[1]`, or "" for the root. */
   readonly path: string;
-  /** undefined: absent there. */
+  /** The value on each side is undefined if the path does not exist there. */
   readonly left: unknown;
   readonly right: unknown;
 }
@@ -15,7 +15,7 @@ export interface JsonDifference {
 export const isJsonEqual = (left: unknown, right: unknown): boolean =>
   findJsonDifference(left, right) === null;
 
-/** The first difference, in the order of the keys of `right`; null: there is none. */
+/** Returns the first difference in the key order of `right`, or null if the values are equal. */
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
   if (left === right) return null;
   if (Array.isArray(left) && Array.isArray(right)) return arraysDiffer(left, right);
@@ -45,7 +45,7 @@ function objectsDiffer(left: Fields, right: Fields): JsonDifference | null {
 const ownField = (fields: Fields, key: string): unknown =>
   Object.hasOwn(fields, key) ? fields[key] : undefined;
 
-/** A key as part of a path. */
+/** Formats a key as `.name` or, if it is not an identifier, as `["mn-1"]`. */
 export const formatPathSegment = (key: string): string =>
   /^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 

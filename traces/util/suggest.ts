@@ -3,8 +3,8 @@
 import leven from "leven";
 
 /**
- * The known names nearest to an unknown one, for a helpful error. None if all differ in more than half of
- * their letters.
+ * Returns up to three known names that are closest to `name` by edit distance. A name that differs
+ * in more than half of its characters is never suggested.
  */
 export function suggestNames(name: string, known: readonly string[]): readonly string[] {
   const near = known
@@ -19,7 +19,7 @@ export function suggestNames(name: string, known: readonly string[]): readonly s
 
 const shownMost = 8;
 
-/** Says that a name is unknown, and lists the nearest known ones, or else the first. */
+/** Formats the error for an unknown name, with suggestions or else the first few known names. */
 export function formatUnknownName(noun: string, name: string, known: readonly string[]): string {
   const near = suggestNames(name, known);
   const first = known.slice(0, shownMost).join(", ");
@@ -28,6 +28,6 @@ export function formatUnknownName(noun: string, name: string, known: readonly st
   return `no ${noun} "${name}". ${mend}`;
 }
 
-/** Ignoring case. Only the beginnings of long names count. */
+/** Returns the case-insensitive edit distance between the first 100 characters of two names. */
 const distanceOf = (a: string, b: string): number =>
   leven(a.slice(0, 100).toLowerCase(), b.slice(0, 100).toLowerCase());

@@ -1,4 +1,4 @@
-/** Asks whether a history is a behaviour, as the command does, without its printing. */
+/** Helpers for reading histories and validating them without the command line. */
 
 import { step } from "../../../model/raft/step.ts";
 import { variantsAndMutants } from "../../../checker/check/setup.ts";

@@ -1,4 +1,4 @@
-/** `quorate validate` as its users meet it: exit codes, documents, errors. */
+/** Tests the exit codes, reports and errors of `quorate validate`. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -31,7 +31,7 @@ async function run(
   return { code, out: lines.join("\n") };
 }
 
-test("auto takes the version of the log, and exits 0", async () => {
+test("selects the variant from the logged version and exits 0", async () => {
   const found = await run([incident], { format: "json" });
   assert.equal(found.code, 0);
   const read = parseDocument("quorate-validation", found.out);
@@ -39,7 +39,7 @@ test("auto takes the version of the log, and exits 0", async () => {
   assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "explained"]);
 });
 
-test("what no variant so named can print exits 1 and names line and guard", async () => {
+test("reports the first impossible line and the responsible rule, and exits 1", async () => {
   const { code, out } = await run([incident], { variant: "etcd-3.4" });
   assert.equal(code, 1);
   assert.match(out, /^The logs do not conform to etcd-3\.4:/);
@@ -48,14 +48,14 @@ test("what no variant so named can print exits 1 and names line and guard", asyn
   assert.match(out, /They conform to: etcd-3\.1\.4,/);
 });
 
-test("a search that runs out of time is cut and exits 3", async () => {
+test("reports unknown and exits 3 at the time limit", async () => {
   const found = await run([incident], { maxSeconds: -1, format: "json" });
   assert.equal(found.code, 3);
   const read = parseDocument("quorate-validation", found.out);
   assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
 });
 
-test("what cannot be read, or names nothing, is one error with its mend", async (context) => {
+test("throws UsageError for unreadable logs and invalid options", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const empty = join(folder, "empty.log");

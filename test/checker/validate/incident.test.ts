@@ -1,4 +1,4 @@
-/** The reference incident's own lines, events 2 to 13, against the variants. */
+/** Validates the log of the reference incident (events 2 to 13) against several variants. */
 
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
@@ -18,19 +18,19 @@ const changed = (change: (member: MemberHistory) => readonly RaftLine[]): Histor
   members: incident.members.map((member) => ({ ...member, raft: change(member) })),
 });
 
-test("every line is explained by 3.1.4, and by no variant with later rules", () => {
+test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
   const found = validateAgainstVariants(incident, { variant: "auto" }, () => false);
   assert.equal(found.variant, "etcd-3.1.4");
   assert.equal(found.verdict, "explained");
   assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
-  // Ticks at a restart pass unseen: of them the lines alone do not tell.
+  // The tick advance at a restart is not logged, so the lines cannot distinguish these variants.
   assert.deepEqual(found.explainedBy, [
     "etcd-3.1.4+no-tick-advance",
     "etcd-3.1.4+late-tick-advance",
   ]);
 });
 
-test("later versions are refused at the phantom leader's line, by the rule of leads", () => {
+test("later versions fail at the false leader's line because of higherTermLead", () => {
   for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
     const found = asked(incident, name, 5);
     assert.equal(found.verdict, "unexplained");
@@ -46,7 +46,7 @@ test("later versions are refused at the phantom leader's line, by the rule of le
   }
 });
 
-test("without check-quorum there is no lease to ignore a vote by", () => {
+test("rejects a logged lease when CheckQuorum is off", () => {
   const found = asked(incident, "etcd-3.1.4+no-check-quorum", 5);
   assert.match(found.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(
@@ -54,7 +54,7 @@ test("without check-quorum there is no lease to ignore a vote by", () => {
   );
 });
 
-test("one member's lines alone are explained, the others being free", () => {
+test("accepts each member's log without the logs of its peers", () => {
   for (const { name } of incident.members) {
     const members = incident.members.filter((member) => member.name === name);
     const others = incident.members.filter((member) => member.name !== name);
@@ -67,7 +67,7 @@ test("one member's lines alone are explained, the others being free", () => {
   }
 });
 
-test("logs that begin and end at any line are explained", () => {
+test("accepts excerpts that begin and end at any line", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let from = 0; from < length; from += 1) {
     const torn = changed(({ raft }) => raft.slice(from, from + 7));
@@ -75,7 +75,7 @@ test("logs that begin and end at any line are explained", () => {
   }
 });
 
-test("any one line may be missing", () => {
+test("accepts the logs with any single line missing", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let left = 0; left < length; left += 1) {
     const found = asked(
@@ -101,7 +101,7 @@ const reworded = (from: RegExp, to: string): History =>
     }),
   );
 
-test("a line that is changed is the first that cannot be", () => {
+test("reports an altered line as the first impossible line", () => {
   const miscounted = asked(reworded(/1 vote rejections/, "0 vote rejections"), "etcd-3.1.4", 5);
   assert.equal(miscounted.verdict, "unexplained");
   assert.match(
@@ -111,7 +111,7 @@ test("a line that is changed is the first that cannot be", () => {
   assert.match(miscounted.nearMisses[0]?.guard ?? "", /rejected is 1, not 0/);
 });
 
-test("a leader that crashes may lack entries that it had not saved, but none that were committed", async () => {
+test("allows a crashed leader to lose unpersisted entries but not committed ones", async () => {
   const [a, b, c] = ["a1", "b2", "c3"];
   const restart = (last: number, commit: number, term: number): readonly string[] => [
     `${a} became follower at term ${term}`,

@@ -1,4 +1,4 @@
-/** Histories that the model prints by itself: random steps of members under a seed. */
+/** Generates histories from seeded random executions of the model. */
 
 import { createNode } from "../../../model/raft/restart.ts";
 import { asIndex, noNode, asNodeId, asTerm } from "../../../model/raft/ids.ts";
@@ -22,14 +22,17 @@ interface Cluster {
   readonly pools: Message[][];
   readonly cut: boolean[];
   readonly lines: RaftLine[][];
-  /** How often each has started again. */
+  /** The number of restarts of each member. */
   readonly starts: number[];
-  /** Whose server does not apply what is committed, for a while. */
+  /** Whether each member's server is currently deferring the application of committed entries. */
   readonly holds: boolean[];
   now: number;
 }
 
-/** A new cluster of three, `steps` random steps long; messages are lost, late and out of order. */
+/**
+ * Runs a new three-member cluster for `steps` random steps, with message loss, delay and
+ * reordering.
+ */
 export function randomHistory(variant: string, seed: number, steps: number): History {
   const random = randomOf(seed);
   const cluster = newCluster(variant, 3);
@@ -42,7 +45,9 @@ export function randomHistory(variant: string, seed: number, steps: number): His
   return historyOf(cluster, steps, () => randomStep(cluster, random));
 }
 
-/** The same with five that start, come and go, and whose logs are compacted. */
+/**
+ * Runs five members for `steps` random steps, with restarts, membership changes and log compaction.
+ */
 export function changingHistory(variant: string, seed: number, steps: number): History {
   const random = randomOf(seed);
   const cluster = newCluster(variant, 5);
@@ -90,7 +95,7 @@ const memberOf = (id: string, raft: readonly RaftLine[]): History["members"][num
   server: [],
 });
 
-/** xorshift32: the same numbers for the same seed everywhere. */
+/** Creates a deterministic generator (xorshift32) of numbers in [0, 1). */
 export function randomOf(seed: number): () => number {
   let state = (seed * 2654435761) >>> 0 || 1;
   return () => {
@@ -102,7 +107,7 @@ export function randomOf(seed: number): () => number {
   };
 }
 
-/** Of five the first three vote, and the others are to join. */
+/** Creates a cluster in which the first three members vote. Any others have yet to join. */
 function newCluster(variant: string, size: 3 | 5): Cluster {
   const { rules: version } = variantOf(variant);
   const slots = Array.from({ length: size }, (_, slot) => slot);

@@ -1,4 +1,4 @@
-/** A real browser for pages: Chromium, where the machine has one. */
+/** Opens HTML reports in the locally installed Chromium. */
 
 import { existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ export const chromiumPath: string | null =
   [process.env["CHROMIUM"], ...usual].find((path) => path !== undefined && existsSync(path)) ??
   null;
 
-/** One for all tests of a file, each with pages of its own. */
+/** The tests of a file share one browser and open their own pages. */
 let browser: Promise<Browser> | null = null;
 
 function launched(): Promise<Browser> {
@@ -34,9 +34,9 @@ export async function closeBrowser(): Promise<void> {
 
 export interface Opened {
   readonly page: Page;
-  /** Errors of the console, and of scripts that failed. */
+  /** Console errors and warnings, and uncaught exceptions. */
   readonly errors: readonly string[];
-  /** Addresses that were asked for, other than the file itself. */
+  /** The requested URLs, other than local files. */
   readonly requests: readonly string[];
 }
 
@@ -47,7 +47,7 @@ export interface Looks {
   readonly hash?: string;
 }
 
-/** Writes a page to a file of its own and opens that, as a reader would. */
+/** Writes HTML to a temporary file, opens it, and waits until its script has started. */
 export async function opened(html: string, looks: Looks = {}): Promise<Opened> {
   const { width = 1280, height = 800, scheme = "light", hash = "" } = looks;
   const file = join(mkdtempSync(join(tmpdir(), "quorate-page-")), "page.html");
@@ -69,16 +69,16 @@ export async function opened(html: string, looks: Looks = {}): Promise<Opened> {
   return { page, errors, requests };
 }
 
-/** The step that the page is at, by its address. */
+/** Returns the step number in the page's URL, or NaN if there is none. */
 export async function stepOf(page: Page): Promise<number> {
   const hash = String(await page.evaluate("location.hash"));
   return Number(/^#step=(\d+)$/.exec(hash)?.[1] ?? Number.NaN);
 }
 
-/** Waits for a step's address: from outside, as the page's policy runs no text as a script in it. */
+/** Waits until the URL selects a step. The page's security policy rules out polling with `eval`. */
 export const arrivesAt = (page: Page, step: number): Promise<void> =>
   page.waitForURL(({ hash }) => hash === `#step=${step}`);
 
-/** Waits until an element shows such a text: a page draws a moment after a key. */
+/** Waits until an element contains the text, because the page renders asynchronously. */
 export const shows = (page: Page, selector: string, text: RegExp): Promise<void> =>
   page.locator(selector).filter({ hasText: text }).first().waitFor();

@@ -1,4 +1,4 @@
-/** quorate.html in a real browser: logs dropped on it are answered there, and nothing leaves it. */
+/** Tests in Chromium that quorate.html analyzes dropped files without network access. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -22,7 +22,7 @@ const one = once(async () => opened(await html()));
 interface Dropped {
   readonly name: string;
   readonly base64: string;
-  /** So often in a row. */
+  /** How many times the content is repeated. */
   readonly times?: number;
 }
 
@@ -44,7 +44,7 @@ async function drop(page: Page, ...files: readonly Dropped[]): Promise<void> {
   await page.dispatchEvent("body", "drop", { dataTransfer });
 }
 
-test("a log that is dropped has the answer, the drawing and the evidence of explain", async () => {
+test("shows the diagnosis, chart and evidence for a dropped log", async () => {
   const { page } = await one();
   const history = await incident();
   const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
@@ -55,7 +55,7 @@ test("a log that is dropped has the answer, the drawing and the evidence of expl
   await shows(page, ".panel", /deposed the leader on its return/);
 });
 
-test("what was dropped is saved as a page of its own, which opens at the trouble", async () => {
+test("saves a standalone report that opens at the main finding", async () => {
   const { page } = await one();
   const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
   const saved = await opened(readFileSync(await download.path(), "utf8"));
@@ -66,7 +66,7 @@ test("what was dropped is saved as a page of its own, which opens at the trouble
   await saved.page.close();
 });
 
-test("what is no log of etcd gets one clear error, and the next file is read", async () => {
+test("shows one error for a file that is not a log, and still opens the next file", async () => {
   const { page } = await one();
   await drop(page, packed("notes.txt", "dear diary\nnothing happened today\n"));
   await page.waitForSelector("[role=alert]");
@@ -76,7 +76,7 @@ test("what is no log of etcd gets one clear error, and the next file is read", a
   await page.waitForSelector(".chart");
 });
 
-test("a trace opens, and one that is torn is refused", async () => {
+test("opens a trace and rejects a truncated one", async () => {
   const { page } = await one();
   const trace = JSON.stringify(lassoTrace);
   await drop(page, packed("toy.trace.json", trace));
@@ -85,24 +85,24 @@ test("a trace opens, and one that is torn is refused", async () => {
   await shows(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
 });
 
-test("100 MB are read while the page goes on living", async () => {
+test("stays responsive while reading 100 MB", async () => {
   const { page } = await one();
   const slow = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
   const many = packed("mn-0.log", slow.repeat(1000), Math.ceil(1e8 / (slow.length * 1000)));
   await drop(page, many, packed("incident.txt", text));
   await page.waitForSelector("progress");
-  // It answers: a frozen page would not.
+  // A blocked page could not update its progress bar.
   await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
   await page.waitForSelector(".chart", { timeout: 120_000 });
   await shows(page, ".row", /mn-1 restarts/);
 });
 
-test("no script of it failed, and it asked for nothing", async () => {
+test("raises no script errors and makes no network requests", async () => {
   const { errors, requests } = await one();
   assert.deepEqual([errors, requests.filter((address) => !address.startsWith("blob:"))], [[], []]);
 });
 
-test("the file has at most 1.5 MB", async () => {
+test("the page is at most 1.5 MB", async () => {
   const { length } = await html();
   assert.ok(length <= 1_500_000, `${length} bytes`);
 });

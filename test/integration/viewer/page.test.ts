@@ -1,4 +1,4 @@
-/** Pages in a real browser: keys, links, search, live, narrow, long, hostile, accessible. */
+/** Tests the navigation, exploration, security and accessibility of HTML reports in Chromium. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -20,7 +20,7 @@ const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 const page = deposed.then(renderTracePage);
 const historyPage = once(incidentPage);
 
-/** The number of the step at which sn-2 follows mn-1. */
+/** Returns the number of the step in which sn-2 steps down and follows mn-1. */
 async function depositionAt(): Promise<number> {
   const { steps } = await deposed;
   return (
@@ -28,7 +28,9 @@ async function depositionAt(): Promise<number> {
   );
 }
 
-/** Opens a page, does something with it, and holds it to what every page must keep. */
+/**
+ * Runs a callback on a new page, then asserts that there were no errors and no network requests.
+ */
 async function on(
   html: string,
   looks: Looks,
@@ -46,10 +48,13 @@ async function on(
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-/** What axe finds wrong, as far as it is sure; a scheme changes nothing but colours. */
+/**
+ * Asserts that axe finds no violation. The dark scheme changes only colours, so only contrast is
+ * checked there.
+ */
 async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"): Promise<void> {
   const asked = scheme === "light" ? "{}" : '{ runOnly: ["color-contrast"] }';
-  // A page lets no script in but its own; the debugger's are not the page's.
+  // The page's security policy blocks injected scripts, but not evaluation through the debugger.
   const found = await page.evaluate(`(() => { ${axe}; return axe.run(document, ${asked}); })()`);
   const { violations } = found as { violations: { id: string; nodes: { html: string }[] }[] };
   assert.deepEqual(
@@ -58,7 +63,7 @@ async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"):
   );
 }
 
-test("keys lead from event to event, and from step to step", async () => {
+test("the keyboard navigates between events and between steps", async () => {
   await on(await page, {}, async ({ page }) => {
     await page.keyboard.press("j");
     await shows(page, ".step-panel", /sn-2 steps down as leader/);
@@ -73,7 +78,7 @@ test("keys lead from event to event, and from step to step", async () => {
   });
 });
 
-test("a step's address leads there, and rows and messages are links to steps", async () => {
+test("the URL selects a step, and rows and messages link to steps", async () => {
   const at = await depositionAt();
   const there = new RegExp(`Step ${at} `);
   await on(await page, { hash: `#step=${at}` }, async ({ page }) => {
@@ -89,7 +94,7 @@ test("a step's address leads there, and rows and messages are links to steps", a
   });
 });
 
-test("what a step changes is marked, with what was there before", async () => {
+test("highlights changed fields with their previous values", async () => {
   await on(await page, { hash: `#step=${await depositionAt()}` }, async ({ page }) => {
     const changed = await page.$$eval("td.changed", (cells) =>
       cells.map((cell) => [
@@ -103,7 +108,7 @@ test("what a step changes is marked, with what was there before", async () => {
   });
 });
 
-test("the search goes from match to match", async () => {
+test("Enter selects the next search match", async () => {
   await on(await page, {}, async ({ page }) => {
     await page.keyboard.press("/");
     await page.keyboard.type("lease is not expired");
@@ -116,7 +121,7 @@ test("the search goes from match to match", async () => {
   });
 });
 
-test("the drawing has the bands, signs and arrows of the trace", async () => {
+test("the sequence diagram shows the bands, icons and arrows of the trace", async () => {
   await on(await page, { hash: "#step=5" }, async ({ page }) => {
     assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
     assert.equal(await page.locator('.drawing [data-sign="deposed"]').first().count(), 1);
@@ -133,7 +138,7 @@ test("the drawing has the bands, signs and arrows of the trace", async () => {
   });
 });
 
-test("from a step of the trace the model goes on live, and back", async () => {
+test("branches off a trace, takes a step and undoes it", async () => {
   await on(await page, { hash: "#step=5" }, async ({ page }) => {
     await page.click("#tab-Explore");
     await page.click("text=Branch after step 5");
@@ -149,7 +154,7 @@ test("from a step of the trace the model goes on live, and back", async () => {
   });
 });
 
-test("of thousands of steps only some are drawn, and keys move through them", async () => {
+test("renders only part of a long trace and navigates through it", async () => {
   const long = lengthened(await deposed, 3000);
   await on(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
     await page.keyboard.press("e");
@@ -161,7 +166,7 @@ test("of thousands of steps only some are drawn, and keys move through them", as
   });
 });
 
-test("nothing in a trace is taken for markup or runs", async () => {
+test("does not interpret text from a trace as markup or script", async () => {
   const html = await renderTracePage(hostile(await deposed));
   assert.ok(!html.includes("<img") && !html.includes(marker));
   await on(html, { hash: "#step=5" }, async ({ page }) => {
@@ -174,7 +179,7 @@ test("nothing in a trace is taken for markup or runs", async () => {
   });
 });
 
-test("a page lets no other script run and asks nothing of the network", async () => {
+test("blocks injected scripts and network requests", async () => {
   const html = (await page).replace("</body>", "<script>window.wasRun = 1</script></body>");
   const one = await opened(html);
   assert.equal(await one.page.evaluate("window.wasRun"), undefined);
@@ -184,7 +189,7 @@ test("a page lets no other script run and asks nothing of the network", async ()
   await one.page.close();
 });
 
-test("a page says something before its script runs", async () => {
+test("the page is readable without JavaScript", async () => {
   const drawn = (await page)
     .replace(/<script[^]*?<\/script>/g, "")
     .replace(/<style[^]*?<\/style>/g, "");
@@ -192,7 +197,7 @@ test("a page says something before its script runs", async () => {
   assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
 });
 
-test("on a phone nothing is wider than the screen", async () => {
+test("does not overflow horizontally on a phone", async () => {
   const pages = [await page, await historyPage()];
   for (const html of pages) {
     await on(html, { width: 360, height: 740 }, async ({ page }) => {
@@ -202,7 +207,7 @@ test("on a phone nothing is wider than the screen", async () => {
   }
 });
 
-test("a history's lines lead to their steps, and evidence to its line", async () => {
+test("links evidence to the step that contains its log line", async () => {
   await on(await historyPage(), {}, async ({ page }) => {
     await page.locator(".cause a.place").first().click();
     const place = await page.locator(".cause a.place").first().textContent();
@@ -215,7 +220,7 @@ test("a history's lines lead to their steps, and evidence to its line", async ()
 
 const schemes = ["light", "dark"] as const;
 
-test(`axe finds nothing wrong with any page, ${schemes.join(" or ")}`, async () => {
+test(`axe finds no accessibility violations in ${schemes.join(" or ")} mode`, async () => {
   const trace = await page;
   for (const scheme of schemes) {
     await on(trace, { scheme, hash: "#step=5" }, async ({ page }) => {

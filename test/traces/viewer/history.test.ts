@@ -1,4 +1,4 @@
-/** Logs told step by step: in an order that no message contradicts, with every line of raft. */
+/** Tests that timelines built from logs are causally ordered and contain every Raft line. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -18,14 +18,14 @@ function told(history: History): Timeline {
   return buildLogTimeline(buildLoggedRun(story, story.order.all));
 }
 
-/** The first moment that says so. */
+/** Returns the first step whose description matches. */
 function momentOf(story: Timeline, says: RegExp): Timeline["moments"][number] {
   const found = story.moments.find((moment) => says.test(moment.says));
   assert.ok(found, `${says}`);
   return found;
 }
 
-test("mn-1 comes back before the deposition that its answer causes", async () => {
+test("orders mn-1's restart before the step-down that its response causes", async () => {
   const story = told(await incident());
   const back = momentOf(story, /^mn-1 restarts at term 152/);
   const deposed = momentOf(
@@ -37,7 +37,7 @@ test("mn-1 comes back before the deposition that its answer causes", async () =>
   assert.deepEqual([answer.from, answer.isSendInferred], ["mn-1", true]);
 });
 
-test("no message arrives before it is sent, and no time goes back on the axis", async () => {
+test("no message arrives before it is sent, and the time axis is monotonic", async () => {
   const story = told(await incident());
   for (const { sentAt, endsAt } of story.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
   const { positions, breaks } = createTimeScale(story, 10);
@@ -48,7 +48,7 @@ test("no message arrives before it is sent, and no time goes back on the axis", 
   assert.equal(breaks.length, 1, "mn-1 is away for 16 s in which nothing happens");
 });
 
-test("every line of raft is told once, in its member's own order", async () => {
+test("includes every Raft line once, in its member's order", async () => {
   const history = await incident();
   const story = told(history);
   for (const { name, raft } of history.members) {
@@ -63,7 +63,7 @@ test("every line of raft is told once, in its member's own order", async () => {
   }
 });
 
-test("the story has the facts that the explanation counts", async () => {
+test("the timeline and the diagnosis agree on event counts", async () => {
   const history = await incident();
   const { episodes } = explain(history, { ask: null });
   const { moments } = told(history);
@@ -89,7 +89,7 @@ test("the story has the facts that the explanation counts", async () => {
   );
 });
 
-test("a leader without a log of its own is known by those that follow it", async () => {
+test("infers a leader without a log from the lines of its followers", async () => {
   const text = [
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 is starting a new election at term 4",
     "2024-05-01 10:00:00.1 I | raft: 1a2b3c4d5e6f7081 became candidate at term 5",

@@ -1,8 +1,8 @@
-/** A trace that tries to be more than text. */
+/** Injects markup and control characters into a trace. */
 
 import type { Trace } from "../../../traces/schema/documents.ts";
 
-/** Stands in no page as it is, as all data is packed. */
+/** This text must never appear unescaped in a page. */
 export const marker = "</script><script>window.wasRun = 1</script>";
 
 const lines = [

@@ -1,4 +1,4 @@
-/** The incident's log as pages tell it. */
+/** Loads the reference incident's log and renders its HTML report. */
 
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";

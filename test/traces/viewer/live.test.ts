@@ -1,4 +1,4 @@
-/** The model that pages embed, without a page: what is possible, and what was taken. */
+/** Tests interactive exploration without a browser. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -11,7 +11,7 @@ import { foundFrom } from "./traces.ts";
 
 const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 
-test("what the trace does next is among the choices, at every step", async () => {
+test("the trace's next step is always among the choices", async () => {
   const trace = await deposed;
   for (const [after, { hash }] of trace.steps.entries()) {
     const { choices } = listNextSteps({ trace, after, mayFail: false, chosen: [] });
@@ -22,7 +22,7 @@ test("what the trace does next is among the choices, at every step", async () =>
   }
 });
 
-test("steps taken instead make a trace that replays", async () => {
+test("a branch off a trace can be replayed", async () => {
   const trace = await deposed;
   const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
   const here = listNextSteps(request);
@@ -31,7 +31,7 @@ test("steps taken instead make a trace that replays", async () => {
   assert.ok(replaySteps(lived, createStateMachine(createClusterForTrace(lived))).ok);
 });
 
-test("where things may fail, members crash and messages are lost, and not otherwise", async () => {
+test("offers faults and client writes only when they are enabled", async () => {
   const trace = await deposed;
   const kinds = (mayFail: boolean): ReadonlySet<string> => {
     const { choices } = listNextSteps({ trace, after: 2, mayFail, chosen: [] });

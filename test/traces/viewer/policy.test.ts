@@ -1,4 +1,4 @@
-/** What a page's Content-Security-Policy lets in: its own script and style, and nothing from elsewhere. */
+/** Tests the Content Security Policy of HTML reports. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -6,10 +6,10 @@ import test from "node:test";
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
 import { lassoTrace } from "../toy-traces.ts";
 
-/** Whatever names no place: nothing, inline, made by the page itself, or bound to one text. */
+/** Matches the source expressions that cannot refer to a remote location. */
 const local = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|blob:|data:)$/;
 
-test("a page's policy forbids everything remote, and stands before all that it governs", async () => {
+test("the security policy forbids remote resources and precedes every element that it governs", async () => {
   const html = await renderTracePage(lassoTrace);
   const policy = /<meta http-equiv="Content-Security-Policy" content="([^"]+)">/.exec(html);
   assert.ok(policy);

@@ -1,4 +1,4 @@
-/** What pages tell of traces: arrows, lanes, false leads, rows; and colours that stay apart. */
+/** Tests the arrows, lanes, rows and colours that the viewer derives from a trace. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -30,7 +30,7 @@ function minPerceivedDistance(a: string, b: string): number {
 const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
 const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 
-test("each message that is delivered is an arrow from the step that sent it", async () => {
+test("each delivered message has an arrow from the step that sent it", async () => {
   const trace = await deposed;
   const { arrows, moments } = buildTraceTimeline(trace);
   const delivered = trace.steps.filter(({ action }) => action.kind === "deliver");
@@ -45,7 +45,7 @@ test("each message that is delivered is an arrow from the step that sent it", as
   }
 });
 
-test("a request for a vote is ignored if nobody answers it, and only then", async () => {
+test("a vote request is shown as ignored if and only if it gets no response", async () => {
   const { arrows, moments } = buildTraceTimeline(await deposed);
   const requests = arrows.filter(({ type, endsAt }) => type === "MsgVote" && endsAt !== null);
   assert.ok(requests.some(({ fate }) => fate === "ignored"));
@@ -58,7 +58,7 @@ test("a request for a vote is ignored if nobody answers it, and only then", asyn
   }
 });
 
-test("under 3.1.4 the deposed leader takes the rejoiner for its leader: a false lead", async () => {
+test("in etcd 3.1.4 the deposed leader treats the rejoined member as a false leader", async () => {
   const story = buildTraceTimeline(await deposed);
   const moment = story.moments.find(({ facts }) => facts.length > 0);
   const at = moment?.at;
@@ -75,7 +75,7 @@ test("under 3.1.4 the deposed leader takes the rejoiner for its leader: a false 
   assert.equal(lane?.leads[0]?.value.isFalse, false);
 });
 
-test("a lane's bands follow each other without a gap, and say what the states say", async () => {
+test("the bands of a lane are contiguous and match the member's states", async () => {
   const story = buildTraceTimeline(await deposed);
   for (const { name, bands } of buildMemberLanes(story)) {
     assert.equal(bands[0]?.from, -1);
@@ -89,7 +89,7 @@ test("a lane's bands follow each other without a gap, and say what the states sa
   }
 });
 
-test("a lasso's cycle is bracketed from its first step, lap by lap", async () => {
+test("a lasso ends with exactly two iterations of its cycle", async () => {
   const trace = await lasso;
   const { loop, moments } = buildTraceTimeline(trace);
   assert.ok(loop !== null && trace.loop !== undefined);
@@ -97,7 +97,7 @@ test("a lasso's cycle is bracketed from its first step, lap by lap", async () =>
   assert.equal(loop.from + 2 * loop.lap, moments.length);
 });
 
-test("every step has a row, its own or that of its event, and none has two", async () => {
+test("every step belongs to exactly one row", async () => {
   for (const story of [
     buildTraceTimeline(lengthened(await deposed, 500)),
     buildTraceTimeline(await lasso),
@@ -116,7 +116,7 @@ test("every step has a row, its own or that of its event, and none has two", asy
   }
 });
 
-test("a text is found in lines, in any case", async () => {
+test("searches log lines case-insensitively", async () => {
   const story = buildTraceTimeline(await deposed);
   const found = searchSteps(story, "LEASE IS NOT EXPIRED");
   assert.ok(found.length > 0);
@@ -145,7 +145,7 @@ test("the colours of neighbouring terms differ for every kind of colour vision",
   }
 });
 
-test("characters that nobody sees, or that turn a line round, are shown by their codes", () => {
+test("shows invisible and bidirectional characters as code points", () => {
   assert.equal(escapeInvisibleCharacters("a\u0000b\u202ec\nd"), "a⟨U+0000⟩b⟨U+202E⟩c⟨U+000A⟩d");
   assert.equal(escapeInvisibleCharacters("plain, é, 日本"), "plain, é, 日本");
 });

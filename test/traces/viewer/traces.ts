@@ -1,10 +1,10 @@
-/** Traces for pages. */
+/** Traces for the viewer's tests. */
 
 import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { withoutLoop } from "../../../traces/viewer/live-panel.tsx";
 
-/** How a variant violates a property after the incident. */
+/** Finds a violation of a property from the post-reboot state, on a synchronous network. */
 export async function foundFrom(variant: string, property: string): Promise<Trace> {
   const { traces } = await check({ variant, delay: "sync" }, { properties: [property] });
   const trace = traces[property];
@@ -12,7 +12,9 @@ export async function foundFrom(variant: string, property: string): Promise<Trac
   return trace;
 }
 
-/** For looks alone: the steps again and again, as many as are wanted. */
+/**
+ * Repeats a trace's steps up to a length of `count`. The result can be displayed but not replayed.
+ */
 export function lengthened(trace: Trace, count: number): Trace {
   const steps = Array.from({ length: count }, (_, i) => {
     const step = trace.steps[i % trace.steps.length];
