@@ -28,7 +28,7 @@ export function listNextSteps({
   const taken: TraceStep[] = [];
   for (const choice of chosen) {
     const step = machine.successors(state)[choice];
-    if (step === undefined) throw new Error("no such step is possible here");
+    if (step === undefined) throw new Error("the chosen step is not enabled");
     taken.push(recorded(step));
     state = step.after;
   }

@@ -286,7 +286,7 @@ function writing(write: () => void): void {
     write();
   } catch (error) {
     throw new UsageError(
-      `--out: cannot be written (${describeSystemError(error)}). Give a folder that you may write to.`,
+      `--out: cannot be written (${describeSystemError(error)}). Choose a writable directory.`,
     );
   }
 }

@@ -231,7 +231,7 @@ function findValidator(kind: string): ValidateFunction | undefined {
 export function parseRecordingLine(line: string, where: string): RecordingLine {
   const wrong = (why: string): UsageError => new UsageError(`${where}: ${why}`);
   const parsed = parseJson(line);
-  if (!parsed.ok) throw wrong(`not JSON that can be read. ${parsed.error}`);
+  if (!parsed.ok) throw wrong(parsed.error);
   const value = parsed.value as {
     readonly config?: unknown;
     readonly action?: { readonly type?: unknown };

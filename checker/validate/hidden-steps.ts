@@ -97,10 +97,10 @@ function termBefore(
   const isFirst = known === "begins" && node.term === 0;
   if (termBelow !== undefined) {
     if (isFirst) return termBelow - 1;
-    return node.term < termBelow ? node.term : `it is at term ${node.term} already`;
+    return node.term < termBelow ? node.term : `it is already at term ${node.term}`;
   }
   if (term === undefined || term === node.term) return node.term;
-  return term > node.term ? term : `it is at term ${node.term}, and a term never goes back`;
+  return term > node.term ? term : `it is at term ${node.term}, and terms never decrease`;
 }
 
 /** Raises the member's term. This counts as a missing line, except at the start of the log. */
@@ -144,7 +144,7 @@ function endBefore(
   }
   const isEarlier = end.term < own.term || (end.term === own.term && end.index < own.index);
   if (isEarlier && !isRestart) {
-    return `its log ends at index ${own.index} of term ${own.term}, later than the line says`;
+    return `its log ends at index ${own.index} of term ${own.term}, which is after the logged position`;
   }
   if (end.index < node.commit) {
     return `it has committed up to index ${node.commit}, and its log would end at ${end.index}`;
@@ -180,7 +180,7 @@ function printedBefore(
     return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
   const vote = role === "candidate" || role === "leader" ? node.id : (before.vote ?? node.vote);
   if (node.vote !== nobody && vote !== node.vote)
-    return `its vote of term ${node.term} is given already`;
+    return `it has already voted in term ${node.term}`;
   // Before etcd 3.3, a member may follow a false leader until it hears from the real one.
   const isSure = known === "all" && rules.higherTermLead === "leadersOnly";
   const lead = leadBefore({ ...node, role, vote }, isSure, before);

@@ -80,7 +80,7 @@ export function listObservedMembers(
   const byId = known.toSorted((a, b) => (a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1));
   const size = history.clusterSize ?? (history.members.some(isAlone) ? 1 : 3);
   const silent = Math.max(0, size - known.length);
-  const unnamed = Array.from({ length: silent }, () => ({ name: "a silent member", id: "" }));
+  const unnamed = Array.from({ length: silent }, () => ({ name: "an unknown member", id: "" }));
   return [...byId, ...unnamed].map((member, slot) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
     const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;

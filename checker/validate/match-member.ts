@@ -225,7 +225,7 @@ function taking(
 ): MatchedStep | RejectedStep {
   const isRestart = input.kind === "restart";
   const refusal = { input, node: standing.node, from: at, to: at, instead: null };
-  if (isUnsaved === true && !isRestart) return { ...refusal, why: "only a restart forgets a step" };
+  if (isUnsaved === true && !isRestart) return { ...refusal, why: "only a restart can undo an unpersisted step" };
   const begins = lines[at]?.beginsProcess === true && !isRestart;
   const from = begins ? inNewProcess(standing) : standing;
   const ready = satisfyPrecondition(from, before, isRestart, rules);

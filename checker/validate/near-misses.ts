@@ -110,7 +110,7 @@ function describeInput(members: readonly ObservedMember[], input: StepInput): st
   const nameOf = (node: number): string => members[node - 1]?.name ?? "none";
   switch (input.kind) {
     case "tick":
-      return input.fires ? "its election timer runs out" : "it applies a change of membership";
+      return input.fires ? "its election timer expires" : "it applies a membership change";
     case "deliver": {
       const { type, from, term } = input.message;
       return `${type} of term ${term} from ${nameOf(from)} arrives`;

@@ -147,7 +147,7 @@ const clockNotes = ({ differences }: ClockSkewEstimate, { members }: History): r
     .filter(({ isContradictory }) => isContradictory)
     .map(({ member }) => {
       const name = members.find(({ id }) => id === member)?.name ?? member;
-      return `the stamps of ${name} fit no steady clock: it was set, or lines are out of order`;
+      return `the timestamps of ${name} are inconsistent: its clock was adjusted, or lines are out of order`;
     });
 
 /** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */

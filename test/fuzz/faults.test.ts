@@ -63,7 +63,7 @@ const violated = [
   "--out",
 ] as const;
 
-const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Give [^\n]+\.\n$/;
+const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
 test("a full disk is one clear error, and no half of a document", (context) => {
   const out = folder(context);
@@ -114,7 +114,7 @@ test("a folder where none can be made is refused at once", () => {
     assert.ok(!written.ok);
     assert.match(
       written.error,
-      /x\.json: cannot be written \(.+\)\. Give a folder that you may write to\.$/,
+      /x\.json: cannot be written \(.+\)\. Choose a writable directory\.$/,
     );
   }
 });

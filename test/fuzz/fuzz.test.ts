@@ -74,7 +74,7 @@ test("JSON that nests beyond all need is refused, and says where", () => {
   assert.equal(findUnsafeJson(nested(200)), null);
   assert.match(
     findUnsafeJson(nested(10_000)) ?? "",
-    /^\S+: nests more than 200 deep; make it flat\.$/,
+    /^\S+: nested more than 200 levels deep\.$/,
   );
 });
 

@@ -24,7 +24,7 @@ const variant = {
 };
 
 function errorOf(read: Result<unknown>): string {
-  assert.ok(!read.ok, "it was accepted");
+  assert.ok(!read.ok, "expected a parse error");
   return read.error;
 }
 
@@ -42,30 +42,30 @@ test("parses a valid variant file", () => {
 
 test("a schema error gives the location, the problem and the expected value", () => {
   const cases: readonly (readonly [object, string])[] = [
-    [{ rules: { prevote: true } }, 'rules: no field "prevote" is known; did you mean "preVote"?'],
-    [{ rules: { preVote: "yes" } }, 'rules.preVote: is "yes"; give a boolean.'],
-    [{ rules: { tally: "most" } }, 'rules.tally: is "most"; give one of "exactly", "atLeast".'],
-    [{ extends: undefined }, 'the document: lacks "extends"; add it.'],
-    [{ version: 3 }, "version: is 3; this quorate reads version 2 of quorate-variant."],
+    [{ rules: { prevote: true } }, 'rules: unknown field "prevote"; did you mean "preVote"?'],
+    [{ rules: { preVote: "yes" } }, 'rules.preVote: expected a boolean, got "yes".'],
+    [{ rules: { tally: "most" } }, 'rules.tally: expected one of "exactly", "atLeast", got "most".'],
+    [{ extends: undefined }, 'top level: missing required field "extends".'],
+    [{ version: 3 }, "version: expected 2, got 3."],
     [
       { format: "quorate-report" },
-      "format: this is a quorate-report, not a quorate-variant; give a quorate-variant.",
+      'format: expected "quorate-variant", got "quorate-report".',
     ],
-    [{ format: 7 }, 'format: is 7; a quorate-variant has "format": "quorate-variant".'],
+    [{ format: 7 }, 'format: expected "quorate-variant", got 7.'],
     [
       { name: "a\nb" },
-      'name: is "a\\nb"; give a name of 1 to 200 characters without control characters.',
+      'name: expected a name of 1 to 200 characters without control characters, got "a\\nb".',
     ],
   ];
   for (const [changes, error] of cases) assert.equal(errorOfVariant(changes), error);
   const bug = errorOfVariant({ rules: { bug: "minorityQuorum" } });
-  assert.match(bug, /^rules: no field "bug" is known; the known ones are "checkQuorum", /);
+  assert.match(bug, /^rules: unknown field "bug"; expected one of "checkQuorum", /);
 });
 
 test("an error in a step names the step", () => {
   const broken = { ...lassoTrace, steps: [{ ...lassoTrace.steps[0], action: { kind: "jump" } }] };
   const error = errorOf(parseDocument("quorate-trace", JSON.stringify(broken)));
-  assert.equal(error, 'steps[0].action: lacks "member"; add it.');
+  assert.equal(error, 'steps[0].action: missing required field "member".');
 });
 
 test("reports truncated or empty input as invalid JSON", () => {
@@ -73,13 +73,13 @@ test("reports truncated or empty input as invalid JSON", () => {
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
       errorOf(parseDocument("quorate-trace", text.slice(0, length))),
-      /^the text: is not JSON \(/,
+      /^invalid JSON( at position \d+)?: [a-z]/,
     );
   }
   assert.equal(
     errorOf(parseDocument("quorate-trace", " \n")),
-    "the document: is empty; give a JSON document.",
-  );
+    "invalid JSON: the input is empty.");
+assert.equal(errorOf(parseDocument("quorate-trace", "{ x")), "invalid JSON at position 2: expected property name or '}'.");
 });
 
 test("a byte order mark is skipped", () => {
@@ -91,15 +91,15 @@ test("rejects a key named __proto__ at any depth", () => {
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
     errorOf(parseDocument("quorate-trace", first)),
-    /^the document: a key must not be named "__proto__"/,
+    /^top level: the key "__proto__" is not allowed/,
   );
   const within = text.replace('"changes": {', '"changes": {"__proto__": {"x": 1},');
   assert.match(
     errorOf(parseDocument("quorate-trace", within)),
-    /^steps\[0\]\.changes: a key must not be named/,
+    /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
-  assert.match(name, /^rules: no field "constructor" is known/);
+  assert.match(name, /^rules: unknown field "constructor"/);
   assert.equal(Object.hasOwn(Object.prototype, "x"), false);
 });
 
@@ -109,7 +109,7 @@ test("returns errors for out-of-range numbers, wrong types and deep nesting with
     const error = errorOf(
       parseDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
     );
-    assert.match(error, /^scenarioSettings\.tickMs: is .+; give a whole number from/);
+    assert.match(error, /^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
   for (const format of formats) errorOf(parseDocument(format, deep));

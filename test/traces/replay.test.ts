@@ -122,14 +122,14 @@ test("compares a disabled action with the closest enabled one", () => {
   assert.equal(
     refusal(JSON.stringify(old)),
     `steps[${at}].action: mn-1 has no such MsgVote to deliver as recorded; ` +
-      "the nearest differs in message.term: recorded 150, enabled 152; " +
-      "bounds that refuse steps here: delay.",
+      "the closest enabled action differs in message.term: recorded 150, enabled 152; " +
+      "bounds that disable steps here: delay.",
   );
   const early = edited(whole, ["steps", 1], () => (whole as { steps: Json[] }).steps[0] ?? null);
   assert.equal(
     refusal(JSON.stringify(early)),
-    "steps[1].action: mn-0 cannot tick here; nothing can happen to mn-0; " +
-      "bounds that refuse steps here: skew.",
+    "steps[1].action: mn-0 cannot tick here; mn-0 has no enabled actions; " +
+      "bounds that disable steps here: skew.",
   );
 });
 
@@ -137,9 +137,9 @@ test("rejects a lasso whose cycle does not close or in which a member never tick
   const early = recordTrace(lassoHeader, toyMachine, lassoPath, 1);
   const back = replaySteps(early, toyMachine);
   assert.ok(!back.ok);
-  assert.match(back.why, /^loop: after lap 1 \(steps\[28\]\) the cluster is not where/);
+  assert.match(back.why, /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/);
   const still: StateMachine = { ...toyMachine, canonicalKey: () => "the same" };
   const short = replaySteps(recordTrace(lassoHeader, still, lassoPath.slice(0, 4), 0), still);
   assert.ok(!short.ok);
-  assert.match(short.why, /^loop: sn-2 does not tick in lap 1: its time stands\.$/);
+  assert.match(short.why, /^loop: sn-2 does not tick in iteration 1, so the cycle is unfair\.$/);
 });

@@ -40,7 +40,7 @@ test("a failed write returns an error and leaves existing files intact", () => {
     mkdirSync(join(folder, "taken", "inner"), { recursive: true });
     const failed = writeDocument(folder, "taken", lassoTrace);
     assert.ok(!failed.ok);
-    assert.match(failed.error, /taken: cannot be written \(.+\)\. Give a folder that you may wri/);
+    assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(folder), ["taken"]);
     writeFileSync(join(folder, "file"), "kept");
     const inFile = writeDocument(join(folder, "file"), "x.json", lassoTrace);

@@ -90,7 +90,7 @@ export type TraceKind = Static<typeof traceKind>;
 export const traceSchema = documentSchema(
   "quorate-trace",
   "trace",
-  "A run of the model, step by step, with all that a replay needs.",
+  "An execution of the model, with everything needed to replay it.",
   {
     kind: traceKind,
     variant: nameSchema,
@@ -138,7 +138,7 @@ export type Trace = InferReadonly<typeof traceSchema>;
 export type Verdict = Static<typeof verdictSchema>;
 
 const worst = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
-  description: 'a whole number from 0, "unbounded", or null where the search was cut',
+  description: 'a non-negative integer, "unbounded", or null if the search was incomplete',
 });
 /**
  * The worst case over all executions, or null if the search was incomplete or a bound could hide
@@ -159,7 +159,7 @@ const resultFields = {
   reason: optional(textSchema),
   worst: optional(
     Type.Union([countSchema, Type.Literal("unbounded")], {
-      description: 'a whole number from 0, or "unbounded"',
+      description: 'a non-negative integer, or "unbounded"',
     }),
   ),
   depth: optional(countSchema),
@@ -237,7 +237,7 @@ export type CheckSummary = InferReadonly<typeof checkSummary>;
 export const reportSchema = documentSchema(
   "quorate-report",
   "report",
-  "What quorate check found.",
+  "The results of quorate check.",
   {
     /** One entry for each combination of variant, scenario and network that the results refer to. */
     checks: optional(Type.Array(checkSummary)),
@@ -253,7 +253,7 @@ export type CheckReport = InferReadonly<typeof reportSchema>;
 export const variantFileSchema = documentSchema(
   "quorate-variant",
   "variant",
-  "A variant of your own: a named one, with some of its rules changed.",
+  "A user-defined variant that overrides rules of a built-in variant.",
   {
     name: nameSchema,
     description: optional(textSchema),
@@ -313,7 +313,7 @@ export type ComparisonRow = InferReadonly<typeof comparisonRow>;
 export const comparisonSchema = documentSchema(
   "quorate-comparison",
   "comparison",
-  "Variants against properties, bounds and odds.",
+  "Verdicts, worst cases and recovery times for several variants.",
   {
     rows: Type.Array(comparisonRow),
     run: optional(runTimingsSchema),
@@ -337,7 +337,7 @@ const linksRow = Type.Object(
      * percentile. Each is null if it is unknown or the cluster never stabilizes.
      */
     worst: Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
-      description: 'a whole number from 0, "unbounded" or null',
+      description: 'a non-negative integer, "unbounded" or null',
     }),
     meanTicks: nullableAmountSchema,
     p99Ticks: nullableAmountSchema,
@@ -354,7 +354,7 @@ const linksRow = Type.Object(
 );
 export type LinksRow = InferReadonly<typeof linksRow>;
 
-const linksSays = "Every pattern of broken links around a leader, and what becomes of it.";
+const linksSays = "The outcome of each pattern of broken links in a cluster with a leader.";
 export const linksTableSchema = documentSchema("quorate-links", "links", linksSays, {
   members: clusterSizeSchema,
   electionTick: countSchema,
@@ -370,7 +370,7 @@ export type LinksTable = InferReadonly<typeof linksTableSchema>;
 export const oddsSchema = documentSchema(
   "quorate-odds",
   "odds",
-  "The distribution of the ticks until the stable leader's election.",
+  "The distribution of the number of ticks until a stable leader is elected.",
   {
     variant: nameSchema,
     scenario: optional(nameSchema),
@@ -406,7 +406,7 @@ export const oddsSchema = documentSchema(
           },
           {
             ...noAdditionalProperties,
-            description: "seconds, as many ticks or more, and their probability",
+            description: "a duration in seconds and ticks, with its tail probability",
           },
         ),
       ),
@@ -457,7 +457,7 @@ export type EpisodeMatch = InferReadonly<typeof episodeMatch>;
 export const validationSchema = documentSchema(
   "quorate-validation",
   "validation",
-  "What quorate validate found: is a history a behaviour of a variant?",
+  "The results of quorate validate: whether logs conform to a variant.",
   {
     variant: nameSchema,
     verdict: stringEnum("explained", "unexplained", "unknown"),
@@ -530,7 +530,7 @@ const linksInFile = Type.Array(nameSchema, {
 export const scenarioFileSchema = documentSchema(
   "quorate-scenario",
   "scenario-file",
-  "A scenario of your own: a named one, changed.",
+  "A user-defined scenario that overrides settings of a built-in scenario.",
   {
     name: nameSchema,
     description: optional(textSchema),
@@ -547,7 +547,7 @@ export const scenarioFileSchema = documentSchema(
     ),
     targets: optional(
       Type.Array(nameSchema, {
-        description: "an array of the names of members that may be crashed, cut and restarted",
+        description: "an array of the names of members that may crash, restart or be partitioned",
         maxItems: 5,
       }),
     ),
@@ -576,7 +576,7 @@ export const scenarioFileSchema = documentSchema(
      */
     cluster: optional(
       Type.Array(Type.Unsafe<ScenarioFileMember>(memberInFile), {
-        description: "an array with every member as the scenario begins with it",
+        description: "an array with the initial state of every member",
         minItems: 3,
         maxItems: 5,
       }),
@@ -599,7 +599,7 @@ export type SimulationResult = InferReadonly<typeof simulationResult>;
 export const simulationSchema = documentSchema(
   "quorate-simulation",
   "simulation",
-  "What quorate simulate found on random walks.",
+  "The results of the random walks of quorate simulate.",
   {
     variant: nameSchema,
     scenario: nameSchema,

@@ -43,7 +43,7 @@ const drillRun = Type.Object({
   preCampaigns: countSchema,
   elections: countSchema,
   stepDowns: countSchema,
-  timeToStableMs: Type.Number({ description: "a number from 0", minimum: 0 }),
+  timeToStableMs: Type.Number({ description: "a non-negative number", minimum: 0 }),
   /**
    * The member's campaigns during the partition. `wroteMeanwhile` is true if its peers accepted
    * writes then.
@@ -59,7 +59,7 @@ const drillRun = Type.Object({
 export type DrillRun = InferReadonly<typeof drillRun>;
 
 const bound = Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
-  description: 'a whole number, "unbounded", or null where it is not known',
+  description: 'an integer, "unbounded", or null if unknown',
 });
 
 /** The model's predictions. A value is null if it is unknown. */
@@ -125,7 +125,7 @@ export type DrillRow = InferReadonly<typeof drillRow>;
 export const drillSchema = documentSchema(
   "quorate-drill",
   "drill",
-  "What real servers did, beside what the model says of them.",
+  "Measurements of real servers, compared with the model's predictions.",
   {
     etcd: nameSchema,
     heartbeatMs: countSchema,

@@ -285,7 +285,7 @@ export type ExplainedCheck = InferReadonly<typeof check>;
 export const explanationSchema = documentSchema(
   "quorate-explanation",
   "explanation",
-  "What quorate explain found.",
+  "The diagnosis produced by quorate explain.",
   {
     answer,
     /** The predicted effect of the recommended action, or null if the model does not cover it. */

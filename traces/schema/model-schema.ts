@@ -47,7 +47,7 @@ const boolean = Type.Boolean();
 const optional = Type.Optional;
 /** The maximum cluster size. */
 export const maxMembers = 7;
-const node = integerSchema(`a member's number, from 1 to ${maxMembers}`, 1, maxMembers);
+const node = integerSchema(`a member number from 1 to ${maxMembers}`, 1, maxMembers);
 
 /** The fields with which traces and results record their search configuration. */
 export const configFields = {
@@ -106,7 +106,7 @@ export const memberOverridesSchema = Type.Unsafe<MemberRuleOverrides>(
   Type.Partial(
     Type.Object({
       ...ruleFieldSchemas,
-      electionTick: integerSchema("a whole number from 2 to 100000", 2, 100_000),
+      electionTick: integerSchema("an integer from 2 to 100000", 2, 100_000),
     }),
     noAdditionalProperties,
   ),
@@ -127,12 +127,12 @@ const ids = Type.Array(node, { maxItems: maxMembers });
 const entries = Type.Array(
   whole<EntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
   {
-    description: "an array of runs of entries, each of one term, up to and including an index",
+    description: "an array of entry runs, each with a term and a last index",
   },
 );
 
 const memberId = Type.String({
-  description: "a member's id: 1 to 16 hexadecimal digits",
+  description: "a member ID of 1 to 16 hexadecimal digits",
   pattern: "^[0-9a-f]{1,16}$",
 });
 
@@ -160,11 +160,11 @@ const startingMember = whole<InitialMemberSpec>({
   electionElapsed: optional(countSchema),
 });
 
-export const electionTickSchema = integerSchema("a whole number from 2 to 100000", 2, 100_000);
-export const tickMsSchema = integerSchema("a whole number from 1 to 1000000000", 1, 1_000_000_000);
-export const pauseTicksSchema = integerSchema("a whole number from 1 to 1000", 1, 1000);
+export const electionTickSchema = integerSchema("an integer from 2 to 100000", 2, 100_000);
+export const tickMsSchema = integerSchema("an integer from 1 to 1000000000", 1, 1_000_000_000);
+export const pauseTicksSchema = integerSchema("an integer from 1 to 1000", 1, 1000);
 export const clusterSizeSchema = integerSchema(
-  `a whole number from 2 to ${maxMembers}`,
+  `an integer from 2 to ${maxMembers}`,
   2,
   maxMembers,
 );
@@ -192,7 +192,7 @@ export const scenarioSchema = whole<Scenario>({
     reads: true,
   }),
   description: textSchema,
-  members: integerSchema("a whole number from 2 to 7", 2, maxMembers),
+  members: integerSchema("an integer from 2 to 7", 2, maxMembers),
   term: countSchema,
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,

@@ -76,7 +76,7 @@ export interface ModelOptions extends InitialStateOptions, Partial<Budgets> {
   readonly abstraction?: boolean;
 }
 
-const positiveInteger = integerSchema("a whole number from 1", 1);
+const positiveInteger = integerSchema("a positive integer", 1);
 
 const listOf = (item: TSchema, noun: string): TSchema =>
   Type.Array(item, {
@@ -99,7 +99,7 @@ const initialStateOptionSchemas: Record<keyof InitialStateOptions, TSchema> = {
   preVote: Type.Boolean(),
   tickMs: tickMsSchema,
   electionTick: electionTickSchema,
-  electionTimeout: integerSchema("a whole number of milliseconds from 1", 1),
+  electionTimeout: integerSchema("a positive integer (milliseconds)", 1),
 };
 
 const reductionOptionSchemas = {
@@ -115,13 +115,13 @@ export const scalarOptionSchemas = {
   ...initialStateOptionSchemas,
   network: stringEnum("sync", "async"),
   delay: Type.Union([countSchema, stringEnum("sync", "async")], {
-    description: 'ticks, "sync" or "async"',
+    description: 'a number of ticks, "sync" or "async"',
   }),
   order: stringEnum("fifo", "any"),
   loss: countSchema,
   dup: countSchema,
   skew: Type.Union([positiveInteger, stringEnum("async")], {
-    description: 'ticks from 1, or "async"',
+    description: 'a positive number of ticks or "async"',
   }),
   ...budgetFieldSchemas,
   pauseTicks: pauseTicksSchema,
@@ -143,5 +143,5 @@ export const oddsOptionSchemas = { ...initialStateOptionSchemas, ...budgetFieldS
 
 export const limitOptionSchemas = {
   maxStates: positiveInteger,
-  maxSeconds: Type.Number({ description: "seconds, more than 0", exclusiveMinimum: 0 }),
+  maxSeconds: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
 };

@@ -1,5 +1,7 @@
 /** Parses untrusted JSON. */
 
+import { lowerFirst } from "es-toolkit";
+
 import type { Result } from "../util/result.ts";
 import { err } from "../util/result.ts";
 import { stripLeadingDot, formatPathSegment } from "../util/json-diff.ts";
@@ -10,20 +12,22 @@ import { stripLeadingDot, formatPathSegment } from "../util/json-diff.ts";
  */
 export function parseJson(text: string): Result<unknown> {
   const bare = text.startsWith("\ufeff") ? text.slice(1) : text;
-  if (bare.trim() === "") return err("the document: is empty; give a JSON document.");
+  if (bare.trim() === "") return err("invalid JSON: the input is empty.");
   try {
     const value: unknown = JSON.parse(bare);
     const invalid = findUnsafeJson(value);
     return invalid === null ? { ok: true, value } : err(invalid);
   } catch (error) {
-    return err(
-      `the text: is not JSON (${reasonIn(error)}); give the whole file, or mend the syntax.`,
-    );
+    return err(describeSyntaxError(error));
   }
 }
 
-const reasonIn = (error: unknown): string =>
-  String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
+/** Rewords an error of `JSON.parse` so that the position, if V8 reports one, comes first. */
+function describeSyntaxError(error: unknown): string {
+const message = String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
+const [, problem = message, position = ""] = /^(.*?)(?: in JSON)?( at position \d+)(?: \(line \d+ column \d+\))?$/.exec(message) ?? [];
+return `invalid JSON${position}: ${lowerFirst(problem)}.`;
+}
 
 /** Protects recursive readers and printers. Valid documents are far shallower. */
 const depthMax = 200;
@@ -39,11 +43,11 @@ export function findUnsafeJson(value: unknown): string | null {
   for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
     if (typeof next.value !== "object" || next.value === null) continue;
     const { path, depth } = next;
-    const where = path === "" ? "the document" : stripLeadingDot(path);
-    if (depth > depthMax) return `${where}: nests more than ${depthMax} deep; make it flat.`;
+    const where = path === "" ? "top level" : stripLeadingDot(path);
+    if (depth > depthMax) return `${where}: nested more than ${depthMax} levels deep.`;
     const isArray = Array.isArray(next.value);
     for (const [key, inner] of Object.entries(next.value) as [string, unknown][]) {
-      if (key === "__proto__") return `${where}: a key must not be named "__proto__"; remove it.`;
+      if (key === "__proto__") return `${where}: the key "__proto__" is not allowed.`;
       if (typeof inner !== "object" || inner === null) continue;
       const innerPath = shortened(path + (isArray ? `[${key}]` : formatPathSegment(key)));
       waiting.push({ value: inner, path: innerPath, depth: depth + 1 });

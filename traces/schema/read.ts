@@ -95,7 +95,7 @@ export function parseDocument<Name extends Format>(
   if (!fits(value)) {
     // If no alternative of a union matches, the last error describes the union itself.
     const error = fits.errors?.at(-1);
-    if (error === undefined) throw new Error("ajv refused a document and gave no error");
+    if (error === undefined) throw new Error("Ajv rejected a document without an error");
     return err(describeSchemaError(error, value));
   }
   const document = value as QuorateDocument;
@@ -106,13 +106,11 @@ export function parseDocument<Name extends Format>(
 /** Returns an error message if the value has another format or version, otherwise null. */
 function foreignFormat(format: Format, value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    return `the document: is ${formatValueForError(value)}; give an object with "format": "${format}".`;
+    return `top level: expected an object with "format": "${format}", got ${formatValueForError(value)}.`;
   }
   const { format: own, version: found } = value as { format?: unknown; version?: unknown };
   if (own !== format) {
-    return typeof own === "string" && Object.hasOwn(schemasByFormat, own)
-      ? `format: this is a ${own}, not a ${format}; give a ${format}.`
-      : `format: is ${formatValueForError(own)}; a ${format} has "format": "${format}".`;
+    return `format: expected "${format}", got ${formatValueForError(own)}.`;
   }
   if (found === 1) {
     const advice =
@@ -121,7 +119,7 @@ function foreignFormat(format: Format, value: unknown): string | null {
   }
   return found === version
     ? null
-    : `version: is ${formatValueForError(found)}; this quorate reads version ${version} of ${format}.`;
+    : `version: expected ${version}, got ${formatValueForError(found)}.`;
 }
 
 const compiled = new Map<Format, ValidateFunction>();
@@ -157,7 +155,7 @@ export function findInitialClusterError(
 ): string | null {
   const names = members.map(({ name }) => name);
   if (cluster.length !== names.length || cluster.some(({ name }, i) => name !== names[i])) {
-    return `${where}: give each of ${names.join(", ")} once, in this order.`;
+    return `${where}: expected each of ${names.join(", ")} once, in this order.`;
   }
   for (const [i, member] of cluster.entries()) {
     const invalid = invalidLog(member) ?? invalidRole(member, i + 1, cluster.length);
@@ -168,57 +166,62 @@ export function findInitialClusterError(
 
 function invalidLog({ log, term, commit, compacted = 0 }: InitialMemberSpec): string | null {
   if (compacted > commit)
-    return `.compacted: is ${compacted}, expected at most the commit index, ${commit}.`;
+    return `.compacted: expected at most ${commit} (the commit index), got ${compacted}.`;
   for (const [i, run] of log.entries()) {
     const before = log[i - 1] ?? { term: 0, last: 0 };
     if (run.last <= before.last || run.term <= before.term) {
-      return `.log[${i}]: give entries by ascending term and index, each run with one at least.`;
+      return `.log[${i}]: expected "term" and "last" to be positive and strictly increasing.`;
     }
   }
   const [lastTerm, last] = [log.at(-1)?.term ?? 0, log.at(-1)?.last ?? 0];
   if (lastTerm > term) {
-    return `.term: is ${term}, but the log has an entry of term ${lastTerm}; give ${lastTerm} or more.`;
+    return `.term: expected at least ${lastTerm} (the term of the last log entry), got ${term}.`;
   }
   return commit > last
-    ? `.commit: is ${commit}, but the log ends at index ${last}; give ${last} or less.`
+    ? `.commit: expected at most ${last} (the last log index), got ${commit}.`
     : null;
 }
 
 function invalidRole(member: InitialMemberSpec, own: number, members: number): string | null {
   const { role, condition, term, vote, lead } = member;
-  if (vote > members) return `.vote: is ${vote}; give a member's number, or 0.`;
-  if (lead > members) return `.lead: is ${lead}; give a member's number, or 0.`;
-  if (term === 0 && vote !== 0) return ".vote: nobody votes in term 0; give no vote.";
+  if (vote > members) return `.vote: expected a member number or 0, got ${vote}.`;
+  if (lead > members) return `.lead: expected a member number or 0, got ${lead}.`;
+  if (term === 0 && vote !== 0) return ".vote: expected no vote in term 0.";
   const hasBegunAnew = condition === "down" || condition === "restarted";
   if (role === "follower") {
     if (lead === own)
-      return ".lead: is the member itself, which does not lead; give another, or none.";
+      return ".lead: a follower cannot be its own leader; expected another member or none.";
     return hasBegunAnew && lead !== 0
-      ? `.lead: a member that is ${condition} knows no leader; leave it out.`
+      ? `.lead: expected no leader for a member that is ${condition}.`
       : null;
   }
   if (hasBegunAnew)
-    return `.role: a member that is ${condition} does not lead; make it a follower.`;
-  if (term === 0) return ".term: nobody leads in term 0; give 1 or more.";
+    return `.role: expected "follower" for a member that is ${condition}.`;
+  if (term === 0) return ".term: expected at least 1 for a leader, got 0.";
   return vote === own && lead === own
     ? null
-    : ".vote: a leader has voted for itself; leave vote and lead out.";
+    : '.vote: expected "vote" and "lead" of a leader to be omitted or to name the leader itself.';
 }
 
+/**
+ * Formats an Ajv error as "LOCATION: expected X, got Y." The validator needs the `verbose` option.
+ *
+ * @param root - The location to report for an error in `value` itself.
+ */
 export function describeSchemaError(
   error: ErrorObject,
   value: unknown,
-  root = "the document",
+  root = "top level",
 ): string {
   const where = error.instancePath === "" ? root : pathOf(error.instancePath, value);
   const params: Readonly<Record<string, unknown>> = error.params;
   switch (error.keyword) {
     case "required":
-      return `${where}: lacks ${quoted(params["missingProperty"])}; add it.`;
+      return `${where}: missing required field ${quoted(params["missingProperty"])}.`;
     case "additionalProperties":
       return unknownField(where, params["additionalProperty"], error);
     default:
-      return `${where}: is ${formatValueForError(error.data)}; give ${wanted(error)}.`;
+      return `${where}: expected ${wanted(error)}, got ${formatValueForError(error.data)}.`;
   }
 }
 
@@ -226,8 +229,8 @@ function unknownField(where: string, field: unknown, { parentSchema }: ErrorObje
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
   const near = suggestNames(currentFieldName(String(field)) ?? String(field), known);
   const names = (near.length > 0 ? near : known).map(quoted).join(", ");
-  const mend = near.length > 0 ? `did you mean ${names}?` : `the known ones are ${names}.`;
-  return `${where}: no field ${quoted(field)} is known; ${mend}`;
+  const mend = near.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
+  return `${where}: unknown field ${quoted(field)}; ${mend}`;
 }
 
 function wanted({ keyword, params, parentSchema, message }: ErrorObject): string {
@@ -236,11 +239,13 @@ function wanted({ keyword, params, parentSchema, message }: ErrorObject): string
   if (keyword === "const") return formatValueForError(params["allowedValue"]);
   if (keyword === "enum") return oneOf(params["allowedValues"] as readonly unknown[]);
   if (keyword === "type") return article(String(params["type"]));
-  return `what ${message ?? "its schema allows"}`;
+  return `a value that ${message ?? "matches the schema"}`;
 }
 
-const article = (type: string): string =>
-  /^[aeio]/.test(type) ? `an ${type}` : type === "null" ? type : `a ${type}`;
+function article(type: string): string {
+if (type === "null") return type;
+return /^[aeio]/.test(type) ? `an ${type}` : `a ${type}`;
+}
 
 const oneOf = (values: readonly unknown[]): string =>
   `one of ${values.map(formatValueForError).join(", ")}`;
@@ -263,7 +268,7 @@ const quoted = (name: unknown): string => formatValueForError(String(name));
  * Formats a value for an error message: a scalar as truncated JSON, and anything else by its type.
  */
 export function formatValueForError(value: unknown): string {
-  if (value === undefined) return "absent";
+  if (value === undefined) return "undefined";
   if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
   if (typeof value === "object" && value !== null) return "an object";
   return cutShort(typeof value === "number" ? String(value) : JSON.stringify(value), 80);

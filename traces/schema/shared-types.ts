@@ -47,7 +47,7 @@ const control = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
 const oneLine = `^[^${control}]*$`;
 const textLimits = { maxLength: 10_000, pattern: oneLine };
 const nameLimits = { minLength: 1, maxLength: 200, pattern: oneLine };
-const countText = "a whole number from 0 to 9007199254740991";
+const countText = "an integer from 0 to 9007199254740991";
 const textSays = "one line of text without control characters";
 const nameSays = "a name of 1 to 200 characters without control characters";
 
@@ -62,7 +62,7 @@ export const nullableCountSchema = orNull<number>("integer", `${countText}, or n
   minimum: 0,
   maximum: Number.MAX_SAFE_INTEGER,
 });
-export const nullableAmountSchema = orNull<number>("number", "a number from 0, or null", {
+export const nullableAmountSchema = orNull<number>("number", "a non-negative number or null", {
   minimum: 0,
 });
 export const nullableTextSchema = orNull<string>("string", `${textSays}, or null`, textLimits);
@@ -108,8 +108,8 @@ export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
  */
 export const runTimingsSchema = Type.Record(
   Type.String(),
-  Type.Union([Type.Number(), Type.String()], { description: "a number or a text" }),
-  { description: "times and rates" },
+  Type.Union([Type.Number(), Type.String()], { description: "a number or a string" }),
+  { description: "an object with timing statistics" },
 );
 
 /** Returns an object that maps every key of `names` to `value`. */

@@ -22,7 +22,7 @@ const fields = {
   variant: nameSchema,
   scenario: nameSchema,
   ask: Type.String({
-    description: '"compare", "odds", or names of properties with commas between',
+    description: '"compare", "odds", or a comma-separated list of properties',
     minLength: 1,
     maxLength: 1000,
   }),
@@ -44,7 +44,7 @@ const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 const valueOf = (field: TSchema): TSchema => {
   const isText = !("anyOf" in field) && !("minimum" in field);
   if (isText) return field;
-  const { description = "a whole number from 0" } = field as { description?: string };
+  const { description = "a non-negative integer" } = field as { description?: string };
   return Type.Union([field, range], { description: `${description}, or a range such as "3..20"` });
 };
 
@@ -58,7 +58,7 @@ const eachField = (schemaOf: (field: TSchema) => TSchema) =>
 
 const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[]>>>(
   eachField((field) =>
-    Type.Array(valueOf(field), { description: "an array with one value or more", minItems: 1 }),
+    Type.Array(valueOf(field), { description: "a non-empty array", minItems: 1 }),
   ),
 );
 
@@ -79,7 +79,7 @@ const limits = Type.Partial(Type.Object(limitOptionSchemas), noAdditionalPropert
 export const sweepPlanSchema = documentSchema(
   "quorate-sweep-plan",
   "sweep-plan",
-  "What quorate sweep is to ask: a matrix of questions.",
+  "The matrix of configurations that quorate sweep checks.",
   {
     name: nameSchema,
     description: Type.Optional(textSchema),
@@ -104,7 +104,7 @@ const answer = Type.Unsafe<JobResult>({
   anyOf: [comparisonSchema, reportSchema, oddsSchema],
 });
 
-export const sweepSchema = documentSchema("quorate-sweep", "sweep", "The answers of a sweep.", {
+export const sweepSchema = documentSchema("quorate-sweep", "sweep", "The results of a sweep.", {
   name: nameSchema,
   description: Type.Optional(textSchema),
   /** Identifies the version of the source code that computed the results. */

@@ -36,7 +36,7 @@ export function writeFileAtomic(folder: string, name: string, text: string): Res
   } catch (error) {
     if (existsSync(temporary)) rmSync(temporary);
     return err(
-      `${path}: cannot be written (${describeSystemError(error)}). Give a folder that you may write to.`,
+      `${path}: cannot be written (${describeSystemError(error)}). Choose a writable directory.`,
     );
   }
 }

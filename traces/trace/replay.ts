@@ -109,25 +109,25 @@ function invalidCycle(
   const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
   if (loop === undefined || loopIterations === undefined) {
-    return { step: -1, why: 'loop: a lasso has "loop" and "laps"; add them.' };
+    return { step: -1, why: 'loop: a lasso requires "loop" and "loopIterations".' };
   }
   const length = (steps.length - loop) / loopIterations;
   if (length <= 0 || !Number.isInteger(length)) {
     return {
       step: -1,
-      why: `loop: the steps from it on are not ${loopIterations} laps of one length.`,
+      why: `loop: expected the remaining steps to form ${loopIterations} iterations of equal length.`,
     };
   }
   const keyAt = (at: number): string => machine.canonicalKey(states[at] ?? machine.initial);
   for (let lap = 1; lap <= loopIterations; lap += 1) {
     const [from, to] = [loop + (lap - 1) * length, loop + lap * length];
     if (keyAt(from) !== keyAt(to)) {
-      const where = `after lap ${lap} (steps[${to - 1}])`;
-      return { step: to - 1, why: `loop: ${where} the cluster is not where the lap began.` };
+      const where = `after iteration ${lap} (steps[${to - 1}])`;
+      return { step: to - 1, why: `loop: ${where} the cluster has not returned to an equivalent state.` };
     }
     const idle = withoutTick(trace, machine, states[from] ?? machine.initial, from, to);
     if (idle !== null) {
-      return { step: from, why: `loop: ${idle} does not tick in lap ${lap}: its time stands.` };
+      return { step: from, why: `loop: ${idle} does not tick in iteration ${lap}, so the cycle is unfair.` };
     }
   }
   return null;
@@ -191,7 +191,7 @@ function notEnabled(
       : `${member} cannot ${action.kind} here`;
   const nearest = nearestTo(action, ofSameKind);
   const bounds = [...new Set(refusals)].join(", ");
-  const refused = bounds === "" ? "" : `; bounds that refuse steps here: ${bounds}`;
+  const refused = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;
   return `${why}${nearest ?? whatItCan(member, own)}${refused}.`;
 }
 
@@ -206,7 +206,7 @@ function nearestTo(action: Action, ofSameKind: readonly Action[]): string | null
   if (difference === null) return null;
   const { path, left, right } = difference;
   const values = `recorded ${asJson(left)}, enabled ${asJson(right)}`;
-  return ` as recorded; the nearest differs in ${path.slice(1)}: ${values}`;
+  return ` as recorded; the closest enabled action differs in ${path.slice(1)}: ${values}`;
 }
 
 function sharedFields(action: Action, other: Action): number {
@@ -228,6 +228,6 @@ const messageOf = (action: Action): Message | null => ("message" in action ? act
 function whatItCan(member: string, own: readonly Action[]): string {
   const kinds = [...new Set(own.map(({ kind }) => kind))];
   return kinds.length === 0
-    ? `; nothing can happen to ${member}`
-    : `; what can happen to ${member}: ${kinds.join(", ")}`;
+    ? `; ${member} has no enabled actions`
+    : `; enabled actions of ${member}: ${kinds.join(", ")}`;
 }

@@ -25,7 +25,7 @@ export function formatUnknownName(noun: string, name: string, known: readonly st
   const first = known.slice(0, shownMost).join(", ");
   const end = known.length > shownMost ? ", …" : ".";
   const mend = near.length > 0 ? `Did you mean ${near.join(", ")}?` : `Known: ${first}${end}`;
-  return `no ${noun} "${name}". ${mend}`;
+  return `unknown ${noun} "${name}". ${mend}`;
 }
 
 /** Returns the case-insensitive edit distance between the first 100 characters of two names. */

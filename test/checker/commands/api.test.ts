@@ -85,7 +85,7 @@ test("a trace is exported in each format that the library lists for texts", asyn
   const log = await quorate.exportTrace(trace, "log");
   assert.match(log, /8296553e8d2c027d/);
   assert.ok(quorate.exportFormats.some(({ name }) => name === "md"));
-  await assert.rejects(quorate.exportTrace(trace, "doc"), /no format "doc"\. Known: md/);
+  await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
 test("the odds are those of the command line, and ask no more than a question", () => {
@@ -125,11 +125,11 @@ test("what is known is listed, and what is not is refused with what is", async (
   assert.ok(names(quorate.properties).includes("EventuallyStableLeader"));
   await assert.rejects(
     quorate.check({ variant: "etcd-4" }),
-    /no variant "etcd-4"\. Did you mean etcd-3\.4/,
+    /unknown variant "etcd-4"\. Did you mean etcd-3\.4/,
   );
   await assert.rejects(
     quorate.check({ variant: "etcd-3.4", scenario: "dawn" }),
-    /no scenario "dawn"/,
+    /unknown scenario "dawn"/,
   );
-  await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /no property "Luck"/);
+  await assert.rejects(quorate.check(prompt, { properties: ["Luck"] }), /unknown property "Luck"/);
 });

@@ -21,11 +21,11 @@ function folder(context: TestContext): string {
 
 test("unknown names are one error that lists the known ones, with exit code 2", async () => {
   const cases = [
-    [["check", "prevote3"], /no variant "prevote3"\. Known: etcd-3\.1\.4/],
-    [["check", "etcd-3.4", "--scenario", "dawn"], /no scenario "dawn"\. Known: rejoin/],
+    [["check", "prevote3"], /unknown variant "prevote3"\. Known: etcd-3\.1\.4/],
+    [["check", "etcd-3.4", "--scenario", "dawn"], /unknown scenario "dawn"\. Known: rejoin/],
     [
       ["check", "etcd-3.4", "--property", "Luck"],
-      /no property "Luck"\. Known: safety, liveness, ElectionSafety/,
+      /unknown property "Luck"\. Known: safety, liveness, ElectionSafety/,
     ],
     [["check", "etcd-3.4", "--members", "4"], /--members 4: rejoin has 3 or 5 members/],
     [["check", "etcd-3.4", "--expect", "ElectionSafety=maybe"], /expected NAME=VERDICT/],

@@ -290,15 +290,15 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
     cluster: [first, second, { ...third, ...change }],
   });
   const cases: readonly (readonly [object, RegExp])[] = [
-    [{ extends: "rejoins" }, /no scenario "rejoins"\. Did you mean rejoin\?/],
+    [{ extends: "rejoins" }, /unknown scenario "rejoins"\. Did you mean rejoin\?/],
     [{ name: "rejoin" }, /"rejoin" is a scenario of quorate's own/],
     [{ term: 7 }, /each member in "cluster" has its own/],
     [{ targets: ["mn-9"] }, /targets\[0\]: no member "mn-9"/],
-    [{ budgets: { crash: 1 } }, /no field "crash" is known; did you mean "crashes"/],
-    [{ cluster: [first, second, second] }, /give each of mn-0, mn-1, sn-2 once/],
+    [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
+    [{ cluster: [first, second, second] }, /expected each of mn-0, mn-1, sn-2 once/],
     [withThird({ name: "mn-7" }), /cluster\[2\]\.name: no member "mn-7"/],
-    [withThird({ commit: 2602518 }), /\(mn-1\)\.commit: is 2602518, but the log ends/],
-    [withThird({ term: 150 }), /\(mn-1\)\.term: is 150, but the log has an entry of term 151/],
+    [withThird({ commit: 2602518 }), /\(mn-1\)\.commit: expected at most \d+ \(the last log index\), got 2602518/],
+    [withThird({ term: 150 }), /\(mn-1\)\.term: expected at least 151 .*, got 150/],
     [
       withThird({
         log: [
@@ -306,11 +306,11 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
           { term: 1, last: 9 },
         ],
       }),
-      /\(mn-1\)\.log\[1\]: give entries by/,
+      /\(mn-1\)\.log\[1\]: expected .* strictly increasing/,
     ],
-    [withThird({ role: "leader" }), /\(mn-1\)\.role: a member that is restarted does not lead/],
-    [withThird({ lead: "mn-1" }), /\(mn-1\)\.lead: is the member itself/],
-    [withThird({ condition: "asleep" }), /condition: is "asleep"; give one of "up"/],
+    [withThird({ role: "leader" }), /\(mn-1\)\.role: expected "follower" for a member that is restarted/],
+    [withThird({ lead: "mn-1" }), /\(mn-1\)\.lead: a follower cannot be its own leader/],
+    [withThird({ condition: "asleep" }), /condition: expected one of "up".*, got "asleep"/],
   ];
   for (const [change, expected] of cases) {
     const scenario = { ...asRejoin, ...change } as ScenarioFile;
@@ -339,9 +339,9 @@ test("a variant of one's own has a name of its own and extends a known one", asy
   assert.equal(replay(trace).ok, true);
   const refused: readonly (readonly [object, RegExp])[] = [
     [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant of quorate's own/],
-    [{ extends: "etcd-3.9" }, /no variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
-    [{ extends: undefined }, /lacks "extends"/],
-    [{ rules: { prevote: true } }, /no field "prevote" is known; did you mean "preVote"/],
+    [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
+    [{ extends: undefined }, /missing required field "extends"/],
+    [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],
   ];
   for (const [change, expected] of refused) {
     await assert.rejects(check({ ...prompt, variant: { ...variant, rules, ...change } }), expected);

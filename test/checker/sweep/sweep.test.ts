@@ -94,7 +94,7 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
   assert.equal(store.get(other.id), null);
   assert.throws(
     () => openResultCache("/dev/null/x", "rules").put(cell.id, answer),
-    /cannot be written .* Give a folder/,
+    /cannot be written .* Choose a writable directory/,
   );
 });
 
@@ -267,12 +267,12 @@ test("a variant's file beside the plan is part of the question", (context) => {
 test("a plan that cannot be asked is one error, with the place and how to mend it", () => {
   const plan = planOf({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
-    [{ ...plan, matrix: { variant: ["etcd-9"] } }, /no variant "etcd-9"/],
+    [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],
     [{ ...plan, matrix: { electionTick: [3] } }, /matrix: lacks "variant"/],
-    [{ ...plan, matrix: { variant: [] } }, /matrix\.variant: is an empty array/],
+    [{ ...plan, matrix: { variant: [] } }, /matrix\.variant: expected a non-empty array, got an empty array/],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], electiontick: [3] } },
-      /"electiontick" is known; did you mean "electionTick"/,
+      /unknown field "electiontick"; did you mean "electionTick"/,
     ],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } },
@@ -286,13 +286,13 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
       { ...plan, matrix: { variant: ["etcd-3.4"], members: [4] } },
       /--members 4: rejoin has 3 or 5 members/,
     ],
-    [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /no property "Luck"/],
+    [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /unknown property "Luck"/],
     [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cell: exclude less/],
     [
       { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },
       /1,000,000 cells; give at most 100,000/,
     ],
-    [{ ...plan, format: "quorate-sweep" }, /this is a quorate-sweep, not a quorate-sweep-plan/],
+    [{ ...plan, format: "quorate-sweep" }, /expected "quorate-sweep-plan", got "quorate-sweep"/],
   ];
   const errorOf = (document: unknown): string => {
     const read = parseDocument("quorate-sweep-plan", JSON.stringify(document));

@@ -64,7 +64,7 @@ test("throws UsageError for unreadable logs and invalid options", async (context
     [
       [["nowhere.log"], {}, /nowhere\.log/],
       [[empty], {}, /empty\.log/],
-      [[incident], { variant: "etcd-9" }, /no variant "etcd-9"/],
+      [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
       [[incident], { member: ["mn-0"] }, /--member mn-0: give a name, "=" and the id/],
     ];
   for (const [paths, given, expected] of cases) {
