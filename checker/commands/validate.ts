@@ -2,7 +2,6 @@
 
 import { existsSync, readdirSync } from "node:fs";
 
-import { step } from "../../model/raft/step.ts";
 import { variants } from "../../model/cluster/variants.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { maxMembers } from "../../traces/schema/model-schema.ts";
@@ -197,7 +196,6 @@ export function validateAgainstVariants(
     validateHistory(
       history,
       { variant: rejectModule(resolveVariant(name), "validate"), electionTick: ticks },
-      step,
       isTimeUp,
     );
   const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);

@@ -1,6 +1,5 @@
 /** Compares a drill with the model's answer: do the measured times and the members' logs fit? */
 
-import { step } from "../../model/raft/step.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
 import type {
@@ -206,7 +205,6 @@ export async function analyzeDrillLogs(
   const { verdict, lines, firstUnexplained } = validateHistory(
     history,
     asked,
-    step,
     () => performance.now() > endMs,
   );
   const explanation = explain(history, { ask: null });

@@ -3,10 +3,10 @@
  * Among the states that reach each line, the search keeps those with the fewest missing lines.
  */
 
+import { step } from "../../model/raft/step.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { NodeId, Term } from "../../model/raft/ids.ts";
-import type { Input, Step } from "../../model/raft/inputs.ts";
 import type { Rules } from "../../model/raft/rules.ts";
 import { satisfyPrecondition, createUnknownMemberState } from "./hidden-steps.ts";
 import type { InferredMemberState } from "./hidden-steps.ts";
@@ -58,12 +58,11 @@ export interface MemberMatchResult {
   readonly steps: number;
 }
 
-export type StepFunction = (node: NodeState, input: Input, rules: Rules, holds?: boolean) => Step;
+
 
 export interface MatchContext {
   readonly rules: Rules;
   readonly members: readonly ObservedMember[];
-  readonly step: StepFunction;
   readonly isTimeUp: () => boolean;
 }
 
@@ -221,7 +220,7 @@ function taking(
   { before, input }: CandidateStep,
   at: number,
   lines: readonly ExpectedLine[],
-  { rules, step, members }: MatchContext,
+  { rules, members }: MatchContext,
 ): MatchedStep | RejectedStep {
   const isRestart = input.kind === "restart";
   const refusal = { input, node: standing.node, from: at, to: at, instead: null };

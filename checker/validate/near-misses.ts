@@ -3,6 +3,7 @@
  * members contradict it.
  */
 
+import { step } from "../../model/raft/step.ts";
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { formatRaftEvent } from "../../traces/logs/etcd/raft-lines.ts";
@@ -76,7 +77,7 @@ const otherValues: Readonly<
 function refusingRule(
   { input, node, from, to }: RejectedStep,
   lines: readonly ExpectedLine[],
-  { rules, step, members }: MatchContext,
+  { rules, members }: MatchContext,
 ): string | null {
   for (const [rule, values] of Object.entries(otherValues)) {
     const own = rules[rule as keyof VersionRules];

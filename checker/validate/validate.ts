@@ -12,7 +12,7 @@ import { findCrossLogContradictions, findNearMisses } from "./near-misses.ts";
 import { listObservedMembers } from "./lines.ts";
 import type { ObservedMember } from "./lines.ts";
 import { matchMemberLog } from "./match-member.ts";
-import type { MemberMatchResult, MatchContext, StepFunction } from "./match-member.ts";
+import type { MemberMatchResult, MatchContext } from "./match-member.ts";
 import type { NearMiss } from "./near-misses.ts";
 import {
   listRemainingLeaseTicks,
@@ -46,7 +46,6 @@ interface Stuck {
 export function validateHistory(
   history: History,
   { variant, electionTick }: CandidateRules,
-  step: StepFunction,
   isTimeUp: () => boolean,
 ): Omit<Validation, "explainedBy"> {
   const members = listObservedMembers(history);
@@ -58,7 +57,7 @@ export function validateHistory(
     maxInflight: 256,
     oneEntryPerAppend: false,
   };
-  const outcomes = outcomesOf(members, { rules, members, step, isTimeUp });
+  const outcomes = outcomesOf(members, { rules, members, isTimeUp });
   const clocks = estimateClockSkew(history);
   const first = firstStuck(outcomes, clocks);
   const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");

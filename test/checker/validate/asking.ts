@@ -1,6 +1,5 @@
 /** Helpers for reading histories and validating them without the command line. */
 
-import { step } from "../../../model/raft/step.ts";
 import { variantsAndMutants } from "../../../checker/check/setup.ts";
 import type { Variant } from "../../../model/cluster/variants.ts";
 import type { Validation } from "../../../traces/schema/documents.ts";
@@ -26,4 +25,4 @@ export const asked = (
   variant: string,
   electionTick: number,
 ): Omit<Validation, "explainedBy"> =>
-  validateHistory(history, { variant: variantOf(variant), electionTick }, step, () => false);
+  validateHistory(history, { variant: variantOf(variant), electionTick }, () => false);
