@@ -58,8 +58,6 @@ export interface MemberMatchResult {
   readonly steps: number;
 }
 
-
-
 export interface MatchContext {
   readonly rules: Rules;
   readonly members: readonly ObservedMember[];
@@ -224,7 +222,8 @@ function taking(
 ): MatchedStep | RejectedStep {
   const isRestart = input.kind === "restart";
   const refusal = { input, node: standing.node, from: at, to: at, instead: null };
-  if (isUnsaved === true && !isRestart) return { ...refusal, why: "only a restart can undo an unpersisted step" };
+  if (isUnsaved === true && !isRestart)
+    return { ...refusal, why: "only a restart can undo an unpersisted step" };
   const begins = lines[at]?.beginsProcess === true && !isRestart;
   const from = begins ? inNewProcess(standing) : standing;
   const ready = satisfyPrecondition(from, before, isRestart, rules);

@@ -72,10 +72,7 @@ test("JSON that nests beyond all need is refused, and says where", () => {
   const nested = (depth: number): unknown =>
     JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
   assert.equal(findUnsafeJson(nested(200)), null);
-  assert.match(
-    findUnsafeJson(nested(10_000)) ?? "",
-    /^\S+: nested more than 200 levels deep\.$/,
-  );
+  assert.match(findUnsafeJson(nested(10_000)) ?? "", /^\S+: nested more than 200 levels deep\.$/);
 });
 
 test("a report's lines for GitHub hold no command of a name's", () => {

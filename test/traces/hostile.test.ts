@@ -44,13 +44,13 @@ test("a schema error gives the location, the problem and the expected value", ()
   const cases: readonly (readonly [object, string])[] = [
     [{ rules: { prevote: true } }, 'rules: unknown field "prevote"; did you mean "preVote"?'],
     [{ rules: { preVote: "yes" } }, 'rules.preVote: expected a boolean, got "yes".'],
-    [{ rules: { tally: "most" } }, 'rules.tally: expected one of "exactly", "atLeast", got "most".'],
+    [
+      { rules: { tally: "most" } },
+      'rules.tally: expected one of "exactly", "atLeast", got "most".',
+    ],
     [{ extends: undefined }, 'top level: missing required field "extends".'],
     [{ version: 3 }, "version: expected 2, got 3."],
-    [
-      { format: "quorate-report" },
-      'format: expected "quorate-variant", got "quorate-report".',
-    ],
+    [{ format: "quorate-report" }, 'format: expected "quorate-variant", got "quorate-report".'],
     [{ format: 7 }, 'format: expected "quorate-variant", got 7.'],
     [
       { name: "a\nb" },
@@ -76,10 +76,11 @@ test("reports truncated or empty input as invalid JSON", () => {
       /^invalid JSON( at position \d+)?: [a-z]/,
     );
   }
+  assert.equal(errorOf(parseDocument("quorate-trace", " \n")), "invalid JSON: the input is empty.");
   assert.equal(
-    errorOf(parseDocument("quorate-trace", " \n")),
-    "invalid JSON: the input is empty.");
-assert.equal(errorOf(parseDocument("quorate-trace", "{ x")), "invalid JSON at position 2: expected property name or '}'.");
+    errorOf(parseDocument("quorate-trace", "{ x")),
+    "invalid JSON at position 2: expected property name or '}'.",
+  );
 });
 
 test("a byte order mark is skipped", () => {

@@ -163,11 +163,7 @@ const startingMember = whole<InitialMemberSpec>({
 export const electionTickSchema = integerSchema("an integer from 2 to 100000", 2, 100_000);
 export const tickMsSchema = integerSchema("an integer from 1 to 1000000000", 1, 1_000_000_000);
 export const pauseTicksSchema = integerSchema("an integer from 1 to 1000", 1, 1000);
-export const clusterSizeSchema = integerSchema(
-  `an integer from 2 to ${maxMembers}`,
-  2,
-  maxMembers,
-);
+export const clusterSizeSchema = integerSchema(`an integer from 2 to ${maxMembers}`, 2, maxMembers);
 
 const links = Type.Array(whole<Link>({ from: node, to: node, oneWay: boolean }), { maxItems: 20 });
 

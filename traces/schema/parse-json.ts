@@ -24,9 +24,10 @@ export function parseJson(text: string): Result<unknown> {
 
 /** Rewords an error of `JSON.parse` so that the position, if V8 reports one, comes first. */
 function describeSyntaxError(error: unknown): string {
-const message = String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
-const [, problem = message, position = ""] = /^(.*?)(?: in JSON)?( at position \d+)(?: \(line \d+ column \d+\))?$/.exec(message) ?? [];
-return `invalid JSON${position}: ${lowerFirst(problem)}.`;
+  const message = String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
+  const [, problem = message, position = ""] =
+    /^(.*?)(?: in JSON)?( at position \d+)(?: \(line \d+ column \d+\))?$/.exec(message) ?? [];
+  return `invalid JSON${position}: ${lowerFirst(problem)}.`;
 }
 
 /** Protects recursive readers and printers. Valid documents are far shallower. */

@@ -195,8 +195,7 @@ function invalidRole(member: InitialMemberSpec, own: number, members: number): s
       ? `.lead: expected no leader for a member that is ${condition}.`
       : null;
   }
-  if (hasBegunAnew)
-    return `.role: expected "follower" for a member that is ${condition}.`;
+  if (hasBegunAnew) return `.role: expected "follower" for a member that is ${condition}.`;
   if (term === 0) return ".term: expected at least 1 for a leader, got 0.";
   return vote === own && lead === own
     ? null
@@ -243,8 +242,8 @@ function wanted({ keyword, params, parentSchema, message }: ErrorObject): string
 }
 
 function article(type: string): string {
-if (type === "null") return type;
-return /^[aeio]/.test(type) ? `an ${type}` : `a ${type}`;
+  if (type === "null") return type;
+  return /^[aeio]/.test(type) ? `an ${type}` : `a ${type}`;
 }
 
 const oneOf = (values: readonly unknown[]): string =>

@@ -320,7 +320,7 @@ export function summarizeQuietSteps({ moments }: Timeline, at: number, to: numbe
   const others: string[] = [];
   for (const { step, member, after, says } of quiet) {
     const action = step?.action;
-    if (action === undefined || /^(?:tick|advance|stall)$/.test(action.kind)) continue;
+    if (action === undefined || timerActionKinds.has(action.kind)) continue;
     if (action.kind === "deliver" && !isFromStaleLeader(action.message, after.get(member) ?? {})) {
       const { type, reject } = action.message;
       arrived.push(reject ? "rejection" : (messageNouns[type] ?? type));
@@ -342,6 +342,8 @@ export function summarizeQuietSteps({ moments }: Timeline, at: number, to: numbe
   ];
   return clauses.length === 0 ? "" : `${clauses.join("; ")}.`;
 }
+
+const timerActionKinds = new Set<TraceStep["action"]["kind"]>(["tick", "advance", "pause"]);
 
 const messageNouns: Readonly<Record<string, string>> = {
   MsgHeartbeat: "heartbeat",

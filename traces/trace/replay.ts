@@ -123,11 +123,17 @@ function invalidCycle(
     const [from, to] = [loop + (lap - 1) * length, loop + lap * length];
     if (keyAt(from) !== keyAt(to)) {
       const where = `after iteration ${lap} (steps[${to - 1}])`;
-      return { step: to - 1, why: `loop: ${where} the cluster has not returned to an equivalent state.` };
+      return {
+        step: to - 1,
+        why: `loop: ${where} the cluster has not returned to an equivalent state.`,
+      };
     }
     const idle = withoutTick(trace, machine, states[from] ?? machine.initial, from, to);
     if (idle !== null) {
-      return { step: from, why: `loop: ${idle} does not tick in iteration ${lap}, so the cycle is unfair.` };
+      return {
+        step: from,
+        why: `loop: ${idle} does not tick in iteration ${lap}, so the cycle is unfair.`,
+      };
     }
   }
   return null;

@@ -297,7 +297,10 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
     [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
     [{ cluster: [first, second, second] }, /expected each of mn-0, mn-1, sn-2 once/],
     [withThird({ name: "mn-7" }), /cluster\[2\]\.name: no member "mn-7"/],
-    [withThird({ commit: 2602518 }), /\(mn-1\)\.commit: expected at most \d+ \(the last log index\), got 2602518/],
+    [
+      withThird({ commit: 2602518 }),
+      /\(mn-1\)\.commit: expected at most \d+ \(the last log index\), got 2602518/,
+    ],
     [withThird({ term: 150 }), /\(mn-1\)\.term: expected at least 151 .*, got 150/],
     [
       withThird({
@@ -308,7 +311,10 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
       }),
       /\(mn-1\)\.log\[1\]: expected .* strictly increasing/,
     ],
-    [withThird({ role: "leader" }), /\(mn-1\)\.role: expected "follower" for a member that is restarted/],
+    [
+      withThird({ role: "leader" }),
+      /\(mn-1\)\.role: expected "follower" for a member that is restarted/,
+    ],
     [withThird({ lead: "mn-1" }), /\(mn-1\)\.lead: a follower cannot be its own leader/],
     [withThird({ condition: "asleep" }), /condition: expected one of "up".*, got "asleep"/],
   ];

@@ -208,7 +208,12 @@ const unreadable: readonly (readonly [string, string, string | Buffer, RegExp])[
   ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: an action before any/],
   ["another version", "a.jsonl", edited(1, '"3.1.4"', '"3.2.0"'), /:1: raft version "3\.2\.0" /],
   ["another action", "a.jsonl", edited(2, '"tick"', '"tock"'), /:2: action type "tock" .*tick/],
-  ["a missing field", "a.jsonl", edited(7, '"vote":1,', ""), /:7: after: missing required field "vote"/],
+  [
+    "a missing field",
+    "a.jsonl",
+    edited(7, '"vote":1,', ""),
+    /:7: after: missing required field "vote"/,
+  ],
   ["a missing state", "a.jsonl", edited(7, '"after"', '"later"'), /:7: it lacks after/],
   ["a limit", "a.jsonl", edited(1, 'PerMsg":null', 'PerMsg":9'), /:1: config\.maxSizePerMsg 9/],
   ["another ending", "a.json", sample, /a\.json: not a recording/],
