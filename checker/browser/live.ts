@@ -21,31 +21,31 @@ export function listNextSteps({
   chosen,
 }: NextStepsRequest): NextStepsResponse {
   const machine = createStateMachine(createClusterForTrace(mayFail ? withFaults(trace) : trace));
-  const start = stateAfter(trace, after);
-  let state = mayFail ? mended(start, trace) : start;
-  const recorded = (step: MachineStep): TraceStep =>
+  const start = replayPrefix(trace, after);
+  let state = mayFail ? refillFaultBudgets(start, trace) : start;
+  const record = (step: MachineStep): TraceStep =>
     recordStep(state, step, machine, trace.rules.wording);
   const taken: TraceStep[] = [];
   for (const choice of chosen) {
     const step = machine.successors(state)[choice];
     if (step === undefined) throw new Error("the chosen step is not enabled");
-    taken.push(recorded(step));
+    taken.push(record(step));
     state = step.after;
   }
   return {
     taken,
-    choices: machine.successors(state).map(recorded),
-    refused: machine.refusals(state),
+    choices: machine.successors(state).map(record),
+    limitingBounds: machine.limitingBounds(state),
   };
 }
 
-function stateAfter(
+function replayPrefix(
   { loop, loopIterations, history, ...trace }: Trace,
   after: number,
 ): MachineState {
-  const begun: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
+  const prefix: Trace = { ...trace, kind: "walk", steps: trace.steps.slice(0, after) };
   const machine = createStateMachine(createClusterForTrace(trace));
-  const replayed = replaySteps(begun, machine);
+  const replayed = replaySteps(prefix, machine);
   if (!replayed.ok) throw new Error(replayed.why);
   return replayed.states.at(-1) ?? machine.initial;
 }
@@ -64,7 +64,10 @@ const withFaults = (trace: Trace): TraceSetup => ({
   ...overrideConfig(trace, { loss: losses }),
 });
 
-function mended(state: MachineState, { network }: Pick<Trace, "network">): MachineState {
+function refillFaultBudgets(
+  state: MachineState,
+  { network }: Pick<Trace, "network">,
+): MachineState {
   const left = { ...state.shared.left, ...faults, losses, dups: network.dup };
   return { ...state, shared: { ...state.shared, left } };
 }

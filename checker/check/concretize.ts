@@ -29,7 +29,7 @@ export function createStateMachine(cluster: Cluster): StateMachine {
     members: cluster.members,
     initial: cluster.initial[0],
     successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
-    refusals: (state) => computeSuccessors(cluster, state).refused,
+    limitingBounds: (state) => computeSuccessors(cluster, state).refused,
     hashOf: (state) =>
       bytesToHex(sha256(utf8ToBytes(stateKey(cluster, state)))).slice(0, digitsOfHash),
     canonicalKey: (state) => stateKey(cluster, canonicalize(cluster, withoutDead(cluster, state))),

@@ -186,7 +186,7 @@ async function writeAll(
     }
   }
   const titles = missing.map(({ title }) => title);
-  const museum = { exhibits: pairs.map((pair) => onPage(pair, own)), missing: titles };
+  const museum = { bugs: pairs.map((pair) => onPage(pair, own)), missing: titles };
   unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(museum)));
   return shown.map((one) =>
     one.trace !== null && one.result.verdict === "violated"
@@ -202,10 +202,10 @@ function frameOf(one: KnownBugResult, { bug, fix }: Pair): PageFrame {
   if (one === fix) {
     const toBug = pageOf(bug);
     const links = toBug === null ? [back] : [back, { text: "With the bug", href: toBug }];
-    return { title: `${title}: the fix`, says: fixDescription, links };
+    return { title: `${title}: the fix`, description: fixDescription, links };
   }
   const toCure = (fix === null ? null : pageOf(fix)) ?? `index.html#${name}`;
-  return { title, says: description, links: [back, { text: "The fix", href: toCure }] };
+  return { title, description: description, links: [back, { text: "The fix", href: toCure }] };
 }
 
 function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
@@ -213,15 +213,15 @@ function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
   return {
     name,
     title,
-    says: description,
+    description: description,
     source,
-    found: inWords(bug),
-    isFound: bug.result.verdict === "violated",
-    rules: own === null ? "With the bug" : own.name,
-    cured: fix === null ? null : inWords(fix),
-    cureSays: fixDescription,
+    result: inWords(bug),
+    isViolated: bug.result.verdict === "violated",
+    variantLabel: own === null ? "With the bug" : own.name,
+    fixResult: fix === null ? null : inWords(fix),
+    fixDescription: fixDescription,
     link: pageOf(bug),
-    cureLink: fix === null ? null : pageOf(fix),
+    fixLink: fix === null ? null : pageOf(fix),
   };
 }
 

@@ -5,7 +5,11 @@ import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 
 import type { DrillReport, DrillRow } from "../../traces/schema/drill.ts";
-import { makeFolder, describeSystemError, writeFileAtomic } from "../../traces/schema/write.ts";
+import {
+  ensureDirectory,
+  describeSystemError,
+  writeFileAtomic,
+} from "../../traces/schema/write.ts";
 import { variantNameForVersion } from "../../traces/logs/ingest/versions.ts";
 import { createProgressReporter, createSilentContext } from "../check/search-context.ts";
 import type { ProgressReporter } from "../check/search-context.ts";
@@ -65,7 +69,7 @@ export async function runDrillCommand(
   // A drill takes a while, so the directory is checked first.
   if (folder !== undefined) {
     writing(() => {
-      makeFolder(folder);
+      ensureDirectory(folder);
       accessSync(`${folder}/.`, constants.W_OK);
     });
   }
@@ -274,7 +278,7 @@ function clientsOf(own: readonly DrillTaskResult[]): Pick<DrillRow, "clients"> {
 
 const keep = ({ cluster: { logFiles }, history }: DrillTaskResult, folder: string): void =>
   writing(() => {
-    makeFolder(folder);
+    ensureDirectory(folder);
     for (const file of logFiles) copyFileSync(file, join(folder, basename(file)));
     if (history.length === 0) return;
     writeFileSync(join(folder, "clients-linearizable.jsonl"), formatClientHistory(history, false));

@@ -48,10 +48,10 @@ export function formatCounterexample(trace: Trace): string[] {
   ];
 }
 
-function describeLength({ moments, loop }: Timeline): string {
+function describeLength({ steps, loop }: Timeline): string {
   if (loop === null)
-    return moments.length === 0 ? "the initial state" : pluralize(moments.length, "step");
-  const cycle = `a cycle of ${pluralize(loop.lap, "step")}`;
+    return steps.length === 0 ? "the initial state" : pluralize(steps.length, "step");
+  const cycle = `a cycle of ${pluralize(loop.length, "step")}`;
   return loop.from === 0 ? cycle : `${pluralize(loop.from, "step")}, then ${cycle}`;
 }
 
@@ -60,21 +60,25 @@ function listEvents(story: Timeline, isTimed: boolean, includesLogs: boolean): R
   const rows: Row[] = [];
   const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {
     const time =
-      isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.at + 1}`;
-    rows.push({ step: first.at, time, text, members: last.after });
+      isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.index + 1}`;
+    rows.push({ step: first.index, time, text, members: last.after });
   };
   for (const passage of narrate({ ...story, loop: null })) {
-    const moments = story.moments.slice(passage.at, passage.to + 1);
+    const moments = story.steps.slice(passage.firstStep, passage.lastStep + 1);
     const [first, last] = [moments[0], moments.at(-1)];
     if (first === undefined || last === undefined) continue;
     if (passage.kind === "event") {
       const details = moments.flatMap((moment) => describeSilentEffects(moment, includesLogs));
-      const facts = moments.flatMap((moment) => moment.facts);
+      const facts = moments.flatMap((moment) => moment.events);
       const clauses = [
         ...new Set(facts.flatMap((fact) => abbreviateFact(fact, facts) ?? [])),
         ...details,
       ];
-      addRow(first, last, clauses.length > 0 ? clauses.join("; ") : withoutPeriod(passage.says));
+      addRow(
+        first,
+        last,
+        clauses.length > 0 ? clauses.join("; ") : withoutPeriod(passage.description),
+      );
       continue;
     }
     for (const moment of moments) {
@@ -128,15 +132,15 @@ function abbreviateFact(fact: TimelineEvent, event: readonly TimelineEvent[]): s
 
 /** Describes the effects of a step that can matter although etcd logs nothing about them. */
 function describeSilentEffects(moment: TimelineStep, includesLogs: boolean): string[] {
-  const { member, step, facts } = moment;
+  const { member, traceStep, events } = moment;
   const details: string[] = [];
-  const kind = step?.action.kind;
-  if (facts.length === 0 && (kind === "lose" || kind === "duplicate" || kind === "propose")) {
-    details.push(withoutPeriod(moment.says));
+  const kind = traceStep?.action.kind;
+  if (events.length === 0 && (kind === "lose" || kind === "duplicate" || kind === "propose")) {
+    details.push(withoutPeriod(moment.description));
   }
   const [before, after] = [moment.before.get(member), moment.after.get(member)];
   if (!includesLogs || before === undefined || after === undefined) return details;
-  if (before.log !== after.log && !facts.some((fact) => fact.kind === "elected")) {
+  if (before.log !== after.log && !events.some((fact) => fact.kind === "elected")) {
     details.push(`${member}'s log now ends at index ${after.index}, term ${after.logTerm}`);
   }
   if (before.commit !== after.commit) details.push(`${member} sets commit to ${after.commit}`);
@@ -146,12 +150,13 @@ function describeSilentEffects(moment: TimelineStep, includesLogs: boolean): str
 const withoutPeriod = (sentence: string): string => sentence.replace(/\.$/, "");
 
 /** Keeps one iteration of the cycle, rotated to begin with an event, and adds a heading before it. */
-function markCycle({ loop, moments }: Timeline, events: readonly Row[]): readonly Row[] {
+function markCycle({ loop, steps }: Timeline, events: readonly Row[]): readonly Row[] {
   if (loop === null) return events;
   const start =
-    events.find(({ step }) => step >= loop.from && step < loop.from + loop.lap)?.step ?? loop.from;
-  const end = start + loop.lap;
-  const [before, after] = [moments[start]?.before, moments[end - 1]?.after];
+    events.find(({ step }) => step >= loop.from && step < loop.from + loop.length)?.step ??
+    loop.from;
+  const end = start + loop.length;
+  const [before, after] = [steps[start]?.before, steps[end - 1]?.after];
   if (before === undefined || after === undefined)
     throw new Error("the trace ends inside its cycle");
   const cycle = events.filter(({ step }) => step >= start && step < end);

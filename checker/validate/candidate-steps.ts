@@ -4,6 +4,7 @@
  * the step really prints the line.
  */
 
+import { noNode } from "../../model/raft/ids.ts";
 import type { Membership, Role } from "../../model/raft/node.ts";
 import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import type { Input } from "../../model/raft/inputs.ts";
@@ -36,17 +37,17 @@ export interface Precondition {
   /** The membership loaded at a restart, or logged during the same step. */
   readonly membership?: Membership;
   /** The membership that results from a change that is yet to be applied. */
-  readonly changesTo?: Membership;
+  readonly pendingMembership?: Membership;
   /** True if a membership change is committed but the server has not applied it. */
-  readonly holdsChange?: boolean;
+  readonly hasUnappliedChange?: boolean;
   /** The ticks on the election timer. If absent, a follower's lease has expired. */
   readonly elapsed?: number;
   /** The vote responses received so far, excluding that of `responder`. */
-  readonly counted?: { readonly granted: number; readonly rejected: number };
-  readonly answering?: NodeId;
-  readonly isNearlyWon?: boolean;
+  readonly voteCounts?: { readonly granted: number; readonly rejected: number };
+  readonly responder?: NodeId;
+  readonly needsOneMoreVote?: boolean;
   /** True for a leader that has heard from no peer since its last quorum check. */
-  readonly isAlone?: boolean;
+  readonly hasNoActivePeer?: boolean;
 }
 
 export interface LogPosition {
@@ -62,30 +63,29 @@ export interface CandidateStepContext {
   readonly nodeOf: (id: string) => NodeId;
 }
 
-const nobody = 0 as NodeId;
-const campaigners: readonly Role[] = ["candidate", "preCandidate"];
-export const nonLeaderRoles: readonly Role[] = ["follower", ...campaigners];
+const candidateRoles: readonly Role[] = ["candidate", "preCandidate"];
+export const nonLeaderRoles: readonly Role[] = ["follower", ...candidateRoles];
 
 /** Lists the steps whose first logged line could be `lines[lineIndex]`. */
 export function listCandidateSteps(
   lines: readonly ExpectedLine[],
-  at: number,
-  reader: CandidateStepContext,
+  lineIndex: number,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const line = lines[at];
+  const line = lines[lineIndex];
   if (line === undefined) return [];
-  const told = toldBy(stepFrom(lines, at), reader);
-  const term = termAt(lines, at);
-  const untold = term === undefined && !termless.has(line.kind) ? { term } : {};
-  const ways = waysOf(line, term ?? 0, told, reader);
-  return ways.map(({ before, input }) => ({
-    before: { ...told.before, ...before, ...untold },
+  const evidence = collectEvidence(takeStepLines(lines, lineIndex), context);
+  const term = inferTermAt(lines, lineIndex);
+  const termOverride = term === undefined && !termlessKinds.has(line.kind) ? { term } : {};
+  const candidates = listStepsForLine(line, term ?? 0, evidence, context);
+  return candidates.map(({ before, input }) => ({
+    before: { ...evidence.before, ...before, ...termOverride },
     input,
   }));
 }
 
 /** Lines about membership and snapshots do not contain the member's term. */
-const termless = new Set([
+const termlessKinds = new Set([
   "switchedConfiguration",
   "restoringSnapshot",
   "restoredSnapshot",
@@ -93,17 +93,19 @@ const termless = new Set([
 ]);
 
 /** Returns the member's term at a line, looking ahead if the line does not contain it. */
-function termAt(lines: readonly ExpectedLine[], at: number): number | undefined {
-  if (termless.has(lines[at]?.kind ?? "")) return undefined;
-  const next = lines.slice(at, at + linesOfStepMax);
-  const naming = next.find(({ kind, fields }) => "term" in fields && !termless.has(kind));
-  if (naming === undefined) return undefined;
-  const isLater = naming !== lines[at] && naming.kind === "becameCandidate";
-  return getNumberField(naming, "term") - (isLater ? 1 : 0);
+function inferTermAt(lines: readonly ExpectedLine[], lineIndex: number): number | undefined {
+  if (termlessKinds.has(lines[lineIndex]?.kind ?? "")) return undefined;
+  const next = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
+  const lineWithTerm = next.find(
+    ({ kind, fields }) => "term" in fields && !termlessKinds.has(kind),
+  );
+  if (lineWithTerm === undefined) return undefined;
+  const isLater = lineWithTerm !== lines[lineIndex] && lineWithTerm.kind === "becameCandidate";
+  return getNumberField(lineWithTerm, "term") - (isLater ? 1 : 0);
 }
 
 /** The kinds of line that always begin a step. Other kinds may continue one. */
-const beginnings = new Set([
+const stepStartKinds = new Set([
   "restoringSnapshot",
   "startingElection",
   "startedElectionForTransfer",
@@ -116,34 +118,39 @@ const beginnings = new Set([
   "changeNotApplied",
 ]);
 
-const leads = new Set(["electedLeader", "changedLeader", "lostLeader"]);
+const leaderChangeKinds = new Set(["electedLeader", "changedLeader", "lostLeader"]);
 
 /** Returns the lines from `lineIndex` on that a single step could have printed. */
-function stepFrom(lines: readonly ExpectedLine[], at: number): readonly ExpectedLine[] {
-  const rest = lines.slice(at, at + linesOfStepMax);
+function takeStepLines(lines: readonly ExpectedLine[], lineIndex: number): readonly ExpectedLine[] {
+  const rest = lines.slice(lineIndex, lineIndex + maxLinesPerStep);
   const end = rest.findIndex((line, offset) => {
-    const isAnswer = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
-    const before = rest[offset - 1];
-    if (before === undefined) return false;
-    if (line.kind === "newRaft" && before.kind === "becameFollower") return false;
-    if (line.kind === "switchedConfiguration") return before.kind !== "restoringSnapshot";
-    if (before.kind === "switchedConfiguration" && !before.beginsProcess)
+    const isPeerVote = line.kind === "receivedVote" && line.fields["from"] !== line.fields["node"];
+    const previous = rest[offset - 1];
+    if (previous === undefined) return false;
+    if (line.kind === "newRaft" && previous.kind === "becameFollower") return false;
+    if (line.kind === "switchedConfiguration") return previous.kind !== "restoringSnapshot";
+    if (previous.kind === "switchedConfiguration" && !previous.beginsProcess)
       return line.kind !== "restoredSnapshot";
     // node.go logs a change of leader only after the step, so that line comes last.
-    return line.beginsProcess || leads.has(before.kind) || isAnswer || beginnings.has(line.kind);
+    return (
+      line.beginsProcess ||
+      leaderChangeKinds.has(previous.kind) ||
+      isPeerVote ||
+      stepStartKinds.has(line.kind)
+    );
   });
   return end === -1 ? rest : rest.slice(0, end);
 }
 
 /** A campaign prints one line per peer, and etcd recommends at most seven members. */
-const linesOfStepMax = 16;
+const maxLinesPerStep = 16;
 
-interface Told {
+interface StepEvidence {
   /** What the step's lines reveal about the preceding state. */
   readonly before: Precondition;
   readonly lead: ExpectedLine | undefined;
   /** The member's response to a vote request. */
-  readonly answer: ExpectedLine | undefined;
+  readonly voteResponse: ExpectedLine | undefined;
   readonly tally: ExpectedLine | undefined;
   readonly restart: ExpectedLine | undefined;
   readonly follower: ExpectedLine | undefined;
@@ -151,28 +158,31 @@ interface Told {
   readonly configuration: Membership | undefined;
 }
 
-function toldBy(step: readonly ExpectedLine[], { nodeOf }: CandidateStepContext): Told {
+function collectEvidence(
+  step: readonly ExpectedLine[],
+  { nodeOf }: CandidateStepContext,
+): StepEvidence {
   const find = (...kinds: readonly string[]): ExpectedLine | undefined =>
     step.find(({ kind }) => kinds.includes(kind));
   const lead = find("electedLeader", "changedLeader", "lostLeader");
-  const answer = find("castVote", "rejectedVote", "leaseNotExpired");
-  const positioned = answer ?? find("sentVoteRequest");
+  const voteResponse = find("castVote", "rejectedVote", "leaseNotExpired");
+  const lineWithLogEnd = voteResponse ?? find("sentVoteRequest");
   const leadField = lead?.kind === "lostLeader" ? "lead" : "from";
   const switched = find("switchedConfiguration");
   return {
     before: {
       ...(lead === undefined ? {} : { lead: nodeOf(getStringField(lead, leadField)) }),
-      ...(positioned === undefined
+      ...(lineWithLogEnd === undefined
         ? {}
         : {
             end: {
-              term: getNumberField(positioned, "logTerm"),
-              index: getNumberField(positioned, "index"),
+              term: getNumberField(lineWithLogEnd, "logTerm"),
+              index: getNumberField(lineWithLogEnd, "index"),
             },
           }),
     },
     lead,
-    answer,
+    voteResponse,
     // A later tally belongs to a campaign that this step starts.
     tally: step.slice(0, 2).find(({ kind }) => kind === "tally"),
     restart: find("newRaft"),
@@ -182,66 +192,74 @@ function toldBy(step: readonly ExpectedLine[], { nodeOf }: CandidateStepContext)
   };
 }
 
-function waysOf(
+function listStepsForLine(
   line: ExpectedLine,
   term: number,
-  told: Told,
-  reader: CandidateStepContext,
+  evidence: StepEvidence,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const { self, nodeOf } = reader;
+  const { self, nodeOf } = context;
   const from = nodeOf(getStringField(line, "from"));
   const isPreVote = getStringField(line, "type").startsWith("MsgPreVote");
-  if (line.kind === "switchedConfiguration") return configured(line, told, reader);
-  if (termless.has(line.kind)) return [restored(line, told, reader)];
+  if (line.kind === "switchedConfiguration") return listConfigurationSteps(line, evidence, context);
+  if (termlessKinds.has(line.kind)) return [createSnapshotStep(line, evidence, context)];
   switch (line.kind) {
     case "startingElection":
     case "becamePreCandidate":
-      return [campaign(term, reader)];
+      return [createTimeoutStep(term, context)];
     case "changeNotApplied":
       return [
         {
-          ...campaign(term, reader),
-          before: { ...campaign(term, reader).before, holdsChange: true },
+          ...createTimeoutStep(term, context),
+          before: { ...createTimeoutStep(term, context).before, hasUnappliedChange: true },
         },
       ];
     case "becameCandidate":
-      return candidacy(term, reader);
+      return listCandidacySteps(term, context);
     case "sentVoteRequest":
-      return isPreVote ? [campaign(term, reader)] : candidacy(term, reader);
+      return isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context);
     case "receivedVote":
     case "receivedVoteRejection":
-      if (from === self) return isPreVote ? [campaign(term, reader)] : candidacy(term, reader);
-      return answered(from, line.kind === "receivedVote", told.tally, term, isPreVote, reader);
+      if (from === self)
+        return isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context);
+      return listVoteResponseSteps(
+        from,
+        line.kind === "receivedVote",
+        evidence.tally,
+        term,
+        isPreVote,
+        context,
+      );
     case "tally":
       return [
-        ...counts(told.tally, term, isPreVote, reader),
+        ...listDecidingVoteSteps(evidence.tally, term, isPreVote, context),
         // From etcd 3.6 on, the candidate's own vote also prints a tally.
-        ...(isPreVote ? [campaign(term, reader)] : candidacy(term, reader)),
+        ...(isPreVote ? [createTimeoutStep(term, context)] : listCandidacySteps(term, context)),
       ];
     case "becameLeader":
-      return counts(told.tally, term, false, reader);
+      return listDecidingVoteSteps(evidence.tally, term, false, context);
     case "higherTerm":
     case "lowerTerm":
-      return ofOtherTerm(line, told, reader);
+      return listTermMismatchSteps(line, evidence, context);
     case "leaseNotExpired":
     case "castVote":
     case "rejectedVote":
-      return requested(line, reader);
+      return listVoteRequestSteps(line, context);
     case "quorumNotActive":
-      return [alone(term, reader)];
+      return [createQuorumLossStep(term, context)];
     case "newRaft":
-      return [restarted(line, told, reader)];
+      return [createRestartStep(line, evidence, context)];
     case "becameFollower":
-      return followed(line, told, reader);
+      return listBecomeFollowerSteps(line, evidence, context);
     case "electedLeader":
     case "changedLeader":
     case "lostLeader":
-      return ofLead(line, told, reader);
+      return listLeaderChangeSteps(line, evidence, context);
     case "startedElectionForTransfer":
       return [
         {
           before: { term, roles: ["follower"] },
-          input: deliver(reader, "MsgTimeoutNow", from, term),
+          input: createDelivery(context, "MsgTimeoutNow", from, term),
         },
       ];
     default:
@@ -249,42 +267,45 @@ function waysOf(
   }
 }
 
-const tick: StepInput = { kind: "tick", fires: true, draws: "open" };
+const expiringTick: StepInput = { kind: "tick", fires: true, draws: "open" };
 
 /** Returns the step in which the election timeout expires. */
-const campaign = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
+const createTimeoutStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
   before: { term, roles: nonLeaderRoles, elapsed: rules.electionTick - 1 },
-  input: tick,
+  input: expiringTick,
 });
 
 /**
  * Lists the steps that make the member a candidate of `term`: a timeout, or a successful pre-vote.
  */
-const candidacy = (term: number, reader: CandidateStepContext): readonly CandidateStep[] => [
-  campaign(term - 1, reader),
-  ...counts(undefined, term - 1, true, reader),
+const listCandidacySteps = (
+  term: number,
+  context: CandidateStepContext,
+): readonly CandidateStep[] => [
+  createTimeoutStep(term - 1, context),
+  ...listDecidingVoteSteps(undefined, term - 1, true, context),
 ];
 
 /** Returns the step in which a leader's quorum check fails. */
-const alone = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
-  before: { term, roles: ["leader"], elapsed: rules.electionTick - 1, isAlone: true },
-  input: tick,
+const createQuorumLossStep = (term: number, { rules }: CandidateStepContext): CandidateStep => ({
+  before: { term, roles: ["leader"], elapsed: rules.electionTick - 1, hasNoActivePeer: true },
+  input: expiringTick,
 });
 
 /** Lists the steps that deliver a vote response from a known sender. */
-function answered(
+function listVoteResponseSteps(
   from: NodeId,
   isGranted: boolean,
   tally: ExpectedLine | undefined,
   term: number,
   isPreVote: boolean,
-  reader: CandidateStepContext,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const counted =
+  const voteCounts =
     tally === undefined
       ? {}
       : {
-          counted: {
+          voteCounts: {
             granted: getNumberField(tally, "granted") - (isGranted ? 1 : 0),
             rejected: getNumberField(tally, "rejected") - (isGranted ? 0 : 1),
           },
@@ -294,123 +315,148 @@ function answered(
   // A granted pre-vote carries the request's term or, before etcd 3.4, the voter's own term.
   const offsets = isPreVote && isGranted ? [1, 0] : [0];
   return offsets.map((offset) => ({
-    before: { term, ...counted, roles: [role], answering: from },
-    input: deliver(reader, type, from, term + offset, { reject: !isGranted }),
+    before: { term, ...voteCounts, roles: [role], responder: from },
+    input: createDelivery(context, type, from, term + offset, { reject: !isGranted }),
   }));
 }
 
 /** Lists the steps in which a vote response from an unknown sender decides the campaign. */
-function counts(
+function listDecidingVoteSteps(
   tally: ExpectedLine | undefined,
   term: number,
   isPreVote: boolean,
-  reader: CandidateStepContext,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const { self, rules } = reader;
+  const { self, rules } = context;
   return rules.members
     .filter((from) => from !== self)
     .flatMap((from) =>
       [true, false].flatMap((isGranted) =>
-        answered(from, isGranted, tally, term, isPreVote, reader),
+        listVoteResponseSteps(from, isGranted, tally, term, isPreVote, context),
       ),
     )
     .filter(
-      ({ before }) => (before.counted?.granted ?? 1) >= 1 && (before.counted?.rejected ?? 0) >= 0,
+      ({ before }) =>
+        (before.voteCounts?.granted ?? 1) >= 1 && (before.voteCounts?.rejected ?? 0) >= 0,
     )
-    .map(({ before, input }) => ({ before: { isNearlyWon: true, ...before }, input }));
+    .map(({ before, input }) => ({ before: { needsOneMoreVote: true, ...before }, input }));
 }
 
-function ofOtherTerm(
+function listTermMismatchSteps(
   line: ExpectedLine,
-  { answer }: Told,
-  reader: CandidateStepContext,
+  { voteResponse }: StepEvidence,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const { nodeOf } = reader;
+  const { nodeOf } = context;
   const type = getStringField(line, "type") as MessageType;
   const from = nodeOf(getStringField(line, "from"));
-  const at = getNumberField(line, "messageTerm");
+  const messageTerm = getNumberField(line, "messageTerm");
   const before = { term: getNumberField(line, "term") };
   const isRequest = type === "MsgVote" || type === "MsgPreVote";
   // A granted pre-vote never raises the receiver's term, so a MsgPreVoteResp must be a rejection.
-  const asked =
-    isRequest && answer !== undefined ? request(answer) : { reject: type === "MsgPreVoteResp" };
-  const ways = [{ before, input: deliver(reader, type, from, at, asked) }];
-  if (type !== "MsgVote") return ways;
+  const requestFields =
+    isRequest && voteResponse !== undefined
+      ? parseRequestFields(voteResponse)
+      : { reject: type === "MsgPreVoteResp" };
+  const candidates = [
+    { before, input: createDelivery(context, type, from, messageTerm, requestFields) },
+  ];
+  if (type !== "MsgVote") return candidates;
   // A vote request for a leadership transfer bypasses the lease.
-  const context = "CampaignTransfer";
-  return [...ways, { before, input: deliver(reader, type, from, at, { ...asked, context }) }];
+  const transfer = { ...requestFields, context: "CampaignTransfer" };
+  return [
+    ...candidates,
+    { before, input: createDelivery(context, type, from, messageTerm, transfer) },
+  ];
 }
 
-const request = (line: ExpectedLine): Partial<Message> => ({
+const parseRequestFields = (line: ExpectedLine): Partial<Message> => ({
   logTerm: getNumberField(line, "messageLogTerm") as Term,
   index: getNumberField(line, "messageIndex") as Index,
 });
 
 /** Lists the steps that deliver a vote or pre-vote request. */
-function requested(line: ExpectedLine, reader: CandidateStepContext): readonly CandidateStep[] {
-  const { nodeOf, rules } = reader;
+function listVoteRequestSteps(
+  line: ExpectedLine,
+  context: CandidateStepContext,
+): readonly CandidateStep[] {
+  const { nodeOf, rules } = context;
   const type = getStringField(line, "type") as MessageType;
   const term = getNumberField(line, "term");
   const from = nodeOf(getStringField(line, "from"));
   const vote = nodeOf(getStringField(line, "vote"));
-  const ask = (at: number): StepInput => deliver(reader, type, from, at, request(line));
+  const deliverRequest = (messageTerm: number): StepInput =>
+    createDelivery(context, type, from, messageTerm, parseRequestFields(line));
   if (line.kind === "leaseNotExpired") {
     const elapsed = rules.electionTick - getNumberField(line, "remaining");
-    return [{ before: { term, vote, hasLead: true, elapsed }, input: ask(term + 1) }];
+    return [{ before: { term, vote, hasLead: true, elapsed }, input: deliverRequest(term + 1) }];
   }
   if (type === "MsgPreVote") {
     const terms = [term + 1, term, ...(line.kind === "rejectedVote" ? [term - 1] : [])];
-    return terms.map((at) => ({ before: { term, vote }, input: ask(at) }));
+    return terms.map((messageTerm) => ({
+      before: { term, vote },
+      input: deliverRequest(messageTerm),
+    }));
   }
-  const here = { before: { term, vote }, input: ask(term) };
-  return vote === nobody ? [here, { before: { termBelow: term }, input: ask(term) }] : [here];
+  const inSameTerm = { before: { term, vote }, input: deliverRequest(term) };
+  return vote === noNode
+    ? [inSameTerm, { before: { termBelow: term }, input: deliverRequest(term) }]
+    : [inSameTerm];
 }
 
 /** Lists the steps that switch the configuration: a restart, a snapshot or a membership change. */
-function configured(
+function listConfigurationSteps(
   line: ExpectedLine,
-  told: Told,
-  reader: CandidateStepContext,
+  evidence: StepEvidence,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const { restart, follower, configuration: membership } = told;
+  const { restart, follower, configuration: membership } = evidence;
   if (membership === undefined) return [];
-  if (restart !== undefined) return [restarted(restart, told, reader)];
+  if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
   const term = follower === undefined ? {} : { term: getNumberField(follower, "term") };
   const start: CandidateStep = {
     before: { membership, ...term },
-    input: restarted(line, told, reader).input,
+    input: createRestartStep(line, evidence, context).input,
   };
   const change: CandidateStep = {
-    before: { changesTo: membership },
+    before: { pendingMembership: membership },
     input: { kind: "tick", fires: false, draws: "open" },
   };
-  return [change, restored(line, told, reader), ...(line.beginsProcess ? [start] : [])];
+  return [
+    change,
+    createSnapshotStep(line, evidence, context),
+    ...(line.beginsProcess ? [start] : []),
+  ];
 }
 
 /**
  * Returns the step that delivers a snapshot. The logged term is that of the snapshot's last entry.
  */
-function restored(line: ExpectedLine, told: Told, reader: CandidateStepContext): CandidateStep {
-  const { configuration, snapshot = line, lead } = told;
+function createSnapshotStep(
+  line: ExpectedLine,
+  evidence: StepEvidence,
+  context: CandidateStepContext,
+): CandidateStep {
+  const { configuration, snapshot = line, lead } = evidence;
   const [index, logTerm] = [
     getNumberField(snapshot, "index") as Index,
     getNumberField(snapshot, "term") as Term,
   ];
-  const { self, rules, nodeOf } = reader;
-  const [peer = nobody] = rules.members.filter((id) => id !== self);
+  const { self, rules, nodeOf } = context;
+  const [peer = noNode] = rules.members.filter((id) => id !== self);
   const sender = lead === undefined ? peer : nodeOf(getStringField(lead, "lead"));
   const membership = configuration === undefined ? {} : { membership: configuration };
   return {
     before: {
       ...(line.kind === "restoringSnapshot" ? { commit: getNumberField(line, "commit") } : {}),
     },
-    input: deliver(reader, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
+    input: createDelivery(context, "MsgSnap", sender, 0, { index, logTerm, ...membership }),
   };
 }
 
-function restarted(
+function createRestartStep(
   line: ExpectedLine,
-  { configuration }: Told,
+  { configuration }: StepEvidence,
   { rules }: CandidateStepContext,
 ): CandidateStep {
   const { electionTick, restartTicks } = rules;
@@ -430,61 +476,75 @@ function restarted(
  * Lists the steps that begin with "became follower": a restart, a lost campaign, a failed quorum
  * check, or a message whose receipt is not in the log.
  */
-function followed(
+function listBecomeFollowerSteps(
   line: ExpectedLine,
-  told: Told,
-  reader: CandidateStepContext,
+  evidence: StepEvidence,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
   const term = getNumberField(line, "term");
-  const { restart, lead, answer } = told;
-  if (restart !== undefined) return [restarted(restart, told, reader)];
-  const { self, rules, nodeOf } = reader;
+  const { restart, lead, voteResponse } = evidence;
+  if (restart !== undefined) return [createRestartStep(restart, evidence, context)];
+  const { self, rules, nodeOf } = context;
   const leader =
     lead?.kind === "lostLeader"
-      ? nobody
+      ? noNode
       : nodeOf(lead === undefined ? "" : getStringField(lead, "lead"));
-  const [peer = nobody] = rules.members.filter((id) => id !== self);
-  const asker = answer === undefined ? peer : nodeOf(getStringField(answer, "from"));
-  const asked = answer === undefined ? {} : request(answer);
-  const heard = deliver(reader, "MsgHeartbeat", leader === nobody ? peer : leader, term);
-  const refusal = deliver(reader, "MsgVoteResp", peer, term, { reject: true });
-  const outbid = [heard, deliver(reader, "MsgVote", asker, term, asked), refusal];
-  const lost = { term, roles: ["candidate"], counted: { granted: 1, rejected: 1 } } as const;
+  const [peer = noNode] = rules.members.filter((id) => id !== self);
+  const candidate =
+    voteResponse === undefined ? peer : nodeOf(getStringField(voteResponse, "from"));
+  const requestFields = voteResponse === undefined ? {} : parseRequestFields(voteResponse);
+  const heartbeat = createDelivery(
+    context,
+    "MsgHeartbeat",
+    leader === noNode ? peer : leader,
+    term,
+  );
+  const rejection = createDelivery(context, "MsgVoteResp", peer, term, { reject: true });
+  const higherTermInputs = [
+    heartbeat,
+    createDelivery(context, "MsgVote", candidate, term, requestFields),
+    rejection,
+  ];
+  const lost = { term, roles: ["candidate"], voteCounts: { granted: 1, rejected: 1 } } as const;
   return [
     ...(line.beginsProcess
-      ? [{ before: { term }, input: restarted(line, told, reader).input }]
+      ? [{ before: { term }, input: createRestartStep(line, evidence, context).input }]
       : []),
-    { before: { term, roles: campaigners }, input: heard },
-    { before: { ...lost, answering: peer }, input: refusal },
-    alone(term, reader),
-    ...outbid.map((input) => ({ before: { termBelow: term }, input })),
+    { before: { term, roles: candidateRoles }, input: heartbeat },
+    { before: { ...lost, responder: peer }, input: rejection },
+    createQuorumLossStep(term, context),
+    ...higherTermInputs.map((input) => ({ before: { termBelow: term }, input })),
   ];
 }
 
 /** Lists the steps that change the known leader when no preceding line shows the cause. */
-function ofLead(
+function listLeaderChangeSteps(
   line: ExpectedLine,
-  told: Told,
-  reader: CandidateStepContext,
+  evidence: StepEvidence,
+  context: CandidateStepContext,
 ): readonly CandidateStep[] {
-  const { self, nodeOf } = reader;
+  const { self, nodeOf } = context;
   const term = getNumberField(line, "term");
   const lead = nodeOf(getStringField(line, "lead"));
   if (line.kind === "lostLeader") {
-    const [peer = nobody] = reader.rules.members.filter((id) => id !== self && id !== lead);
-    const asked = deliver(reader, "MsgVote", peer, term);
-    const campaigns = [campaign(term - 1, reader), campaign(term, reader)];
-    return [...campaigns, alone(term, reader), { before: { termBelow: term }, input: asked }];
+    const [peer = noNode] = context.rules.members.filter((id) => id !== self && id !== lead);
+    const voteRequest = createDelivery(context, "MsgVote", peer, term);
+    const campaigns = [createTimeoutStep(term - 1, context), createTimeoutStep(term, context)];
+    return [
+      ...campaigns,
+      createQuorumLossStep(term, context),
+      { before: { termBelow: term }, input: voteRequest },
+    ];
   }
-  if (lead === self) return counts(told.tally, term, false, reader);
-  const input = deliver(reader, "MsgHeartbeat", lead, term);
+  if (lead === self) return listDecidingVoteSteps(evidence.tally, term, false, context);
+  const input = createDelivery(context, "MsgHeartbeat", lead, term);
   return [
     { before: { term, roles: nonLeaderRoles }, input },
     { before: { termBelow: term }, input },
   ];
 }
 
-const deliver = (
+const createDelivery = (
   { self }: CandidateStepContext,
   type: MessageType,
   from: NodeId,

@@ -25,7 +25,7 @@ import { matchesLine } from "./match-member.ts";
 import { applyTransition } from "../explore/successors.ts";
 import { electionLineKinds, episodeLines, restartedMember } from "./episodes.ts";
 import type { LogEpisode } from "./episodes.ts";
-import { loggedLogEnds, undoLatestWrites } from "./initial-state.ts";
+import { listLoggedLogEnds, undoLatestWrites } from "./initial-state.ts";
 import type { EpisodeTiming, MatchPosition } from "./timing.ts";
 import type { Zone } from "./zone.ts";
 
@@ -118,7 +118,7 @@ export class GuidedSearch {
     };
     const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
     this.cluster = createUnreducedCluster(variant.name, rules, this.scenario, searchNetwork);
-    for (const { term, last } of loggedLogEnds(episode)) {
+    for (const { term, last } of listLoggedLogEnds(episode)) {
       this.lastIndexByTerm.set(term, Math.max(last, this.lastIndexByTerm.get(term) ?? 0));
     }
   }

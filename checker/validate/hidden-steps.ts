@@ -4,6 +4,7 @@
  * and role are logged, so each one that has to be assumed counts as a missing line.
  */
 
+import { noNode } from "../../model/raft/ids.ts";
 import type { ReceivedVote, Membership, NodeState, Progress, Role } from "../../model/raft/node.ts";
 import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import type { Rules } from "../../model/raft/rules.ts";
@@ -15,16 +16,14 @@ import type { Precondition, LogPosition } from "./candidate-steps.ts";
  * How much of a member's state is known: only what the lines have revealed since the log began,
  * everything except what a missing line would have revealed, or everything.
  */
-export type StateKnowledge = "begins" | "missing" | "all";
+export type StateKnowledge = "sinceLogStart" | "afterMissingLine" | "complete";
 
 export interface InferredMemberState {
   readonly node: NodeState;
-  readonly known: StateKnowledge;
+  readonly knowledge: StateKnowledge;
   /** The minimum number of lines missing from the log so far. */
   readonly missing: number;
 }
-
-const nobody = 0 as NodeId;
 
 /** Creates the state of a member before its first line, when at most the membership is known. */
 export const createUnknownMemberState = (
@@ -36,23 +35,23 @@ export const createUnknownMemberState = (
     {
       id,
       term: 0 as Term,
-      vote: nobody,
-      lead: nobody,
+      vote: noNode,
+      lead: noNode,
       role: "follower",
       electionElapsed: electionTick,
       heartbeatElapsed: 0,
       timeout: electionTick,
       timeoutOpen: true,
       votes: [],
-      leadTransferee: nobody,
+      leadTransferee: noNode,
       pendingConfIndex: 0 as Index,
       commit: 0 as Index,
-      log: logUpTo({ term: 0, index: 0 }, 0),
+      log: createLogEndingAt({ term: 0, index: 0 }, 0),
       progress: [],
     },
     membership,
   ),
-  known: "begins",
+  knowledge: "sinceLogStart",
   missing: 0,
 });
 
@@ -62,39 +61,44 @@ export const createUnknownMemberState = (
  * @returns The new state, or the reason why no such state is reachable.
  */
 export function satisfyPrecondition(
-  standing: InferredMemberState,
-  before: Precondition,
+  state: InferredMemberState,
+  precondition: Precondition,
   isRestart: boolean,
   rules: Rules,
 ): InferredMemberState | string {
-  const term = termBefore(standing, before);
+  const term = inferTerm(state, precondition);
   if (typeof term === "string") return term;
-  const isLater = term > standing.node.term;
-  const from: InferredMemberState = isLater ? inLaterTerm(standing, term) : standing;
-  const end = endBefore(from.node, before, isRestart);
+  const isLater = term > state.node.term;
+  const from: InferredMemberState = isLater ? advanceToTerm(state, term) : state;
+  const end = inferLog(from.node, precondition, isRestart);
   if (typeof end === "string") return end;
-  const membership = before.membership ?? from.node.log.base.membership;
-  const placed = withMembership({ ...from.node, ...end }, membership);
-  if (isRestart) return { ...from, node: placed };
-  const printed = printedBefore({ ...from, node: placed }, before, rules);
-  if (typeof printed === "string") return printed;
-  const present = printed.node.log.base.membership ?? { voters: rules.members, learners: [] };
-  const to = before.changesTo ?? (before.holdsChange === true ? present : undefined);
-  const changing = to === undefined ? null : withPendingConfChange(printed.node, to);
-  const changed = printed.changed || changing?.isKnown === false;
-  const isMissing = changed && from.known === "all";
+  const membership = precondition.membership ?? from.node.log.base.membership;
+  const withLog = withMembership({ ...from.node, ...end }, membership);
+  if (isRestart) return { ...from, node: withLog };
+  const inferred = inferLoggedFields({ ...from, node: withLog }, precondition, rules);
+  if (typeof inferred === "string") return inferred;
+  const currentMembership = inferred.node.log.base.membership ?? {
+    voters: rules.members,
+    learners: [],
+  };
+  const to =
+    precondition.pendingMembership ??
+    (precondition.hasUnappliedChange === true ? currentMembership : undefined);
+  const pending = to === undefined ? null : withPendingConfChange(inferred.node, to);
+  const changed = inferred.changed || pending?.isKnown === false;
+  const isMissing = changed && from.knowledge === "complete";
   return {
-    node: withTimers(changing?.node ?? printed.node, before, rules),
-    known: isMissing ? "missing" : from.known,
+    node: withTimers(pending?.node ?? inferred.node, precondition, rules),
+    knowledge: isMissing ? "afterMissingLine" : from.knowledge,
     missing: from.missing + (isMissing ? 1 : 0),
   };
 }
 
-function termBefore(
-  { node, known }: InferredMemberState,
+function inferTerm(
+  { node, knowledge }: InferredMemberState,
   { term, termBelow }: Precondition,
 ): number | string {
-  const isFirst = known === "begins" && node.term === 0;
+  const isFirst = knowledge === "sinceLogStart" && node.term === 0;
   if (termBelow !== undefined) {
     if (isFirst) return termBelow - 1;
     return node.term < termBelow ? node.term : `it is already at term ${node.term}`;
@@ -104,22 +108,22 @@ function termBefore(
 }
 
 /** Raises the member's term. This counts as a missing line, except at the start of the log. */
-function inLaterTerm(
-  { node, known, missing }: InferredMemberState,
+function advanceToTerm(
+  { node, knowledge, missing }: InferredMemberState,
   term: number,
 ): InferredMemberState {
-  const isFirst = known === "begins" && node.term === 0;
+  const isFirst = knowledge === "sinceLogStart" && node.term === 0;
   const later = {
     ...node,
     term: term as Term,
-    vote: nobody,
-    lead: nobody,
+    vote: noNode,
+    lead: noNode,
     votes: [],
     progress: [],
   };
   return {
     node: { ...later, role: "follower" },
-    known: isFirst ? "begins" : "missing",
+    knowledge: isFirst ? "sinceLogStart" : "afterMissingLine",
     missing: isFirst ? missing : missing + 1,
   };
 }
@@ -131,29 +135,30 @@ function inLaterTerm(
  * that it has. A restart, however, recovers only persisted entries, which include the committed
  * ones.
  */
-function endBefore(
+function inferLog(
   node: NodeState,
   { end, commit }: Precondition,
   isRestart: boolean,
 ): Pick<NodeState, "log" | "commit"> | string {
-  const own = endOf(node);
+  const currentEnd = logEndOf(node);
   if (end === undefined) {
     if (commit === undefined) return { log: node.log, commit: node.commit };
-    const last = { term: own.term, index: Math.max(own.index, commit) };
-    return { log: logUpTo(last, commit), commit: commit as Index };
+    const last = { term: currentEnd.term, index: Math.max(currentEnd.index, commit) };
+    return { log: createLogEndingAt(last, commit), commit: commit as Index };
   }
-  const isEarlier = end.term < own.term || (end.term === own.term && end.index < own.index);
+  const isEarlier =
+    end.term < currentEnd.term || (end.term === currentEnd.term && end.index < currentEnd.index);
   if (isEarlier && !isRestart) {
-    return `its log ends at index ${own.index} of term ${own.term}, which is after the logged position`;
+    return `its log ends at index ${currentEnd.index} of term ${currentEnd.term}, which is after the logged position`;
   }
   if (end.index < node.commit) {
     return `it has committed up to index ${node.commit}, and its log would end at ${end.index}`;
   }
-  const known = Math.max(commit ?? 0, node.commit);
-  return { log: logUpTo(end, commit ?? end.index), commit: known as Index };
+  const knownCommit = Math.max(commit ?? 0, node.commit);
+  return { log: createLogEndingAt(end, commit ?? end.index), commit: knownCommit as Index };
 }
 
-const endOf = ({ log }: NodeState): LogPosition => {
+const logEndOf = ({ log }: NodeState): LogPosition => {
   const { term, last } = log.runs.at(-1) ?? log.base;
   return { term, index: last };
 };
@@ -161,121 +166,127 @@ const endOf = ({ log }: NodeState): LogPosition => {
 /**
  * Creates a Raft log with the given last entry. No validated line depends on the earlier entries.
  */
-function logUpTo({ term, index }: LogPosition, commit: number): NodeState["log"] {
-  const at = Math.min(index, commit) as Index;
+function createLogEndingAt({ term, index }: LogPosition, commit: number): NodeState["log"] {
+  const baseIndex = Math.min(index, commit) as Index;
   const run = { term: term as Term, last: index as Index };
-  return { base: { term: term as Term, last: at }, runs: at < index ? [run] : [] };
+  return { base: { term: term as Term, last: baseIndex }, runs: baseIndex < index ? [run] : [] };
 }
 
-type Printed = { readonly node: NodeState; readonly changed: boolean };
+type InferredLoggedFields = { readonly node: NodeState; readonly changed: boolean };
 
 /** Infers the role, vote, leader and received votes, all of whose changes are logged. */
-function printedBefore(
-  { node, known }: InferredMemberState,
-  before: Precondition,
+function inferLoggedFields(
+  { node, knowledge }: InferredMemberState,
+  precondition: Precondition,
   rules: Rules,
-): Printed | string {
-  const role = roleBefore(node, known, before);
+): InferredLoggedFields | string {
+  const role = inferRole(node, knowledge, precondition);
   if (role === null)
-    return `it is a ${node.role} of term ${node.term}, not a ${before.roles?.[0] ?? ""}`;
-  const vote = role === "candidate" || role === "leader" ? node.id : (before.vote ?? node.vote);
-  if (node.vote !== nobody && vote !== node.vote)
+    return `it is a ${node.role} of term ${node.term}, not a ${precondition.roles?.[0] ?? ""}`;
+  const vote =
+    role === "candidate" || role === "leader" ? node.id : (precondition.vote ?? node.vote);
+  if (node.vote !== noNode && vote !== node.vote)
     return `it has already voted in term ${node.term}`;
   // Before etcd 3.3, a member may follow a false leader until it hears from the real one.
-  const isSure = known === "all" && rules.higherTermLead === "leadersOnly";
-  const lead = leadBefore({ ...node, role, vote }, isSure, before);
+  const isLeaderCertain = knowledge === "complete" && rules.higherTermLead === "leadersOnly";
+  const lead = inferLeader({ ...node, role, vote }, isLeaderCertain, precondition);
   if (lead === null) return `it follows another leader in term ${node.term}`;
-  const votes = votesBefore({ ...node, role }, before, rules);
+  const votes = inferVotes({ ...node, role }, precondition, rules);
   const changed =
     role !== node.role || vote !== node.vote || lead !== node.lead || votes !== node.votes;
   return { node: changed ? { ...node, role, vote, lead, votes } : node, changed };
 }
 
-const leading: readonly Role[] = ["leader"];
+const leaderRoles: readonly Role[] = ["leader"];
 
 /** The roles reachable within one term. Becoming a candidate starts a new term. */
-const rolesAfter: Readonly<Record<Role, readonly Role[]>> = {
+const nextRolesInTerm: Readonly<Record<Role, readonly Role[]>> = {
   follower: ["preCandidate"],
   preCandidate: ["follower"],
   candidate: ["follower", "preCandidate", "leader"],
   leader: ["follower", "preCandidate"],
 };
 
-function roleBefore(
+function inferRole(
   { role, vote, id }: NodeState,
-  known: StateKnowledge,
-  before: Precondition,
+  knowledge: StateKnowledge,
+  precondition: Precondition,
 ): Role | null {
   // Only a leader records itself as the leader.
-  const byLead = before.lead === undefined ? [role] : before.lead === id ? leading : nonLeaderRoles;
-  const roles = before.roles ?? byLead;
+  let byLead: readonly Role[] = [role];
+  if (precondition.lead !== undefined)
+    byLead = precondition.lead === id ? leaderRoles : nonLeaderRoles;
+  const roles = precondition.roles ?? byLead;
   if (roles.includes(role)) return role;
-  const mayLead = known !== "all" && (vote === nobody || vote === id);
+  const mayLead = knowledge !== "complete" && (vote === noNode || vote === id);
   const isPossible = (next: Role): boolean =>
-    rolesAfter[role].includes(next) || (known === "begins" && mayLead);
+    nextRolesInTerm[role].includes(next) || (knowledge === "sinceLogStart" && mayLead);
   return roles.find(isPossible) ?? null;
 }
 
-function leadBefore(
+function inferLeader(
   node: NodeState,
-  isSure: boolean,
+  isLeaderCertain: boolean,
   { lead, hasLead }: Precondition,
 ): NodeId | null {
   const { id, role, vote } = node;
   if (role === "leader") return lead === undefined || lead === id ? id : null;
-  const own = node.lead === id || role === "candidate" ? nobody : node.lead;
+  const currentLeader = node.lead === id || role === "candidate" ? noNode : node.lead;
   if (lead === undefined) {
-    if (hasLead !== true || own !== nobody) return own;
-    return vote !== nobody && vote !== id ? vote : ((id === 1 ? 2 : 1) as NodeId);
+    if (hasLead !== true || currentLeader !== noNode) return currentLeader;
+    return vote !== noNode && vote !== id ? vote : ((id === 1 ? 2 : 1) as NodeId);
   }
   if (lead === id) return null;
-  const isOther = own !== nobody && lead !== nobody && lead !== own;
-  return isOther && isSure ? null : lead;
+  const isOther = currentLeader !== noNode && lead !== noNode && lead !== currentLeader;
+  return isOther && isLeaderCertain ? null : lead;
 }
 
 /** Returns a candidate's own vote and as many other responses as the precondition counts. */
-function votesBefore(
+function inferVotes(
   { id, role, votes, log }: NodeState,
-  { counted: told, answering, isNearlyWon }: Precondition,
+  { voteCounts: loggedCounts, responder, needsOneMoreVote }: Precondition,
   { members }: Rules,
 ): readonly ReceivedVote[] {
   if (role !== "candidate" && role !== "preCandidate") return votes;
-  const own = votes.length === 0 ? [{ from: id, granted: true }] : votes;
+  const received = votes.length === 0 ? [{ from: id, granted: true }] : votes;
   const voters = log.base.membership?.voters ?? members;
   const nearlyWon = { granted: Math.floor(voters.length / 2), rejected: 0 };
-  const counted = told ?? (isNearlyWon === true ? nearlyWon : undefined);
+  const voteCounts = loggedCounts ?? (needsOneMoreVote === true ? nearlyWon : undefined);
   // A duplicate response is not counted again.
-  if (counted === undefined || own.some(({ from }) => from === answering)) return own;
+  if (voteCounts === undefined || received.some(({ from }) => from === responder)) return received;
   const count = (isGranted: boolean): number =>
-    own.filter(({ granted }) => granted === isGranted).length;
-  const [granted, rejected] = [counted.granted - count(true), counted.rejected - count(false)];
-  if (granted < 0 || rejected < 0 || granted + rejected === 0) return own;
-  const isFree = (from: NodeId): boolean =>
-    from !== answering && own.every((vote) => vote.from !== from);
-  const added = voters.filter(isFree).slice(0, granted + rejected);
+    received.filter(({ granted }) => granted === isGranted).length;
+  const [granted, rejected] = [
+    voteCounts.granted - count(true),
+    voteCounts.rejected - count(false),
+  ];
+  if (granted < 0 || rejected < 0 || granted + rejected === 0) return received;
+  const hasNotResponded = (from: NodeId): boolean =>
+    from !== responder && received.every((vote) => vote.from !== from);
+  const added = voters.filter(hasNotResponded).slice(0, granted + rejected);
   const ballots = added.map((from, i) => ({ from, granted: i < granted }));
-  return [...own, ...ballots].toSorted((a, b) => a.from - b.from);
+  return [...received, ...ballots].toSorted((a, b) => a.from - b.from);
 }
 
 /** Sets the timers and a leader's replication progress, whose changes are never logged. */
 function withTimers(
   node: NodeState,
-  before: Precondition,
+  precondition: Precondition,
   { electionTick, members }: Rules,
 ): NodeState {
   const { voters, learners } = node.log.base.membership ?? { voters: members, learners: [] };
-  const { elapsed, isAlone } = before;
+  const { elapsed, hasNoActivePeer } = precondition;
   const timed = { ...node, timeout: electionTick, timeoutOpen: true };
   if (node.role !== "leader") {
     return { ...timed, electionElapsed: elapsed ?? electionTick, progress: [] };
   }
-  const { index } = endOf(node);
+  const { index } = logEndOf(node);
   const progress = [...voters, ...learners]
     .toSorted((a, b) => a - b)
     .map((id): Progress => {
       const match = index as Index;
       const next = (match + 1) as Index;
-      const recentActive = id === node.id || isAlone !== true;
+      const recentActive = id === node.id || hasNoActivePeer !== true;
       return { id, match, next, state: "replicate", paused: false, recentActive, inflights: [] };
     });
   return { ...timed, electionElapsed: elapsed ?? 0, progress };

@@ -33,7 +33,7 @@ export function deriveInitialState(episode: LogEpisode): InitialMemberSpec[] {
 
   // Entries of a term whose leader is elected during the episode do not exist yet.
   const maxEntryTerm = leaderId === "0" ? Math.max(...terms) : leaderTerm;
-  const logged = loggedLogEnds(episode).filter(({ term }) => term <= maxEntryTerm);
+  const logged = listLoggedLogEnds(episode).filter(({ term }) => term <= maxEntryTerm);
   const knownEnds = members.map(({ id }) => logged.find(({ member }) => member === id));
   const known = knownEnds
     .filter((end) => end !== undefined)
@@ -94,7 +94,7 @@ export function undoLatestWrites(
 }
 
 /** Returns every end of a member's Raft log that a line of the episode mentions, in order. */
-export function loggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member: string })[] {
+export function listLoggedLogEnds(episode: LogEpisode): (LogEnd & { readonly member: string })[] {
   const fieldNames = [
     ["node", "lastTerm", "lastIndex"],
     ["node", "logTerm", "index"],

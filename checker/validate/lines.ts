@@ -71,16 +71,19 @@ export function listObservedMembers(
   const named = [...history.members, ...history.absent].filter(({ id }) =>
     /^[0-9a-f]{1,16}$/.test(id),
   );
-  const configured = history.members.flatMap(({ raft }) => raft.flatMap(configuredIn));
+  const configured = history.members.flatMap(({ raft }) => raft.flatMap(listConfiguredIds));
   const others = [...new Set(configured)].filter((id) => named.every((member) => member.id !== id));
   const known: readonly (Pick<MemberHistory, "name" | "id" | "raft"> | MemberWithoutLog)[] = [
     ...named,
     ...others.map((id) => ({ id, name: null })),
   ];
   const byId = known.toSorted((a, b) => (a.id.padStart(16, "0") < b.id.padStart(16, "0") ? -1 : 1));
-  const size = history.clusterSize ?? (history.members.some(isAlone) ? 1 : 3);
-  const silent = Math.max(0, size - known.length);
-  const unnamed = Array.from({ length: silent }, () => ({ name: "an unknown member", id: "" }));
+  const size = history.clusterSize ?? (history.members.some(isSoleVoter) ? 1 : 3);
+  const unnamedCount = Math.max(0, size - known.length);
+  const unnamed = Array.from({ length: unnamedCount }, () => ({
+    name: "an unknown member",
+    id: "",
+  }));
   return [...byId, ...unnamed].map((member, slot) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
     const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;
@@ -88,13 +91,13 @@ export function listObservedMembers(
       node: (slot + 1) as NodeId,
       name: member.name ?? member.id,
       id: member.id,
-      lines: lines?.map(awaited) ?? null,
+      lines: lines?.map(toExpectedLine) ?? null,
       ignored: (raft?.length ?? 0) - (lines?.length ?? 0),
     };
   });
 }
 
-const configuredIn = ({ parsed }: RaftLine): readonly string[] =>
+const listConfiguredIds = ({ parsed }: RaftLine): readonly string[] =>
   parsed.kind === "switchedConfiguration"
     ? [...parsed.fields.voters, ...parsed.fields.learners]
     : [];
@@ -103,7 +106,7 @@ const configuredIn = ({ parsed }: RaftLine): readonly string[] =>
  * Detects a member that wins with only its own vote. Any other cluster is assumed to have at least
  * three members.
  */
-const isAlone = ({ raft }: MemberHistory): boolean =>
+const isSoleVoter = ({ raft }: MemberHistory): boolean =>
   raft.some(
     ({ parsed }, i) =>
       parsed.kind === "receivedVote" &&
@@ -111,11 +114,15 @@ const isAlone = ({ raft }: MemberHistory): boolean =>
       ["becameLeader", "becameCandidate"].includes(raft[i + 1]?.parsed.kind ?? ""),
   );
 
-const awaited = (line: RaftLine, at: number, all: readonly RaftLine[]): ExpectedLine => ({
+const toExpectedLine = (
+  line: RaftLine,
+  lineIndex: number,
+  all: readonly RaftLine[],
+): ExpectedLine => ({
   line,
   kind: line.parsed.kind,
   fields: line.parsed.fields as Readonly<Record<string, unknown>>,
-  beginsProcess: all[at - 1]?.process !== line.process,
+  beginsProcess: all[lineIndex - 1]?.process !== line.process,
 });
 
 /** Returns a numeric field of a line, or 0 if the line has no such field. */
@@ -141,9 +148,9 @@ export function parseMembership(
   { fields }: ExpectedLine,
   nodeOf: (id: string) => NodeId,
 ): Membership {
-  const nodesIn = (name: string): readonly NodeId[] =>
+  const parseNodes = (name: string): readonly NodeId[] =>
     ((fields[name] ?? []) as readonly string[]).map(nodeOf).toSorted((a, b) => a - b);
-  return { voters: nodesIn("voters"), learners: nodesIn("learners") };
+  return { voters: parseNodes("voters"), learners: parseNodes("learners") };
 }
 
 /**
@@ -156,22 +163,28 @@ export function inferInitialVoters(
   members: readonly ObservedMember[],
   nodeOf: (id: string) => NodeId,
 ): readonly (Membership | undefined)[] {
-  const own = lines ?? [];
-  const first = own.findIndex(isConfiguration);
-  const before = own.slice(0, first === -1 ? undefined : first);
+  const ownLines = lines ?? [];
+  const first = ownLines.findIndex(isConfiguration);
+  const before = ownLines.slice(0, first === -1 ? undefined : first);
   if (before.length === 0) return [undefined];
   const requests = before.filter(({ kind }) => kind === "sentVoteRequest");
-  const asked = new Set([node, ...requests.map((line) => nodeOf(getStringField(line, "to")))]);
+  const participants = new Set([
+    node,
+    ...requests.map((line) => nodeOf(getStringField(line, "to"))),
+  ]);
   // At startup, members are added one at a time, so only the last consecutive configuration counts.
-  const settled = members.flatMap(({ lines: all }) =>
+  const finalConfigurations = members.flatMap(({ lines: all }) =>
     (all ?? []).filter((line, i) => isConfiguration(line) && !isConfiguration(all?.[i + 1])),
   );
-  if (settled.length === 0) return [undefined];
+  if (finalConfigurations.length === 0) return [undefined];
   const possible = [
-    ...(asked.size === 1 ? [] : [{ voters: [...asked].toSorted((a, b) => a - b), learners: [] }]),
-    ...settled.map((line) => parseMembership(line, nodeOf)),
+    ...(participants.size === 1
+      ? []
+      : [{ voters: [...participants].toSorted((a, b) => a - b), learners: [] }]),
+    ...finalConfigurations.map((line) => parseMembership(line, nodeOf)),
   ].filter(
-    ({ voters }) => voters.length < members.length && [...asked].every((id) => voters.includes(id)),
+    ({ voters }) =>
+      voters.length < members.length && [...participants].every((id) => voters.includes(id)),
   );
   const distinct = new Map(possible.map((membership) => [membership.voters.join(), membership]));
   return [undefined, ...distinct.values()];
@@ -183,21 +196,21 @@ export function inferInitialVoters(
  */
 export function inferVotersFromCampaign(
   lines: readonly ExpectedLine[],
-  at: number,
+  lineIndex: number,
   self: NodeId,
   nodeOf: (id: string) => NodeId,
 ): readonly NodeId[] | null {
-  if (!campaigning.has(lines[at]?.kind ?? "")) return null;
-  const asked = new Set([self]);
-  for (const line of lines.slice(at + 1)) {
+  if (!campaignStartKinds.has(lines[lineIndex]?.kind ?? "")) return null;
+  const participants = new Set([self]);
+  for (const line of lines.slice(lineIndex + 1)) {
     const isOwnVote = line.kind === "receivedVote" && nodeOf(getStringField(line, "from")) === self;
-    if (line.kind === "sentVoteRequest") asked.add(nodeOf(getStringField(line, "to")));
-    else if (asked.size > 1 || !(isOwnVote || campaigning.has(line.kind))) break;
+    if (line.kind === "sentVoteRequest") participants.add(nodeOf(getStringField(line, "to")));
+    else if (participants.size > 1 || !(isOwnVote || campaignStartKinds.has(line.kind))) break;
   }
-  return [...asked].toSorted((a, b) => a - b);
+  return [...participants].toSorted((a, b) => a - b);
 }
 
-const campaigning = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
+const campaignStartKinds = new Set(["startingElection", "becamePreCandidate", "becameCandidate"]);
 
 const isConfiguration = (line: ExpectedLine | undefined): boolean =>
   line?.kind === "switchedConfiguration";
@@ -220,11 +233,11 @@ export function withPendingConfChange(
   to: Membership,
 ): { node: NodeState; isKnown: boolean } {
   const from = node.log.base.membership;
-  const direct = from === undefined ? null : changeBetween(from, to);
+  const direct = from === undefined ? null : findSingleChange(from, to);
   const change = direct ?? { kind: "addVoter", member: to.voters[0] ?? node.id };
   const { term, last } = node.log.runs.at(-1) ?? node.log.base;
-  const at = Math.max(last, 1);
-  const [applied, commit] = [(at - 1) as Index, at as Index];
+  const changeIndex = Math.max(last, 1);
+  const [applied, commit] = [(changeIndex - 1) as Index, changeIndex as Index];
   const membership = direct === null || from === undefined ? to : from;
   const log = { base: { term, last: applied, membership }, runs: [{ term, last: commit, change }] };
   return {
@@ -237,12 +250,16 @@ export function withPendingConfChange(
  * Returns the single-member change between two memberships, or null if they differ in several
  * members. For equal memberships, it returns a change that adds an existing voter.
  */
-function changeBetween(from: Membership, to: Membership): ConfChange | null {
-  const placeIn = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] =>
-    voters.includes(id) ? "addVoter" : learners.includes(id) ? "addLearner" : "remove";
+function findSingleChange(from: Membership, to: Membership): ConfChange | null {
+  const changeKindFor = ({ voters, learners }: Membership, id: NodeId): ConfChange["kind"] => {
+    if (voters.includes(id)) return "addVoter";
+    return learners.includes(id) ? "addLearner" : "remove";
+  };
   const all = [...from.voters, ...from.learners, ...to.voters, ...to.learners];
-  const changed = [...new Set(all)].filter((id) => placeIn(from, id) !== placeIn(to, id));
+  const changed = [...new Set(all)].filter(
+    (id) => changeKindFor(from, id) !== changeKindFor(to, id),
+  );
   const [member = to.voters[0]] = changed;
   if (changed.length > 1 || member === undefined) return null;
-  return { kind: placeIn(to, member), member };
+  return { kind: changeKindFor(to, member), member };
 }

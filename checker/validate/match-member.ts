@@ -27,12 +27,12 @@ export interface MatchedStep {
   readonly to: number;
   readonly input: StepInput;
   /** The member's state after the step. */
-  readonly standing: InferredMemberState;
-  readonly before: MatchedStep | null;
+  readonly state: InferredMemberState;
+  readonly previous: MatchedStep | null;
   /**
    * The first line of the step that the log lacks, as a near miss, or null if the log has them all.
    */
-  readonly nearly: RejectedStep | null;
+  readonly nearMiss: RejectedStep | null;
 }
 
 /** A candidate step that does not print the logged lines. */
@@ -43,18 +43,18 @@ export interface RejectedStep {
   /** The index of the first line at which the step disagrees with the log. */
   readonly to: number;
   /** Why the step is impossible, or null if it is possible but prints other lines. */
-  readonly why: string | null;
+  readonly reason: string | null;
   /** The event that the step prints at the first disagreement, if any. */
-  readonly instead: RaftEvent | null;
+  readonly mismatchedEvent: RaftEvent | null;
 }
 
 export interface MemberMatchResult {
   readonly outcome: "explained" | "unexplained" | "unknown";
   /** The length of the matching prefix, in lines. */
-  readonly reached: number;
-  readonly last: MatchedStep | null;
+  readonly matchedLines: number;
+  readonly lastStep: MatchedStep | null;
   /** The steps that come closest to printing the first unmatched line. */
-  readonly refused: readonly RejectedStep[];
+  readonly closestRejections: readonly RejectedStep[];
   readonly steps: number;
 }
 
@@ -64,83 +64,101 @@ export interface MatchContext {
   readonly isTimeUp: () => boolean;
 }
 
-const maxRecords = 8;
+const maxStatesPerLine = 8;
 
 /**
  * Returns how many lines a log may lack: twice as many as a log shipper with a 2% loss rate drops.
  */
-const missingMax = (lines: number): number => 2 + Math.floor(lines / 25);
+const maxMissingLines = (lines: number): number => 2 + Math.floor(lines / 25);
 
-interface Reached {
-  readonly standing: InferredMemberState;
-  readonly taken: MatchedStep | null;
+interface SearchNode {
+  readonly state: InferredMemberState;
+  readonly lastStep: MatchedStep | null;
   /** True if the last step was not persisted, so that only a restart may follow. */
-  readonly isUnsaved?: boolean;
+  readonly isUnpersisted?: boolean;
 }
 
 /** Finds the longest prefix of a member's log that the model can print. */
-export function matchMemberLog(member: ObservedMember, setting: MatchContext): MemberMatchResult {
+export function matchMemberLog(member: ObservedMember, context: MatchContext): MemberMatchResult {
   const lines = member.lines ?? [];
-  const reader = readerOf(member, setting);
-  const reached = new Map<number, Reached[]>();
-  const begun = inferInitialVoters(member, setting.members, reader.nodeOf).map(
-    (voters): Reached => ({
-      standing: createUnknownMemberState(member.node, setting.rules, voters),
-      taken: null,
+  const stepContext = createStepContext(member, context);
+  const frontier = new Map<number, SearchNode[]>();
+  const roots = inferInitialVoters(member, context.members, stepContext.nodeOf).map(
+    (voters): SearchNode => ({
+      state: createUnknownMemberState(member.node, context.rules, voters),
+      lastStep: null,
     }),
   );
-  reached.set(0, begun);
-  let [nearest, steps]: [readonly RejectedStep[], number] = [[], 0];
+  frontier.set(0, roots);
+  let [closest, steps]: [readonly RejectedStep[], number] = [[], 0];
   for (let i = 0; i < lines.length; i += 1) {
-    const here = reached.get(i);
-    if (here === undefined) continue;
-    reached.delete(i);
-    if (i % 64 === 0 && setting.isTimeUp()) {
-      return { outcome: "unknown", reached: i, last: here[0]?.taken ?? null, refused: [], steps };
+    const current = frontier.get(i);
+    if (current === undefined) continue;
+    frontier.delete(i);
+    if (i % 64 === 0 && context.isTimeUp()) {
+      return {
+        outcome: "unknown",
+        matchedLines: i,
+        lastStep: current[0]?.lastStep ?? null,
+        closestRejections: [],
+        steps,
+      };
     }
-    const ways = listCandidateSteps(lines, i, reader);
-    const asked = inferVotersFromCampaign(lines, i, member.node, reader.nodeOf);
-    const others = here.flatMap((reached) => [...unsaved(reached), ...unheard(reached, asked)]);
-    for (const one of [...here, ...others]) {
-      const anew = begunAnew(one, lines, i);
-      if (anew !== null) {
-        keep(reached, anew);
+    const candidates = listCandidateSteps(lines, i, stepContext);
+    const voters = inferVotersFromCampaign(lines, i, member.node, stepContext.nodeOf);
+    const others = current.flatMap((node) => [
+      ...undoLastStep(node),
+      ...assumeMembershipChange(node, voters),
+    ]);
+    for (const searchNode of [...current, ...others]) {
+      const bootstrap = matchBootstrapStep(searchNode, lines, i);
+      if (bootstrap !== null) {
+        addToFrontier(frontier, bootstrap);
         continue;
       }
-      for (const way of ways) {
+      for (const candidate of candidates) {
         steps += 1;
-        const tried = taking(one, way, i, lines, setting);
-        if ("why" in tried) {
-          nearest = nearestOf(nearest, tried);
+        const result = tryStep(searchNode, candidate, i, lines, context);
+        if ("reason" in result) {
+          closest = keepClosest(closest, result);
           continue;
         }
-        if (tried.nearly !== null) nearest = nearestOf(nearest, tried.nearly);
-        if (tried.standing.missing <= missingMax(lines.length)) keep(reached, tried);
+        if (result.nearMiss !== null) closest = keepClosest(closest, result.nearMiss);
+        if (result.state.missing <= maxMissingLines(lines.length)) addToFrontier(frontier, result);
       }
     }
-    if (reached.size === 0) {
-      const last = here[0]?.taken ?? null;
+    if (frontier.size === 0) {
+      const last = current[0]?.lastStep ?? null;
       return {
         outcome: "unexplained",
-        reached: nearest[0]?.to ?? i,
-        last,
-        refused: nearest,
+        matchedLines: closest[0]?.to ?? i,
+        lastStep: last,
+        closestRejections: closest,
         steps,
       };
     }
   }
-  const last = reached.get(lines.length)?.[0]?.taken ?? null;
-  return { outcome: "explained", reached: lines.length, last, refused: [], steps };
+  const last = frontier.get(lines.length)?.[0]?.lastStep ?? null;
+  return {
+    outcome: "explained",
+    matchedLines: lines.length,
+    lastStep: last,
+    closestRejections: [],
+    steps,
+  };
 }
 
 /** Keeps the rejected steps that agree with the log the longest. */
-function nearestOf(known: readonly RejectedStep[], step: RejectedStep): readonly RejectedStep[] {
-  const to = known[0]?.to ?? 0;
+function keepClosest(
+  closest: readonly RejectedStep[],
+  step: RejectedStep,
+): readonly RejectedStep[] {
+  const to = closest[0]?.to ?? 0;
   if (step.to > to) return [step];
-  return step.to === to ? [...known, step] : known;
+  return step.to === to ? [...closest, step] : closest;
 }
 
-function readerOf(
+function createStepContext(
   { node }: ObservedMember,
   { rules, members }: MatchContext,
 ): CandidateStepContext {
@@ -152,17 +170,17 @@ function readerOf(
 /**
  * Adds the result of a step to the frontier, merging equal states and preferring few missing lines.
  */
-function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
-  const { standing } = taken;
-  const known = reached.get(taken.to) ?? [];
-  const isSame = (reached: Reached): boolean => keyOf(reached.standing) === keyOf(standing);
-  const same = known.find(isSame);
-  if (same !== undefined && same.standing.missing <= standing.missing) return;
-  const others = known.filter((reached) => reached !== same);
-  const all = [...others, { standing, taken }];
-  reached.set(
-    taken.to,
-    all.toSorted((a, b) => a.standing.missing - b.standing.missing).slice(0, maxRecords),
+function addToFrontier(frontier: Map<number, SearchNode[]>, lastStep: MatchedStep): void {
+  const { state } = lastStep;
+  const existing = frontier.get(lastStep.to) ?? [];
+  const isSame = (node: SearchNode): boolean => keyOf(node.state) === keyOf(state);
+  const same = existing.find(isSame);
+  if (same !== undefined && same.state.missing <= state.missing) return;
+  const others = existing.filter((node) => node !== same);
+  const all = [...others, { state, lastStep }];
+  frontier.set(
+    lastStep.to,
+    all.toSorted((a, b) => a.state.missing - b.state.missing).slice(0, maxStatesPerLine),
   );
 }
 
@@ -170,99 +188,124 @@ function keep(reached: Map<number, Reached[]>, taken: MatchedStep): void {
  * Returns the state before the last step, if there is one. etcd logs a step before persisting it,
  * so a member that is killed in between restarts as if the step had not happened.
  */
-function unsaved({ standing, taken }: Reached): readonly Reached[] {
-  const saved = taken?.before?.standing;
+function undoLastStep({ state, lastStep }: SearchNode): readonly SearchNode[] {
+  const saved = lastStep?.previous?.state;
   if (saved === undefined) return [];
-  return [{ standing: { ...saved, missing: standing.missing }, taken, isUnsaved: true }];
+  return [{ state: { ...saved, missing: state.missing }, lastStep, isUnpersisted: true }];
 }
 
 /**
  * Assumes that the line of a membership change is missing if a campaign reveals different voters.
  */
-function unheard(
-  { standing, taken }: Reached,
-  asked: readonly NodeId[] | null,
-): readonly Reached[] {
-  const { node, missing } = standing;
-  const known = node.log.base.membership;
-  if (asked === null || known === undefined || known.voters.join() === asked.join()) return [];
-  const changed = withMembership(node, { voters: asked, learners: [] });
-  return [{ standing: { ...standing, node: changed, missing: missing + 1 }, taken }];
+function assumeMembershipChange(
+  { state, lastStep }: SearchNode,
+  voters: readonly NodeId[] | null,
+): readonly SearchNode[] {
+  const { node, missing } = state;
+  const membership = node.log.base.membership;
+  if (voters === null || membership === undefined || membership.voters.join() === voters.join())
+    return [];
+  const changed = withMembership(node, { voters, learners: [] });
+  return [{ state: { ...state, node: changed, missing: missing + 1 }, lastStep }];
 }
 
 /** Matches the step in which a new member enters term 1 without any input (node.go `StartNode`). */
-function begunAnew(
-  { standing, taken }: Reached,
+function matchBootstrapStep(
+  { state, lastStep }: SearchNode,
   lines: readonly ExpectedLine[],
-  at: number,
+  lineIndex: number,
 ): MatchedStep | null {
-  const [before, line] = [lines[at - 1], lines[at]];
-  const starts = before?.kind === "newRaft" || before?.kind === "becameFollower";
-  if (!starts || getNumberField(before, "term") !== 0) return null;
+  const [previousLine, line] = [lines[lineIndex - 1], lines[lineIndex]];
+  const starts = previousLine?.kind === "newRaft" || previousLine?.kind === "becameFollower";
+  if (!starts || getNumberField(previousLine, "term") !== 0) return null;
   if (line?.kind !== "becameFollower" || getNumberField(line, "term") !== 1) return null;
-  const after = { ...standing.node, term: 1 as Term };
+  const after = { ...state.node, term: 1 as Term };
   const input: StepInput = { kind: "restart", advance: 0, draws: "open" };
-  const own = { ...standing, node: after };
-  return { from: at, to: at + 1, input, standing: own, before: taken, nearly: null };
+  const next = { ...state, node: after };
+  return {
+    from: lineIndex,
+    to: lineIndex + 1,
+    input,
+    state: next,
+    previous: lastStep,
+    nearMiss: null,
+  };
 }
 
-const keyOf = ({ node, known }: InferredMemberState): string => {
+const keyOf = ({ node, knowledge }: InferredMemberState): string => {
   const { term, vote, lead, role, votes, commit, log } = node;
   const { voters = [], learners = [] } = log.base.membership ?? {};
-  const answers = votes.map(({ from, granted }) => `${from}${granted ? "+" : "-"}`).join("");
-  return [known, term, vote, lead, role, answers, commit, voters, learners].join(" ");
+  const responses = votes.map(({ from, granted }) => `${from}${granted ? "+" : "-"}`).join("");
+  return [knowledge, term, vote, lead, role, responses, commit, voters, learners].join(" ");
 };
 
-function taking(
-  { standing, taken, isUnsaved }: Reached,
-  { before, input }: CandidateStep,
-  at: number,
+function tryStep(
+  { state, lastStep, isUnpersisted }: SearchNode,
+  { before: precondition, input }: CandidateStep,
+  lineIndex: number,
   lines: readonly ExpectedLine[],
   { rules, members }: MatchContext,
 ): MatchedStep | RejectedStep {
   const isRestart = input.kind === "restart";
-  const refusal = { input, node: standing.node, from: at, to: at, instead: null };
-  if (isUnsaved === true && !isRestart)
-    return { ...refusal, why: "only a restart can undo an unpersisted step" };
-  const begins = lines[at]?.beginsProcess === true && !isRestart;
-  const from = begins ? inNewProcess(standing) : standing;
-  const ready = satisfyPrecondition(from, before, isRestart, rules);
-  if (typeof ready === "string") return { ...refusal, why: ready };
-  const { node } = ready;
-  const whole = wholeInput(input, node);
-  const done = step(node, whole, rules, before.holdsChange);
-  if (done.panic !== null) return { ...refusal, why: `the library panics: ${done.panic}` };
-  const fit = matchEventsToLines(done.events, lines, at, members);
-  const refused = {
-    input: whole,
-    node,
-    from: at,
-    to: fit.agreesTo,
-    why: null,
-    instead: fit.instead,
+  const rejection = {
+    input,
+    node: state.node,
+    from: lineIndex,
+    to: lineIndex,
+    mismatchedEvent: null,
   };
-  if (fit.missing > missingOfStepMax || fit.to === at) return refused;
-  const isKnown = done.node.term !== node.term || isRestart;
-  const membership = before.changesTo ?? done.node.log.base.membership;
+  if (isUnpersisted === true && !isRestart)
+    return { ...rejection, reason: "only a restart can undo an unpersisted step" };
+  const isNewProcess = lines[lineIndex]?.beginsProcess === true && !isRestart;
+  const from = isNewProcess ? resetVolatileState(state) : state;
+  const ready = satisfyPrecondition(from, precondition, isRestart, rules);
+  if (typeof ready === "string") return { ...rejection, reason: ready };
+  const { node } = ready;
+  const fullInput = completeInput(input, node);
+  const result = step(node, fullInput, rules, precondition.hasUnappliedChange);
+  if (result.panic !== null) return { ...rejection, reason: `the library panics: ${result.panic}` };
+  const match = matchEventsToLines(result.events, lines, lineIndex, members);
+  const mismatch = {
+    input: fullInput,
+    node,
+    from: lineIndex,
+    to: match.agreesTo,
+    reason: null,
+    mismatchedEvent: match.mismatchedEvent,
+  };
+  if (match.missing > maxMissingLinesPerStep || match.to === lineIndex) return mismatch;
+  const isKnown = result.node.term !== node.term || isRestart;
+  const membership = precondition.pendingMembership ?? result.node.log.base.membership;
   // Only a restart proves that a commit index was persisted.
-  const kept = isRestart ? done.node : { ...done.node, commit: from.node.commit };
+  const kept = isRestart ? result.node : { ...result.node, commit: from.node.commit };
   const after: InferredMemberState = {
     node: withMembership(kept, membership),
-    known: isKnown ? "all" : ready.known,
-    missing: ready.missing + fit.missing,
+    knowledge: isKnown ? "complete" : ready.knowledge,
+    missing: ready.missing + match.missing,
   };
-  const nearly = fit.instead === null ? null : refused;
-  return { from: at, to: fit.to, input: whole, standing: after, before: taken, nearly };
+  const nearMiss = match.mismatchedEvent === null ? null : mismatch;
+  return {
+    from: lineIndex,
+    to: match.to,
+    input: fullInput,
+    state: after,
+    previous: lastStep,
+    nearMiss,
+  };
 }
 
 /** Resets the volatile state for a process whose startup lines are not in the log. */
-const inNewProcess = ({ node, known, missing }: InferredMemberState): InferredMemberState => ({
+const resetVolatileState = ({
+  node,
+  knowledge,
+  missing,
+}: InferredMemberState): InferredMemberState => ({
   node: { ...node, role: "follower", lead: 0 as NodeId, votes: [], progress: [] },
-  known: known === "all" ? "begins" : known,
+  knowledge: knowledge === "complete" ? "sinceLogStart" : knowledge,
   missing,
 });
 
-function wholeInput(input: StepInput, node: NodeState): StepInput {
+function completeInput(input: StepInput, node: NodeState): StepInput {
   if (input.kind !== "deliver") return input;
   const { message } = input;
   if (message.type === "MsgSnap") {
@@ -274,15 +317,15 @@ function wholeInput(input: StepInput, node: NodeState): StepInput {
   return { ...input, message: { ...message, logTerm: last.term, index: last.last } };
 }
 
-interface Fit {
+interface LineMatch {
   readonly to: number;
   readonly missing: number;
   /** The first event that the log lacks, or null. The log agrees with the step up to `agreesTo`. */
-  readonly instead: RaftEvent | null;
+  readonly mismatchedEvent: RaftEvent | null;
   readonly agreesTo: number;
 }
 
-const missingOfStepMax = 2;
+const maxMissingLinesPerStep = 2;
 
 /**
  * Compares a step's events with the log from `lineIndex` on, and counts the missing lines. A log or
@@ -291,36 +334,38 @@ const missingOfStepMax = 2;
 export function matchEventsToLines(
   events: readonly RaftEvent[],
   lines: readonly ExpectedLine[],
-  at: number,
+  lineIndex: number,
   members: readonly ObservedMember[],
-): Fit {
+): LineMatch {
   const printed = events.filter(({ kind }) => validatedLineKinds.has(kind));
-  const isTorn = at === 0 || lines[at]?.beginsProcess === true;
-  const asked = printed.filter(({ kind }) => kind === "sentVoteRequest");
-  let [to, missing]: [number, number] = [at, 0];
-  let [instead, agreesTo]: [RaftEvent | null, number] = [null, at];
-  let before: RaftEvent | null = null;
+  const mayStartMidStep = lineIndex === 0 || lines[lineIndex]?.beginsProcess === true;
+  const voteRequests = printed.filter(({ kind }) => kind === "sentVoteRequest");
+  let [to, missing]: [number, number] = [lineIndex, 0];
+  let [mismatchedEvent, agreesTo]: [RaftEvent | null, number] = [null, lineIndex];
+  let firstSkipped: RaftEvent | null = null;
   for (const event of printed) {
     const line = lines[to];
-    if (line === undefined || (to > at && line.beginsProcess && event.kind !== "newRaft")) break;
+    if (line === undefined || (to > lineIndex && line.beginsProcess && event.kind !== "newRaft"))
+      break;
     // etcd 3.1 sends vote requests in the random order of a Go map.
-    const same = event.kind === "sentVoteRequest" ? asked : [event];
+    const same = event.kind === "sentVoteRequest" ? voteRequests : [event];
     const found = same.findIndex((event) => matchesLine(event, line, members));
     if (found !== -1) {
       same.splice(found, 1);
       to += 1;
-    } else if (to === at && isTorn) {
-      before ??= event;
+    } else if (to === lineIndex && mayStartMidStep) {
+      firstSkipped ??= event;
     } else {
-      if (instead === null) [instead, agreesTo] = [event, to];
+      if (mismatchedEvent === null) [mismatchedEvent, agreesTo] = [event, to];
       missing += 1;
     }
   }
-  if (to === at) return { to, missing, instead: instead ?? before, agreesTo: at };
-  return { to, missing, instead, agreesTo: instead === null ? to : agreesTo };
+  if (to === lineIndex)
+    return { to, missing, mismatchedEvent: mismatchedEvent ?? firstSkipped, agreesTo: lineIndex };
+  return { to, missing, mismatchedEvent, agreesTo: mismatchedEvent === null ? to : agreesTo };
 }
 
-const ids = new Set(["node", "from", "to", "lead", "vote"]);
+const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);
 /**
  * Fields that are not compared: the server's applied and stored state, and the peers in "newRaft".
  */
@@ -355,7 +400,7 @@ export function getEventField(
 ): unknown {
   const value = (event as unknown as Readonly<Record<string, unknown>>)[name];
   if (Array.isArray(value)) return value.map(idOf).join(" ");
-  return ids.has(name) ? idOf(value as number) : value;
+  return memberIdFields.has(name) ? idOf(value as number) : value;
 }
 
 export const joinIfArray = (value: unknown): unknown =>

@@ -27,40 +27,41 @@ export interface NearMiss {
   readonly guard: string;
 }
 
-const missesMax = 6;
+const maxNearMisses = 6;
 
 /** Describes rejected steps, starting with those that are possible but print a different line. */
 export function findNearMisses(
-  refused: readonly RejectedStep[],
+  rejected: readonly RejectedStep[],
   lines: readonly ExpectedLine[],
-  setting: MatchContext,
+  context: MatchContext,
 ): readonly NearMiss[] {
   const misses = new Map<string, NearMiss>();
-  const printing = refused.filter(({ instead }) => instead !== null);
-  for (const step of [...printing, ...refused]) {
-    const action = describeInput(setting.members, step.input);
+  const printing = rejected.filter(({ mismatchedEvent }) => mismatchedEvent !== null);
+  for (const step of [...printing, ...rejected]) {
+    const action = describeInput(context.members, step.input);
     if (misses.has(action)) continue;
-    misses.set(action, { action, guard: step.why ?? guardOf(step, lines, setting) });
+    misses.set(action, { action, guard: step.reason ?? describeGuard(step, lines, context) });
   }
-  return [...misses.values()].slice(0, missesMax);
+  return [...misses.values()].slice(0, maxNearMisses);
 }
 
-function guardOf(
-  refused: RejectedStep,
+function describeGuard(
+  rejected: RejectedStep,
   lines: readonly ExpectedLine[],
-  setting: MatchContext,
+  context: MatchContext,
 ): string {
-  const { instead, to } = refused;
-  if (instead === null) return "it prints nothing";
-  const idOf = (node: number): string => setting.members[node - 1]?.id ?? "0";
-  const printed = formatRaftEvent(instead, setting.rules.wording, idOf)?.text ?? instead.kind;
-  const rule = refusingRule(refused, lines, setting);
-  const differs = rule ?? fieldsThatDiffer(instead, lines[to], idOf);
+  const { mismatchedEvent, to } = rejected;
+  if (mismatchedEvent === null) return "it prints nothing";
+  const idOf = (node: number): string => context.members[node - 1]?.id ?? "0";
+  const printed =
+    formatRaftEvent(mismatchedEvent, context.rules.wording, idOf)?.text ?? mismatchedEvent.kind;
+  const rule = findBlockingRule(rejected, lines, context);
+  const differs = rule ?? describeFieldDifferences(mismatchedEvent, lines[to], idOf);
   return `${differs === null ? "" : `${differs}; `}it prints "${printed}" instead`;
 }
 
 /** The rules that are varied to find a value under which the step would print the line. */
-const otherValues: Readonly<
+const ruleAlternatives: Readonly<
   Partial<Record<keyof VersionRules, readonly VersionRules[keyof VersionRules][]>>
 > = {
   checkQuorum: [true, false],
@@ -74,37 +75,37 @@ const otherValues: Readonly<
   tally: ["exactly", "atLeast"],
 };
 
-function refusingRule(
+function findBlockingRule(
   { input, node, from, to }: RejectedStep,
   lines: readonly ExpectedLine[],
   { rules, members }: MatchContext,
 ): string | null {
-  for (const [rule, values] of Object.entries(otherValues)) {
-    const own = rules[rule as keyof VersionRules];
+  for (const [rule, values] of Object.entries(ruleAlternatives)) {
+    const current = rules[rule as keyof VersionRules];
     for (const value of values) {
-      if (value === own) continue;
+      if (value === current) continue;
       const { events } = step(node, input, { ...rules, [rule]: value });
       if (matchEventsToLines(events, lines, from, members).agreesTo <= to) continue;
-      return `${rule} is ${JSON.stringify(own)}, and only ${JSON.stringify(value)} would print the line`;
+      return `${rule} is ${JSON.stringify(current)}, and only ${JSON.stringify(value)} would print the line`;
     }
   }
   return null;
 }
 
 /** Lists the fields in which an event differs from a line of the same kind, or returns null. */
-function fieldsThatDiffer(
+function describeFieldDifferences(
   event: RaftEvent,
   line: ExpectedLine | undefined,
   idOf: (node: number) => string,
 ): string | null {
   if (line?.kind !== event.kind) return null;
-  const told = Object.entries(line.fields).flatMap(([name, read]) => {
-    const [value, want] = [getEventField(event, name, idOf), joinIfArray(read)];
-    return value === want || unmodelledLogFields.has(name)
+  const differences = Object.entries(line.fields).flatMap(([name, logged]) => {
+    const [value, expected] = [getEventField(event, name, idOf), joinIfArray(logged)];
+    return value === expected || unmodelledLogFields.has(name)
       ? []
-      : [`${name} is ${String(value)}, not ${String(want)}`];
+      : [`${name} is ${String(value)}, not ${String(expected)}`];
   });
-  return told.length === 0 ? null : told.join(", ");
+  return differences.length === 0 ? null : differences.join(", ");
 }
 
 function describeInput(members: readonly ObservedMember[], input: StepInput): string {
@@ -125,7 +126,7 @@ function describeInput(members: readonly ObservedMember[], input: StepInput): st
 interface Contradiction {
   readonly member: ObservedMember;
   readonly line: number;
-  readonly why: string;
+  readonly reason: string;
 }
 
 /**
@@ -144,19 +145,15 @@ export function findCrossLogContradictions(
     for (const line of lines ?? []) {
       const term = getNumberField(line, "term");
       const isVote = line.kind === "castVote" && line.fields["type"] === "MsgVote";
+      if (isVote) recordFirstLine(votes, `${id} ${term}`, getStringField(line, "from"), line);
       // A candidate votes for itself.
-      const candidate = isVote
-        ? getStringField(line, "from")
-        : line.kind === "becameCandidate"
-          ? id
-          : null;
-      if (candidate !== null) addTo(votes, `${id} ${term}`, candidate, line);
+      if (line.kind === "becameCandidate") recordFirstLine(votes, `${id} ${term}`, id, line);
       if (line.kind === "sentVoteRequest" && line.fields["type"] === "MsgVote")
-        addTo(requests, `${id} ${term}`, formatLogEnd(line, "logTerm", "index"), line);
-      if (line.kind === "becameLeader") addTo(leaders, term, id, line);
+        recordFirstLine(requests, `${id} ${term}`, formatLogEnd(line, "logTerm", "index"), line);
+      if (line.kind === "becameLeader") recordFirstLine(leaders, term, id, line);
     }
   }
-  const against = (id: string, line: ExpectedLine): string | null => {
+  const findContradiction = (id: string, line: ExpectedLine): string | null => {
     const [from, type, term] = [
       getStringField(line, "from"),
       getStringField(line, "type"),
@@ -166,29 +163,29 @@ export function findCrossLogContradictions(
       const given = votes.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
       const [other] = given;
       if (other === undefined || given.has(id)) return null;
-      return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${placeOf(other[1])})`;
+      return `${nameOf(from)} voted for ${nameOf(other[0])} in term ${term} (${formatLocation(other[1])})`;
     }
     if ((line.kind === "castVote" || line.kind === "rejectedVote") && type === "MsgVote") {
       const sent = requests.get(`${from} ${term}`) ?? new Map<string, ExpectedLine>();
       const [other] = sent;
       if (other === undefined || sent.has(formatLogEnd(line, "messageLogTerm", "messageIndex")))
         return null;
-      return `${nameOf(from)} requested votes with ${other[0]} in term ${term} (${placeOf(other[1])})`;
+      return `${nameOf(from)} requested votes with ${other[0]} in term ${term} (${formatLocation(other[1])})`;
     }
     const isMessage = line.kind === "higherTerm" && isLeaderMessageType(type);
     if (!isMessage && line.kind !== "becameLeader") return null;
-    const led = isMessage ? getNumberField(line, "messageTerm") : term;
-    const other = [...(leaders.get(led) ?? [])].find(
+    const leaderTerm = isMessage ? getNumberField(line, "messageTerm") : term;
+    const other = [...(leaders.get(leaderTerm) ?? [])].find(
       ([leader]) => leader !== (isMessage ? from : id),
     );
     // If two members became leader of one term, the later line is the contradiction.
     if (other === undefined || (!isMessage && msOf(other[1]) > msOf(line))) return null;
-    return `${nameOf(other[0])} leads term ${led} (${placeOf(other[1])})`;
+    return `${nameOf(other[0])} leads term ${leaderTerm} (${formatLocation(other[1])})`;
   };
   return members.flatMap((member) =>
     (member.lines ?? []).flatMap((line, i) => {
-      const why = against(member.id, line);
-      return why === null ? [] : [{ member, line: i, why }];
+      const reason = findContradiction(member.id, line);
+      return reason === null ? [] : [{ member, line: i, reason }];
     }),
   );
 }
@@ -196,16 +193,16 @@ export function findCrossLogContradictions(
 const formatLogEnd = (line: ExpectedLine, termField: string, indexField: string): string =>
   `[logterm: ${getNumberField(line, termField)}, index: ${getNumberField(line, indexField)}]`;
 
-function addTo<Key>(
+function recordFirstLine<Key>(
   all: Map<Key, Map<string, ExpectedLine>>,
   key: Key,
-  whom: string,
+  value: string,
   line: ExpectedLine,
 ): void {
   const known = all.get(key) ?? new Map<string, ExpectedLine>();
-  all.set(key, known.set(whom, known.get(whom) ?? line));
+  all.set(key, known.set(value, known.get(value) ?? line));
 }
 
 const msOf = ({ line }: ExpectedLine): number => line.timestamp?.ms ?? 0;
 
-const placeOf = ({ line }: ExpectedLine): string => `${line.place.file}:${line.place.line}`;
+const formatLocation = ({ line }: ExpectedLine): string => `${line.place.file}:${line.place.line}`;

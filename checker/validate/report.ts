@@ -5,7 +5,7 @@ import type { EpisodeMatch, Trace, Validation } from "../../traces/schema/docume
 import { describeNetwork } from "../check/network.ts";
 import type { Reproduction } from "./reproduce.ts";
 
-const countOf = (count: number, noun: string, plural = `${noun}s`): string =>
+const formatQuantity = (count: number, noun: string, plural = `${noun}s`): string =>
   `${count.toLocaleString("en")} ${count === 1 ? noun : plural}`;
 
 export const formatNote = (note: string): string =>
@@ -74,15 +74,18 @@ export function formatReproduction(
   const add = (label: string, text: string): void => {
     output.push(...wrapText(text, `  ${label.padEnd(10)}`, indent, 79));
   };
-  const matched = `${match.matchedLines} of ${countOf(match.lines, "election line")}`;
-  const states = countOf(match.states, "state");
+  const matched = `${match.matchedLines} of ${formatQuantity(match.lines, "election line")}`;
+  const states = formatQuantity(match.states, "state");
   if (stopReason === null) {
-    add("Result", `reproduced ${matched} in ${countOf(trace.steps.length, "step")} (${states})`);
+    add(
+      "Result",
+      `reproduced ${matched} in ${formatQuantity(trace.steps.length, "step")} (${states})`,
+    );
     const end = leader === null ? "no leader" : `${leader.member} leads term ${leader.term}`;
     const seconds = (match.durationMs / 1000).toFixed(1);
     add(
       "Outcome",
-      `${end} after ${seconds} s and ${countOf(match.electionRounds, "election round")}`,
+      `${end} after ${seconds} s and ${formatQuantity(match.electionRounds, "election round")}`,
     );
     if (trace.kind === "counterexample") add("Violates", trace.property);
   } else {
@@ -119,7 +122,7 @@ function describeAssumptions({ steps }: Trace): string {
     if (action.kind === "lose") assumptions.push(`a ${action.message.type} to ${member} is lost`);
   }
   const writes = steps.filter(({ action }) => action.kind === "propose").length;
-  if (writes > 0) assumptions.push(countOf(writes, "client write"));
+  if (writes > 0) assumptions.push(formatQuantity(writes, "client write"));
   return assumptions.length === 0
     ? "no further crash, partition, message loss or client write"
     : assumptions.join(", ");

@@ -3,6 +3,8 @@
  * and the logs agree on votes and leaders.
  */
 
+import { minBy, sumBy } from "es-toolkit";
+
 import type { Rules, VersionRules } from "../../model/raft/rules.ts";
 import type { Validation } from "../../traces/schema/documents.ts";
 import { estimateClockSkew } from "../../traces/logs/history/clock-skew.ts";
@@ -26,15 +28,15 @@ export interface CandidateRules {
 }
 
 /** The result for one member's log. */
-interface Outcome {
+interface MemberResult {
   readonly member: ObservedMember;
-  readonly followed: MemberMatchResult;
+  readonly match: MemberMatchResult;
   /** The first impossible line, or null if there is none or the time limit was reached first. */
-  readonly stuck: Stuck | null;
+  readonly mismatch: Mismatch | null;
 }
 
-interface Stuck {
-  readonly at: number;
+interface Mismatch {
+  readonly lineIndex: number;
   readonly misses: readonly NearMiss[];
   readonly refutedBy: "member" | "others";
 }
@@ -57,81 +59,98 @@ export function validateHistory(
     maxInflight: 256,
     oneEntryPerAppend: false,
   };
-  const outcomes = outcomesOf(members, { rules, members, isTimeUp });
+  const results = matchMemberLogs(members, { rules, members, isTimeUp });
   const clocks = estimateClockSkew(history);
-  const first = firstStuck(outcomes, clocks);
-  const isCut = outcomes.some(({ followed }) => followed.outcome === "unknown");
-  const sum = (count: (outcome: Outcome) => number): number =>
-    outcomes.reduce((total, outcome) => total + count(outcome), 0);
+  const first = findFirstMismatch(results, clocks);
+  const isIncomplete = results.some(({ match }) => match.outcome === "unknown");
+  const verdictWithoutMismatch = isIncomplete ? "unknown" : "explained";
   return {
     format: "quorate-validation",
     version: 2,
     variant: variant.name,
-    verdict: first !== null ? "unexplained" : isCut ? "unknown" : "explained",
+    verdict: first === null ? verdictWithoutMismatch : "unexplained",
     electionTick,
     lines: {
-      raft: sum(({ member }) => member.lines?.length ?? 0),
-      matched: sum(reachOf),
-      missing: sum(({ followed }) => followed.last?.standing.missing ?? 0),
-      ignored: sum(({ member }) => member.ignored),
+      raft: sumBy(results, ({ member }) => member.lines?.length ?? 0),
+      matched: sumBy(results, matchedLinesOf),
+      missing: sumBy(results, ({ match }) => match.lastStep?.state.missing ?? 0),
+      ignored: sumBy(results, ({ member }) => member.ignored),
     },
-    longestPrefix: outcomes.map((outcome) => prefixOf(outcome)),
-    firstUnexplained: first === null ? null : lineAt(first.member, first.stuck.at),
-    nearMisses: first?.stuck.misses ?? [],
-    refutedBy: first?.stuck.refutedBy ?? null,
-    steps: sum(({ followed }) => followed.steps),
-    notes: [...(first === null ? missingNotes(outcomes) : []), ...clockNotes(clocks, history)],
+    longestPrefix: results.map((outcome) => summarizePrefix(outcome)),
+    firstUnexplained: first === null ? null : citeLine(first.member, first.mismatch.lineIndex),
+    nearMisses: first?.mismatch.misses ?? [],
+    refutedBy: first?.mismatch.refutedBy ?? null,
+    steps: sumBy(results, ({ match }) => match.steps),
+    notes: [
+      ...(first === null ? describeMissingLines(results) : []),
+      ...describeClockErrors(clocks, history),
+    ],
   };
 }
 
-function outcomesOf(members: readonly ObservedMember[], setting: MatchContext): readonly Outcome[] {
+function matchMemberLogs(
+  members: readonly ObservedMember[],
+  context: MatchContext,
+): readonly MemberResult[] {
   const contradictions = findCrossLogContradictions(members);
   return members
     .filter(({ lines }) => lines !== null)
     .map((member) => {
-      const followed = matchMemberLog(member, setting);
+      const match = matchMemberLog(member, context);
       const refuted = contradictions.find((contradiction) => contradiction.member === member);
-      const reached = followed.reached;
-      if (refuted !== undefined && refuted.line < reached) {
-        const misses = [{ action: "the logged step", guard: refuted.why }];
-        return { member, followed, stuck: { at: refuted.line, misses, refutedBy: "others" } };
+      const matchedLines = match.matchedLines;
+      if (refuted !== undefined && refuted.line < matchedLines) {
+        const misses = [{ action: "the logged step", guard: refuted.reason }];
+        return {
+          member,
+          match,
+          mismatch: { lineIndex: refuted.line, misses, refutedBy: "others" },
+        };
       }
-      if (followed.outcome !== "unexplained") return { member, followed, stuck: null };
-      const misses = findNearMisses(followed.refused, member.lines ?? [], setting);
-      return { member, followed, stuck: { at: reached, misses, refutedBy: "member" } };
+      if (match.outcome !== "unexplained") return { member, match, mismatch: null };
+      const misses = findNearMisses(match.closestRejections, member.lines ?? [], context);
+      return { member, match, mismatch: { lineIndex: matchedLines, misses, refutedBy: "member" } };
     });
 }
 
-type StuckOutcome = Outcome & { readonly stuck: Stuck };
+type FailedResult = MemberResult & { readonly mismatch: Mismatch };
 
 /** Returns the member with the earliest impossible line, after correcting for clock skew. */
-function firstStuck(outcomes: readonly Outcome[], clocks: ClockSkewEstimate): StuckOutcome | null {
-  const msOf = ({ member, stuck }: StuckOutcome): number =>
-    clocks.msOf(member.id, member.lines?.[stuck.at]?.line.timestamp ?? null) ?? 0;
-  const stuck = outcomes.filter((outcome): outcome is StuckOutcome => outcome.stuck !== null);
-  return stuck.toSorted((a, b) => msOf(a) - msOf(b))[0] ?? null;
+function findFirstMismatch(
+  results: readonly MemberResult[],
+  clocks: ClockSkewEstimate,
+): FailedResult | null {
+  const msOf = ({ member, mismatch }: FailedResult): number =>
+    clocks.msOf(member.id, member.lines?.[mismatch.lineIndex]?.line.timestamp ?? null) ?? 0;
+  const failed = results.filter((outcome): outcome is FailedResult => outcome.mismatch !== null);
+  return minBy(failed, msOf) ?? null;
 }
 
-const reachOf = ({ followed, stuck }: Outcome): number => stuck?.at ?? followed.reached;
+const matchedLinesOf = ({ match, mismatch }: MemberResult): number =>
+  mismatch?.lineIndex ?? match.matchedLines;
 
-function prefixOf(outcome: Outcome): Validation["longestPrefix"][number] {
+function summarizePrefix(outcome: MemberResult): Validation["longestPrefix"][number] {
   const { name, lines } = outcome.member;
-  const matched = reachOf(outcome);
+  const matched = matchedLinesOf(outcome);
   const last = lines?.[matched - 1]?.line.place.line ?? null;
   return { member: name, lines: matched, of: lines?.length ?? 0, last };
 }
 
-function lineAt({ name, lines }: ObservedMember, at: number): Validation["firstUnexplained"] {
-  const line = lines?.[at]?.line;
+function citeLine(
+  { name, lines }: ObservedMember,
+  lineIndex: number,
+): Validation["firstUnexplained"] {
+  const line = lines?.[lineIndex]?.line;
   return line === undefined ? null : { member: name, ...line.place, text: line.text };
 }
 
 /** Returns a note for each log that lacks lines, with the location of the first gap. */
-function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
-  return outcomes.flatMap(({ member, followed }) => {
-    const count = followed.last?.standing.missing ?? 0;
-    let first = followed.last;
-    for (let one = first; one !== null; one = one.before) if (one.standing.missing > 0) first = one;
+function describeMissingLines(results: readonly MemberResult[]): readonly string[] {
+  return results.flatMap(({ member, match }) => {
+    const count = match.lastStep?.state.missing ?? 0;
+    let first = match.lastStep;
+    for (let step = first; step !== null; step = step.previous)
+      if (step.state.missing > 0) first = step;
     const place = first === null ? undefined : member.lines?.[first.from]?.line.place;
     if (count === 0 || place === undefined) return [];
     const lines = count === 1 ? "a line is" : `${count} lines are`;
@@ -141,7 +160,10 @@ function missingNotes(outcomes: readonly Outcome[]): readonly string[] {
   });
 }
 
-const clockNotes = ({ differences }: ClockSkewEstimate, { members }: History): readonly string[] =>
+const describeClockErrors = (
+  { differences }: ClockSkewEstimate,
+  { members }: History,
+): readonly string[] =>
   differences
     .filter(({ isContradictory }) => isContradictory)
     .map(({ member }) => {
@@ -158,13 +180,14 @@ const defaultTickMs = 100;
  * lease has more ticks remaining.
  */
 export function inferElectionTick({ members }: Pick<History, "members">): number {
-  const told = members.map(({ settings }) => settings);
-  const tickMs = told.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
-  const electionMs = told.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
-  const set = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
+  const logged = members.map(({ settings }) => settings);
+  const tickMs =
+    logged.find(({ heartbeatMs }) => heartbeatMs !== null)?.heartbeatMs ?? defaultTickMs;
+  const electionMs = logged.find((settings) => settings.electionMs !== null)?.electionMs ?? null;
+  const configured = electionMs === null ? defaultElectionTick : Math.floor(electionMs / tickMs);
   return listRemainingLeaseTicks(members).reduce(
-    (most, ticks) => Math.max(most, ticks),
-    Math.max(2, set),
+    (max, ticks) => Math.max(max, ticks),
+    Math.max(2, configured),
   );
 }
 
@@ -174,32 +197,33 @@ export function inferElectionTick({ members }: Pick<History, "members">): number
  */
 export function rankLikelyVariants({ members }: Pick<History, "members">): readonly string[] {
   const settings = {
-    preVote: preVoteOf(members),
+    preVote: inferPreVote(members),
     tickAdvance: members.some((member) => member.settings.tickAdvance === false) ? false : null,
   };
-  const isSaid = ({ versionFrom }: MemberHistory): boolean =>
+  const hasExplicitVersion = ({ versionFrom }: MemberHistory): boolean =>
     versionFrom !== null && versionFrom !== "wording";
-  const parsed = members.find(isSaid)?.version ?? null;
-  const worded = members.find(({ version }) => version !== null)?.version ?? null;
+  const loggedVersion = members.find(hasExplicitVersion)?.version ?? null;
+  const inferredVersion = members.find(({ version }) => version !== null)?.version ?? null;
   const namesOf = (versions: readonly (string | null)[]): readonly string[] =>
     versions.flatMap((version) => variantNameForVersion(version, settings) ?? []);
-  const names = parsed === null ? [] : namesOf([parsed]);
+  const names = loggedVersion === null ? [] : namesOf([loggedVersion]);
   // Other programs use the Raft library without CheckQuorum.
-  const all = names.length > 0 ? names : [...namesOf([worded, ...everyVersion]), "raft-basic"];
+  const all =
+    names.length > 0 ? names : [...namesOf([inferredVersion, ...fallbackVersions]), "raft-basic"];
   return [...new Set(all)];
 }
 
-const everyVersion = ["3.5", "3.4", "3.6", "3.3", "3.1"];
+const fallbackVersions = ["3.5", "3.4", "3.6", "3.3", "3.1"];
 
 /** Infers from settings or votes whether PreVote is on. Returns null if the logs do not show it. */
-function preVoteOf(members: readonly MemberHistory[]): boolean | null {
-  const set = members.flatMap(({ settings }) => settings.preVote ?? []);
-  const asksPreVotes = members.some(({ raft }) =>
+function inferPreVote(members: readonly MemberHistory[]): boolean | null {
+  const configured = members.flatMap(({ settings }) => settings.preVote ?? []);
+  const hasPreVotes = members.some(({ raft }) =>
     raft.some(({ parsed }) => parsed.kind === "castVote" && parsed.fields.type === "MsgPreVote"),
   );
-  if (asksPreVotes || set.includes(true)) return true;
+  if (hasPreVotes || configured.includes(true)) return true;
   const campaigns = members.some(({ raft }) =>
     raft.some(({ parsed }) => parsed.kind === "startingElection"),
   );
-  return campaigns || set.includes(false) ? false : null;
+  return campaigns || configured.includes(false) ? false : null;
 }

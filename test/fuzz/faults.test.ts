@@ -16,7 +16,7 @@ import { join } from "node:path";
 import test from "node:test";
 import type { TestContext } from "node:test";
 
-import { makeFolder, writeFileAtomic } from "../../traces/schema/write.ts";
+import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { root } from "../support/figures.ts";
 import { quorate } from "../checker/commands/in-process.ts";
@@ -121,8 +121,8 @@ test("a folder where none can be made is refused at once", () => {
 
 test("folders are made one below the other, and a link to nowhere is no folder", (context) => {
   const top = folder(context);
-  makeFolder(join(top, "a", "b", "c"));
-  makeFolder(join(top, "a", "b"));
+  ensureDirectory(join(top, "a", "b", "c"));
+  ensureDirectory(join(top, "a", "b"));
   assert.deepEqual(readdirSync(join(top, "a")), ["b"]);
   symlinkSync(join(top, "nowhere"), join(top, "link"));
   assert.ok(!writeFileAtomic(join(top, "link"), "x", "x").ok);

@@ -9,14 +9,14 @@ import type { StateMachine, MachineState, MachineStep } from "../../traces/trace
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
 type Move = ReturnType<Cluster["moves"]>["moves"][number];
 
-export function machineOf(cluster: Cluster): StateMachine {
-  const whole = ({ parts, shared }: MachineState): string =>
+export function createReferenceMachine(cluster: Cluster): StateMachine {
+  const serializeState = ({ parts, shared }: MachineState): string =>
     JSON.stringify([...parts.map(cluster.partKey), cluster.sharedKey(shared)]);
   const outcomes = (state: MachineState): readonly Outcome[] =>
     state.parts.flatMap((part, slot) => {
       const { moves, refused } = cluster.moves(slot, part);
       return [
-        ...moves.map((move) => outcomeOf(cluster, state, slot, move)),
+        ...moves.map((move) => tryTransition(cluster, state, slot, move)),
         ...refused.map((refusedBy) => ({ refusedBy })),
       ];
     });
@@ -25,14 +25,15 @@ export function machineOf(cluster: Cluster): StateMachine {
     initial: cluster.initial[0],
     successors: (state) =>
       outcomes(state).flatMap((outcome) => ("step" in outcome ? [outcome.step] : [])),
-    refusals: (state) =>
+    limitingBounds: (state) =>
       outcomes(state).flatMap((outcome) => ("step" in outcome ? [] : [outcome.refusedBy])),
-    hashOf: (state) => createHash("sha256").update(whole(state)).digest("hex").slice(0, 12),
-    canonicalKey: whole,
+    hashOf: (state) =>
+      createHash("sha256").update(serializeState(state)).digest("hex").slice(0, 12),
+    canonicalKey: serializeState,
   };
 }
 
-function outcomeOf(cluster: Cluster, state: MachineState, slot: number, move: Move): Outcome {
+function tryTransition(cluster: Cluster, state: MachineState, slot: number, move: Move): Outcome {
   const granted = move.demand === null ? null : cluster.guard(state.shared, move.demand);
   if (granted !== null && granted.shared === null) return { refusedBy: granted.refusedBy };
   const parts = state.parts.map((part, i) => (i === slot ? move.part : part));

@@ -15,14 +15,14 @@ import { recordTrace } from "../../traces/trace/record.ts";
 import { replaySteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
-import { machineOf } from "./cluster-machine.ts";
-import { matchesGolden } from "./golden.ts";
+import { createReferenceMachine } from "./cluster-machine.ts";
+import { assertMatchesGolden } from "./golden.ts";
 import { isSlowSuite } from "../support/suite.ts";
 
-type Asked = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
+type Setup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
-const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): StateMachine =>
-  machineOf(
+const createMachine = ({ variant, rules, scenarioSettings, ...regime }: Setup): StateMachine =>
+  createReferenceMachine(
     createReducedCluster(
       variant,
       { ...rules, ...clusterSettingsOf(scenarioSettings) },
@@ -32,34 +32,35 @@ const machineFor = ({ variant, rules, scenarioSettings, ...regime }: Asked): Sta
   );
 
 /** Records the walk in which `choices` select among the enabled steps. */
-function walked(asked: Asked, choices: readonly number[], prompt: boolean): Trace {
-  const machine = machineFor(asked);
+function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: boolean): Trace {
+  const machine = createMachine(setup);
   const path: MachineStep[] = [];
   for (const choice of choices) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
-    const deliveries = enabled.filter(({ action }) => prompt && action.kind === "deliver");
+    const deliveries = enabled.filter(({ action }) => deliverFirst && action.kind === "deliver");
     const from = deliveries.length > 0 ? deliveries : enabled;
     const step = from[choice % from.length];
     if (step !== undefined) path.push(step);
   }
   return recordTrace(
     {
-      variant: { name: asked.variant, rules: asked.rules },
-      scenario: asked.scenarioSettings,
-      regime: asked,
+      variant: { name: setup.variant, rules: setup.rules },
+      scenario: setup.scenarioSettings,
+      regime: setup,
       kind: "walk",
       property: "none",
-      reason: "A walk shows what can be.",
+      reason: "An arbitrary execution.",
     },
     machine,
     path,
   );
 }
 
-function asked(variantName: string, scenarioName: string, regime: SearchConfig): Asked {
+function createSetup(variantName: string, scenarioName: string, regime: SearchConfig): Setup {
   const variant = variants.find(({ name }) => name === variantName);
   const scenario = scenarios.find(({ name }) => name === scenarioName);
-  if (variant === undefined || scenario === undefined) throw new Error("no such question");
+  if (variant === undefined || scenario === undefined)
+    throw new Error("unknown variant or scenario");
   return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, ...regime };
 }
 
@@ -77,13 +78,13 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
   fc.assert(
     fc.property(someVariant, someScenario, fc.boolean(), choices, (...given) => {
-      const [variant, scenario, isPrompt, some] = given;
-      const question = asked(variant, scenario, isPrompt ? defaultSearchConfig : faulty);
-      const trace = walked(question, some, isPrompt);
+      const [variant, scenario, isSync, picks] = given;
+      const setup = createSetup(variant, scenario, isSync ? defaultSearchConfig : faulty);
+      const trace = recordWalk(setup, picks, isSync);
       const read = parseDocument("quorate-trace", serializeDocument(trace));
       assert.ok(read.ok, JSON.stringify(read));
       assert.deepEqual(read.value, JSON.parse(JSON.stringify(trace)));
-      const replayed = replaySteps(read.value, machineFor(read.value));
+      const replayed = replaySteps(read.value, createMachine(read.value));
       assert.ok(replayed.ok, JSON.stringify(replayed));
       const lines = exportLog(read.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
@@ -94,16 +95,16 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
 });
 
 /** Always taking the first enabled step gives a fixed execution from the post-reboot state. */
-const firsts = new Array<number>(60).fill(0);
+const firstChoices = new Array<number>(60).fill(0);
 const everyOrder: SearchConfig = overrideConfig(defaultSearchConfig, { por: false });
-const rejoin = walked(asked("etcd-3.1.4", "rejoin", everyOrder), firsts, true);
+const rejoin = recordWalk(createSetup("etcd-3.1.4", "rejoin", everyOrder), firstChoices, true);
 
 test("the Markdown narrative of a rejoin matches its golden file", () => {
-  matchesGolden("rejoin-walk.md", exportMarkdown(rejoin));
+  assertMatchesGolden("rejoin-walk.md", exportMarkdown(rejoin));
 });
 
 test("rejects a trace whose rules, scenario or configuration were edited", () => {
-  const others: readonly Partial<Asked>[] = [
+  const others: readonly Partial<Setup>[] = [
     { rules: { ...rejoin.rules, higherTermLead: "leadersOnly" } },
     { rules: { ...rejoin.rules, wording: "3.4" } },
     { scenarioSettings: { ...rejoin.scenarioSettings, term: 150 } },
@@ -113,7 +114,7 @@ test("rejects a trace whose rules, scenario or configuration were edited", () =>
   ];
   for (const other of others) {
     const edited = { ...rejoin, ...other };
-    const replayed = replaySteps(edited, machineFor(edited));
+    const replayed = replaySteps(edited, createMachine(edited));
     assert.ok(!replayed.ok, JSON.stringify(other));
   }
 });

@@ -20,7 +20,7 @@ const count = fc.maxSafeNat();
 const name = fc.stringMatching(/^[\w.+: -]{1,20}$/).filter((text) => text !== "__proto__");
 const verdict = fc.constantFrom("holds", "violated", "unknown");
 const worst = fc.oneof(count, fc.constant("unbounded"));
-const orNull = <T>(some: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(some);
+const orNull = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(arbitrary);
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 const probability = fc.double({ min: 0, max: 1, noNaN: true });
 const counts = fc.dictionary(name, count, { maxKeys: 4 });
@@ -159,7 +159,7 @@ const someRules = fc
   .chain(({ rules }) =>
     fc
       .subarray(Object.entries(rules).filter(([field]) => field !== "bug"))
-      .map((some) => Object.fromEntries(some)),
+      .map((entries) => Object.fromEntries(entries)),
   );
 
 const variantFile: fc.Arbitrary<VariantFile> = fc.record({
@@ -171,17 +171,17 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
   rules: someRules,
 });
 
-function readsBack(some: fc.Arbitrary<QuorateDocument>): void {
-  const back = fc.property(some, (document) => {
+function assertRoundTrip(arbitrary: fc.Arbitrary<QuorateDocument>): void {
+  const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify(document));
     assert.deepEqual(parseDocument(document.format, serializeDocument(document)), {
       ok: true,
       value,
     });
   });
-  fc.assert(back);
+  fc.assert(roundTrips);
 }
 
 test("random reports, comparisons, odds and variant files round-trip", () => {
-  for (const document of [report, comparison, odds, variantFile]) readsBack(document);
+  for (const document of [report, comparison, odds, variantFile]) assertRoundTrip(document);
 });

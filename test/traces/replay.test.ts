@@ -10,7 +10,7 @@ import { replaySteps } from "../../traces/trace/replay.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
 import { serializeDocument } from "../../traces/schema/write.ts";
 import { toyMachine } from "./toy-machine.ts";
-import { lassoHeader, lassoPath, lassoTrace, walk, walkTrace } from "./toy-traces.ts";
+import { lassoHeader, lassoPath, lassoTrace, walkToyMachine, recordToyWalk } from "./toy-traces.ts";
 import { isSlowSuite } from "../support/suite.ts";
 
 type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
@@ -19,7 +19,7 @@ type Path = readonly (string | number)[];
 const copyOf = (trace: Trace): Json => JSON.parse(serializeDocument(trace)) as Json;
 
 /** Returns the error from parsing or replaying a trace, or null if both succeed. */
-function refusal(text: string): string | null {
+function findReplayError(text: string): string | null {
   const read = parseDocument("quorate-trace", text);
   if (!read.ok) return read.error;
   const replayed = replaySteps(read.value, toyMachine);
@@ -27,27 +27,27 @@ function refusal(text: string): string | null {
 }
 
 /** Lists the paths of all nested values, including arrays and objects. */
-function pathsIn(value: Json, at: Path = []): readonly Path[] {
-  if (typeof value !== "object" || value === null) return [at];
-  const inner = Object.entries(value).flatMap(([key, own]) =>
-    pathsIn(own as Json, [...at, Array.isArray(value) ? Number(key) : key]),
+function listPaths(value: Json, path: Path = []): readonly Path[] {
+  if (typeof value !== "object" || value === null) return [path];
+  const inner = Object.entries(value).flatMap(([key, child]) =>
+    listPaths(child as Json, [...path, Array.isArray(value) ? Number(key) : key]),
   );
-  return at.length === 0 ? inner : [at, ...inner];
+  return path.length === 0 ? inner : [path, ...inner];
 }
 
-function edited(value: Json, [key, ...rest]: Path, edit: (old: Json) => Json | undefined): Json {
+function editPath(value: Json, [key, ...rest]: Path, edit: (old: Json) => Json | undefined): Json {
   const shallow = Array.isArray(value) ? [...value] : { ...(value as object) };
   const copy = shallow as Record<string, Json>;
   if (key === undefined) return copy;
   const old = copy[key] as Json;
-  const after = rest.length === 0 ? edit(old) : edited(old, rest, edit);
+  const after = rest.length === 0 ? edit(old) : editPath(old, rest, edit);
   if (after !== undefined) copy[key] = after;
   else if (Array.isArray(copy)) copy.splice(Number(key), 1);
   else delete copy[key];
   return copy;
 }
 
-function another(value: Json): Json {
+function perturb(value: Json): Json {
   if (typeof value === "number") return value + 1;
   if (typeof value === "boolean") return !value;
   if (value === "") return "CampaignTransfer";
@@ -60,9 +60,9 @@ function another(value: Json): Json {
  * Selects the fields that a replay recomputes. The cycle is skipped because it resembles the
  * prefix.
  */
-const isRecomputed = ([first, at]: Path): boolean =>
+const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial", "loop"].includes(String(first)) ||
-  (first === "steps" && Number(at ?? 0) < (lassoTrace.loop ?? 0));
+  (first === "steps" && Number(position ?? 0) < (lassoTrace.loop ?? 0));
 
 test("parses and replays a recorded lasso", () => {
   const read = parseDocument("quorate-trace", serializeDocument(lassoTrace));
@@ -76,58 +76,75 @@ test("parses and replays a recorded lasso", () => {
 test("parses and replays random walks", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
-      const trace = walkTrace(walk(choices.length, (count, at) => (choices[at] ?? 0) % count));
-      assert.equal(refusal(serializeDocument(trace)), null);
+      const trace = recordToyWalk(
+        walkToyMachine(choices.length, (count, position) => (choices[position] ?? 0) % count),
+      );
+      assert.equal(findReplayError(serializeDocument(trace)), null);
     }),
   );
 });
 
 test("rejects a lasso in which any recomputed field was edited", () => {
-  const whole = copyOf(lassoTrace);
-  const all = pathsIn(whole).filter(isRecomputed);
+  const original = copyOf(lassoTrace);
+  const all = listPaths(original).filter(isRecomputed);
   assert.ok(all.length > 500);
   const paths = all.filter((_, i) => isSlowSuite || i % 5 === 0);
-  assert.equal(refusal(JSON.stringify(whole)), null);
+  assert.equal(findReplayError(JSON.stringify(original)), null);
   for (const path of paths) {
-    const changed = JSON.stringify(edited(whole, path, another));
-    assert.notEqual(refusal(changed), null, `changed ${JSON.stringify(path)}`);
-    const removed = JSON.stringify(edited(whole, path, () => undefined));
-    assert.notEqual(refusal(removed), null, `removed ${JSON.stringify(path)}`);
+    const changed = JSON.stringify(editPath(original, path, perturb));
+    assert.notEqual(findReplayError(changed), null, `changed ${JSON.stringify(path)}`);
+    const removed = JSON.stringify(editPath(original, path, () => undefined));
+    assert.notEqual(findReplayError(removed), null, `removed ${JSON.stringify(path)}`);
   }
 });
 
 test("a mismatch names the step, the field, and the recorded and computed values", () => {
-  const whole = copyOf(lassoTrace);
-  const at: Path = ["steps", 6];
-  const term: Path = [...at, "changes", "members", "mn-0", "term"];
+  const original = copyOf(lassoTrace);
+  const position: Path = ["steps", 6];
+  const term: Path = [...position, "changes", "members", "mn-0", "term"];
   const cases: readonly (readonly [Path, Json, RegExp])[] = [
-    [[...at, "hash"], "0123456789ab", /^steps\[6\]\.hash: recorded "0123456789ab", comp/],
-    [[...at, "log", 1], "x", /^steps\[6\]\.log\[1\]: recorded "x", computed "4bc\w+ became cand/],
+    [[...position, "hash"], "0123456789ab", /^steps\[6\]\.hash: recorded "0123456789ab", comp/],
+    [
+      [...position, "log", 1],
+      "x",
+      /^steps\[6\]\.log\[1\]: recorded "x", computed "4bc\w+ became cand/,
+    ],
     [term, [151, 153], /^steps\[6\]\.changes\..+"\]\.term\[1\]: recorded 153, computed 152\.$/],
-    [[...at, "sent", 0, "term"], 151, /^steps\[6\]\.sent\[0\]\.term: recorded 151, computed 152/],
+    [
+      [...position, "sent", 0, "term"],
+      151,
+      /^steps\[6\]\.sent\[0\]\.term: recorded 151, computed 152/,
+    ],
     [["initial", "members", "sn-2", "term"], 150, /^initial\..+\.term: recorded 150, computed 151/],
     [["initial", "hash"], "0123456789ab", /^initial\.hash: recorded/],
     [["members", 1, "id"], "8296553e8d2c027e", /^members\[1\]\.id: recorded "8296553e8d2c027e", c/],
   ];
   for (const [path, value, expected] of cases) {
-    assert.match(refusal(JSON.stringify(edited(whole, path, () => value))) ?? "", expected);
+    assert.match(
+      findReplayError(JSON.stringify(editPath(original, path, () => value))) ?? "",
+      expected,
+    );
   }
 });
 
 test("compares a disabled action with the closest enabled one", () => {
-  const whole = copyOf(lassoTrace);
-  const at = lassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
-  const action: Path = ["steps", at, "action"];
-  const old = edited(whole, [...action, "message", "term"], () => 150);
+  const original = copyOf(lassoTrace);
+  const position = lassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
+  const action: Path = ["steps", position, "action"];
+  const old = editPath(original, [...action, "message", "term"], () => 150);
   assert.equal(
-    refusal(JSON.stringify(old)),
-    `steps[${at}].action: mn-1 has no such MsgVote to deliver as recorded; ` +
+    findReplayError(JSON.stringify(old)),
+    `steps[${position}].action: mn-1 has no such MsgVote to deliver as recorded; ` +
       "the closest enabled action differs in message.term: recorded 150, enabled 152; " +
       "bounds that disable steps here: delay.",
   );
-  const early = edited(whole, ["steps", 1], () => (whole as { steps: Json[] }).steps[0] ?? null);
+  const early = editPath(
+    original,
+    ["steps", 1],
+    () => (original as { steps: Json[] }).steps[0] ?? null,
+  );
   assert.equal(
-    refusal(JSON.stringify(early)),
+    findReplayError(JSON.stringify(early)),
     "steps[1].action: mn-0 cannot tick here; mn-0 has no enabled actions; " +
       "bounds that disable steps here: skew.",
   );
@@ -135,9 +152,12 @@ test("compares a disabled action with the closest enabled one", () => {
 
 test("rejects a lasso whose cycle does not close or in which a member never ticks", () => {
   const early = recordTrace(lassoHeader, toyMachine, lassoPath, 1);
-  const back = replaySteps(early, toyMachine);
-  assert.ok(!back.ok);
-  assert.match(back.why, /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/);
+  const unclosed = replaySteps(early, toyMachine);
+  assert.ok(!unclosed.ok);
+  assert.match(
+    unclosed.why,
+    /^loop: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
+  );
   const still: StateMachine = { ...toyMachine, canonicalKey: () => "the same" };
   const short = replaySteps(recordTrace(lassoHeader, still, lassoPath.slice(0, 4), 0), still);
   assert.ok(!short.ok);

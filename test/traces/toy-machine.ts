@@ -33,7 +33,7 @@ const campaigner = asNodeId(1);
 export const toyMachine: StateMachine = {
   members: toyMembers,
   initial: {
-    parts: toyMembers.map(({ node }) => member(node)),
+    parts: toyMembers.map(({ node }) => createMember(node)),
     shared: {
       clocks: [0, 0, 0],
       left: {
@@ -53,8 +53,8 @@ export const toyMachine: StateMachine = {
     },
   },
   successors: (state) => [
-    ...(isQuiet(state) ? state.parts.flatMap((_, slot) => ticks(state, slot)) : []),
-    ...state.parts.flatMap((_, slot) => deliveries(state, slot)),
+    ...(isQuiet(state) ? state.parts.flatMap((_, slot) => listTicks(state, slot)) : []),
+    ...state.parts.flatMap((_, slot) => listDeliveries(state, slot)),
   ],
   hashOf: (state) => createHash("sha256").update(JSON.stringify(state)).digest("hex").slice(0, 12),
   canonicalKey: (state) => {
@@ -64,10 +64,10 @@ export const toyMachine: StateMachine = {
       return key === "term" ? Number(value) - lowest : value;
     });
   },
-  refusals: (state) => (isQuiet(state) ? ["skew"] : ["delay"]),
+  limitingBounds: (state) => (isQuiet(state) ? ["skew"] : ["delay"]),
 };
 
-function member(id: NodeId): Member {
+function createMember(id: NodeId): Member {
   const node: NodeState = {
     id,
     term: asTerm(151),
@@ -102,25 +102,25 @@ function member(id: NodeId): Member {
 const isQuiet = ({ parts }: MachineState): boolean =>
   parts.every(({ inbox }) => inbox.length === 0);
 
-interface Turn {
+interface NodeResult {
   readonly node: NodeState;
   readonly events: readonly RaftEvent[];
   readonly sent: readonly Message[];
 }
 
 /** A member may tick only if no other member's clock is behind its own. */
-function ticks(state: MachineState, slot: number): readonly MachineStep[] {
+function listTicks(state: MachineState, slot: number): readonly MachineStep[] {
   const part = partAt(state, slot);
-  const clocks = state.shared.clocks.map((at, other) => (other === slot ? at + 1 : at));
+  const clocks = state.shared.clocks.map((clock, other) => (other === slot ? clock + 1 : clock));
   const slowest = Math.min(...clocks);
-  const relative = clocks.map((at) => at - slowest);
+  const relative = clocks.map((clock) => clock - slowest);
   if (Math.max(...relative) > 1) return [];
   const shared = { ...state.shared, clocks: relative };
   const action = { kind: "tick", member: part.node.id, fires: false, draws: "open" } as const;
-  return [taken({ ...state, shared }, slot, part, tick(part.node), action)];
+  return [createStep({ ...state, shared }, slot, part, tick(part.node), action)];
 }
 
-function tick(node: NodeState): Turn {
+function tick(node: NodeState): NodeResult {
   const electionElapsed = node.electionElapsed + 1;
   if (node.id !== campaigner) return { node, events: [], sent: [] };
   if (node.role === "leader" && electionElapsed === 2) {
@@ -134,24 +134,24 @@ function tick(node: NodeState): Turn {
   if (node.role === "leader" || electionElapsed < node.timeout) {
     return { node: { ...node, electionElapsed }, events: [], sent: [] };
   }
-  const at = nextTerm(node.term);
+  const term = nextTerm(node.term);
   const next: NodeState = {
     ...node,
-    term: at,
+    term,
     vote: node.id,
     role: "candidate",
     electionElapsed: 0,
     votes: [{ from: node.id, granted: true }],
   };
-  const sent = [asNodeId(2), asNodeId(3)].map((to) => message("MsgVote", next, to));
+  const sent = [asNodeId(2), asNodeId(3)].map((to) => createMessage("MsgVote", next, to));
   const events: readonly RaftEvent[] = [
     { kind: "startingElection", node: node.id, term: node.term },
-    { kind: "becameCandidate", node: node.id, term: at },
+    { kind: "becameCandidate", node: node.id, term },
   ];
   return { node: next, events, sent };
 }
 
-function deliveries(state: MachineState, slot: number): readonly MachineStep[] {
+function listDeliveries(state: MachineState, slot: number): readonly MachineStep[] {
   const part = partAt(state, slot);
   const [head, ...inbox] = part.inbox;
   if (head === undefined) return [];
@@ -159,22 +159,25 @@ function deliveries(state: MachineState, slot: number): readonly MachineStep[] {
   const action = { member: part.node.id, message: received } as const;
   const rest = { ...part, inbox };
   const given = { ...action, kind: "deliver", draws: "open" } as const;
-  const delivered = taken(state, slot, rest, receive(part.node, received), given);
+  const delivered = createStep(state, slot, rest, receive(part.node, received), given);
   const { left } = state.shared;
   if (left.losses === 0) return [delivered];
   const shared = { ...state.shared, left: { ...left, losses: left.losses - 1 } };
   const idle = { node: part.node, events: [], sent: [] };
-  return [delivered, taken({ ...state, shared }, slot, rest, idle, { ...action, kind: "lose" })];
+  return [
+    delivered,
+    createStep({ ...state, shared }, slot, rest, idle, { ...action, kind: "lose" }),
+  ];
 }
 
-function receive(node: NodeState, { type, from, term: at }: Message): Turn {
+function receive(node: NodeState, { type, from, term }: Message): NodeResult {
   if (type === "MsgVote") {
-    const voted: NodeState = { ...node, term: at, vote: from, lead: noNode };
+    const voted: NodeState = { ...node, term, vote: from, lead: noNode };
     const events: readonly RaftEvent[] = [
-      { kind: "higherTerm", node: node.id, term: node.term, type, from, messageTerm: at },
-      { kind: "becameFollower", node: node.id, term: at },
+      { kind: "higherTerm", node: node.id, term: node.term, type, from, messageTerm: term },
+      { kind: "becameFollower", node: node.id, term },
     ];
-    return { node: voted, events, sent: [message("MsgVoteResp", voted, from)] };
+    return { node: voted, events, sent: [createMessage("MsgVoteResp", voted, from)] };
   }
   if (node.role !== "candidate") return { node, events: [], sent: [] };
   const events: readonly RaftEvent[] = [
@@ -184,11 +187,11 @@ function receive(node: NodeState, { type, from, term: at }: Message): Turn {
   return { node: { ...node, role: "leader", lead: node.id, votes: [] }, events, sent: [] };
 }
 
-const message = (type: MessageType, { id, term: at }: NodeState, to: NodeId): Message => ({
+const createMessage = (type: MessageType, { id, term }: NodeState, to: NodeId): Message => ({
   type,
   from: id,
   to,
-  term: at,
+  term,
   logTerm: noTerm,
   index: noIndex,
   commit: noIndex,
@@ -198,18 +201,18 @@ const message = (type: MessageType, { id, term: at }: NodeState, to: NodeId): Me
   context: "",
 });
 
-function taken(
+function createStep(
   state: MachineState,
   slot: number,
   part: Member,
-  { node, events, sent }: Turn,
+  { node, events, sent }: NodeResult,
   action: MachineStep["action"],
 ): MachineStep {
   const parts = state.parts.map((other, i) => {
     const own = i === slot ? { ...part, node } : other;
-    const posts = sent.filter(({ to }) => to === i + 1);
-    const posted = posts.map((post) => ({ message: post, age: 0 }));
-    return posted.length === 0 ? own : { ...own, inbox: [...own.inbox, ...posted] };
+    const incoming = sent.filter(({ to }) => to === i + 1);
+    const envelopes = incoming.map((message) => ({ message, age: 0 }));
+    return envelopes.length === 0 ? own : { ...own, inbox: [...own.inbox, ...envelopes] };
   });
   return { action, events, sent, after: { ...state, parts } };
 }

@@ -12,7 +12,7 @@ import { toyMachine } from "./toy-machine.ts";
 
 const rules: VersionRules = { ...etcd314Rules, checkQuorum: false };
 
-function rejoin(): Scenario {
+function getRejoinScenario(): Scenario {
   const found = scenarios.find(({ name }) => name === "rejoin");
   if (found === undefined) throw new Error("no scenario rejoin");
   return found;
@@ -20,17 +20,17 @@ function rejoin(): Scenario {
 
 export const toyHeader: TraceHeader = {
   variant: { name: "toy", rules },
-  scenario: rejoin(),
+  scenario: getRejoinScenario(),
   regime: defaultSearchConfig,
   kind: "walk",
   property: "none",
-  reason: "It shows nothing.",
+  reason: "An arbitrary execution.",
 };
 
 /** Takes up to `steps` steps. `choose` returns an index among the `count` enabled steps. */
-export function walk(
+export function walkToyMachine(
   steps: number,
-  choose: (count: number, at: number) => number,
+  choose: (count: number, stepIndex: number) => number,
 ): readonly MachineStep[] {
   const path: MachineStep[] = [];
   let state: MachineState = toyMachine.initial;
@@ -44,21 +44,21 @@ export function walk(
   return path;
 }
 
-export const walkTrace = (path: readonly MachineStep[]): Trace =>
+export const recordToyWalk = (path: readonly MachineStep[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
 /** A round has 3 ticks per member until the campaign, 4 deliveries, and 2 more ticks per member. */
-const round = 3 * 3 + 4 + 2 * 3;
+const stepsPerRound = 3 * 3 + 4 + 2 * 3;
 
 /**
  * The path that always takes the first enabled step. Its prefix is one round long, because no
  * member has voted in the initial state.
  */
-export const lassoPath = walk(3 * round, () => 0);
+export const lassoPath = walkToyMachine(3 * stepsPerRound, () => 0);
 export const lassoHeader: TraceHeader = {
   ...toyHeader,
   kind: "lasso",
   property: "EventuallyStableLeader",
-  reason: "mn-0 is elected and steps down for ever, and time passes.",
+  reason: "mn-0 is elected and steps down forever.",
 };
-export const lassoTrace: Trace = recordTrace(lassoHeader, toyMachine, lassoPath, round);
+export const lassoTrace: Trace = recordTrace(lassoHeader, toyMachine, lassoPath, stepsPerRound);

@@ -14,7 +14,7 @@ import {
 } from "../../traces/schema/write.ts";
 import { lassoTrace } from "./toy-traces.ts";
 
-function inFolder(run: (folder: string) => void): void {
+function withTempDirectory(run: (folder: string) => void): void {
   const folder = mkdtempSync(join(tmpdir(), "quorate-write-"));
   try {
     run(folder);
@@ -24,7 +24,7 @@ function inFolder(run: (folder: string) => void): void {
 }
 
 test("writes and overwrites a document without leaving temporary files", () => {
-  inFolder((folder) => {
+  withTempDirectory((folder) => {
     const out = join(folder, "new", "out");
     for (const name of [traceFileName(lassoTrace), traceFileName(lassoTrace)]) {
       const written = writeDocument(out, name, lassoTrace);
@@ -36,7 +36,7 @@ test("writes and overwrites a document without leaving temporary files", () => {
 });
 
 test("a failed write returns an error and leaves existing files intact", () => {
-  inFolder((folder) => {
+  withTempDirectory((folder) => {
     mkdirSync(join(folder, "taken", "inner"), { recursive: true });
     const failed = writeDocument(folder, "taken", lassoTrace);
     assert.ok(!failed.ok);

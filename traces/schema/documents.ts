@@ -25,7 +25,7 @@ import {
 } from "./model-schema.ts";
 import type { EnvironmentFields, MemberFields, TraceMessage } from "./model-schema.ts";
 import {
-  nullableAmountSchema,
+  nullableNumberSchema,
   noAdditionalProperties,
   countSchema,
   nullableCountSchema,
@@ -275,8 +275,8 @@ const comparisonRow = strictObject({
   ticks: worst,
   eventuallyStableLeader: verdictSchema,
   stableLeaderReachable: verdictSchema,
-  meanSeconds: nullableAmountSchema,
-  p99Seconds: nullableAmountSchema,
+  meanSeconds: nullableNumberSchema,
+  p99Seconds: nullableNumberSchema,
   /** The probability that recovery takes 13 seconds or more. */
   atLeast13s: Type.Unsafe<number | null>({
     description: "a probability from 0 to 1, or null",
@@ -339,8 +339,8 @@ const linksRow = Type.Object(
     worst: Type.Union([countSchema, Type.Literal("unbounded"), Type.Null()], {
       description: 'a non-negative integer, "unbounded" or null',
     }),
-    meanTicks: nullableAmountSchema,
-    p99Ticks: nullableAmountSchema,
+    meanTicks: nullableNumberSchema,
+    p99Ticks: nullableNumberSchema,
     states: countSchema,
     /** "states" if the state limit was reached before the worst case was known, otherwise null. */
     stopReason: nullableTextSchema,
@@ -354,8 +354,8 @@ const linksRow = Type.Object(
 );
 export type LinksRow = InferReadonly<typeof linksRow>;
 
-const linksSays = "The outcome of each pattern of broken links in a cluster with a leader.";
-export const linksTableSchema = documentSchema("quorate-links", "links", linksSays, {
+const linksDescription = "The outcome of each pattern of broken links in a cluster with a leader.";
+export const linksTableSchema = documentSchema("quorate-links", "links", linksDescription, {
   members: clusterSizeSchema,
   electionTick: countSchema,
   /** The leader before the links break. */
@@ -385,12 +385,12 @@ export const oddsSchema = documentSchema(
     /**
      * The mean and the quantiles are null if too much probability was truncated to determine them.
      */
-    meanTicks: nullableAmountSchema,
-    medianTicks: nullableAmountSchema,
-    p90Ticks: nullableAmountSchema,
-    p99Ticks: nullableAmountSchema,
-    expectedCampaigns: nullableAmountSchema,
-    expectedStepDowns: nullableAmountSchema,
+    meanTicks: nullableNumberSchema,
+    medianTicks: nullableNumberSchema,
+    p90Ticks: nullableNumberSchema,
+    p99Ticks: nullableNumberSchema,
+    expectedCampaigns: nullableNumberSchema,
+    expectedStepDowns: nullableNumberSchema,
     /** The total probability of the executions that were truncated. */
     truncatedProbability: probabilitySchema,
     /** The probability that the cluster never becomes stable. */
@@ -421,7 +421,7 @@ export const oddsSchema = documentSchema(
 );
 export type Odds = InferReadonly<typeof oddsSchema>;
 
-const unexplainedLine = strictObject({
+const citedLine = strictObject({
   member: nameSchema,
   file: textSchema,
   line: countSchema,
@@ -434,11 +434,11 @@ const episodeMatch = strictObject({
   restarted: nullableNameSchema,
   /** The members whose steps no log confirms. */
   membersWithoutLog: Type.Array(nameSchema),
-  firstLine: unexplainedLine,
+  firstLine: citedLine,
   lines: countSchema,
   matchedLines: countSchema,
   /** The earliest line that the longest execution does not print, or null if it prints all. */
-  blockingLine: Type.Union([unexplainedLine, Type.Null()]),
+  blockingLine: Type.Union([citedLine, Type.Null()]),
   tickMs: countSchema,
   electionTick: countSchema,
   electionRounds: countSchema,
@@ -484,7 +484,7 @@ export const validationSchema = documentSchema(
       }),
     ),
     /** The first impossible line, or null if none was found. */
-    firstUnexplained: Type.Union([unexplainedLine, Type.Null()]),
+    firstUnexplained: Type.Union([citedLine, Type.Null()]),
     nearMisses: Type.Array(strictObject({ action: textSchema, guard: textSchema })),
     /**
      * "member" if the member's log is impossible on its own, or "others" if another member's log
@@ -515,11 +515,12 @@ const memberInFile = strictObject({
   term: countSchema,
   log: initialMemberFieldSchemas.log,
 });
-type InFile = Omit<InitialMemberSpec, "vote" | "lead" | "id" | "electionElapsed"> & {
+type MemberWithNames = Omit<InitialMemberSpec, "vote" | "lead" | "id" | "electionElapsed"> & {
   vote: string | null;
   lead: string | null;
 };
-export type ScenarioFileMember = Pick<InFile, "name" | "term" | "log"> & Partial<InFile>;
+export type ScenarioFileMember = Pick<MemberWithNames, "name" | "term" | "log"> &
+  Partial<MemberWithNames>;
 
 const linksInFile = Type.Array(nameSchema, {
   description: 'an array of links such as "mn-0--mn-1" (both ways) or "mn-0->mn-1" (one way)',

@@ -3,7 +3,7 @@
 import Type from "typebox";
 import { oddsSchema } from "./documents.ts";
 import {
-  nullableAmountSchema,
+  nullableNumberSchema,
   countSchema,
   documentSchema,
   nameSchema,
@@ -16,7 +16,7 @@ import {
 import type { InferReadonly } from "./shared-types.ts";
 
 /** The results of `explain` and `validate` on the members' logs. */
-const judgedLogs = Type.Object({
+const logAnalysis = Type.Object({
   /** The variant that models the servers. `variantTold` is the variant inferred from their logs. */
   variant: nameSchema,
   variantTold: nullableNameSchema,
@@ -32,7 +32,7 @@ const judgedLogs = Type.Object({
   /** The safety invariants that the logs violate. */
   brokenChecks: Type.Array(nameSchema),
 });
-export type DrillLogAnalysis = InferReadonly<typeof judgedLogs>;
+export type DrillLogAnalysis = InferReadonly<typeof logAnalysis>;
 
 /**
  * The measurements of one run. They start when the partitioned member has rejoined, advanced its
@@ -69,7 +69,7 @@ const drillModel = Type.Object({
   odds: Type.Union([oddsSchema, Type.Null()]),
   campaignsMax: bound,
   /** 0 if the leader may keep its role, or 1 if it is deposed in every execution. */
-  electionsMin: nullableAmountSchema,
+  electionsMin: nullableNumberSchema,
   electionsMax: bound,
   maxStepDowns: bound,
   /**
@@ -85,14 +85,14 @@ const drillCheck = Type.Object({ description: textSchema, holds: Type.Boolean() 
 export type DrillCheck = InferReadonly<typeof drillCheck>;
 
 /** Statistics on either linearizable or serializable reads. */
-const readsSeen = Type.Object({
+const readStatistics = Type.Object({
   reads: countSchema,
   /** The number of reads that began after some client had already seen a newer value. */
   stale: countSchema,
   /** The maximum staleness of a read. */
   behindMs: countSchema,
 });
-export type ReadStatistics = InferReadonly<typeof readsSeen>;
+export type ReadStatistics = InferReadonly<typeof readStatistics>;
 
 /** The results for one server configuration. */
 const drillRow = Type.Object({
@@ -106,8 +106,8 @@ const drillRow = Type.Object({
   /** Present with `--clients`. */
   clients: Type.Optional(
     Type.Object({
-      linearizable: readsSeen,
-      serializable: readsSeen,
+      linearizable: readStatistics,
+      serializable: readStatistics,
       /** The number of acknowledged writes. */
       writes: countSchema,
       /** An operation fails if it is rejected or times out. */
@@ -116,7 +116,7 @@ const drillRow = Type.Object({
     }),
   ),
   /** One entry per cluster started. A cluster serves several runs. */
-  logs: Type.Array(judgedLogs),
+  logs: Type.Array(logAnalysis),
   model: drillModel,
   checks: Type.Array(drillCheck),
 });

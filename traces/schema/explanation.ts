@@ -22,10 +22,10 @@ const list = Type.Array;
 const oneOf = <const Words extends readonly (string | null)[]>(...words: Words) =>
   Type.Unsafe<Words[number]>({ enum: words });
 
-const place = { file: text, line: number };
+const locationFields = { file: text, line: number };
 
 /** A log line that supports a finding. */
-const evidence = strictObject({ message: text, member: text, ...place });
+const evidence = strictObject({ message: text, member: text, ...locationFields });
 export type Evidence = InferReadonly<typeof evidence>;
 
 /** Each kind is defined in `traces/logs/diagnosis/causes/`. */
@@ -116,7 +116,7 @@ const answer = strictObject({
     scope: textOrNull,
   }),
 });
-export type Answer = InferReadonly<typeof answer>;
+export type Diagnosis = InferReadonly<typeof answer>;
 
 /** The logged server settings. Each is null if no line states it. */
 const settings = {
@@ -152,22 +152,22 @@ const member = strictObject({
       pid: numberOrNull,
       begins: flag,
       end: oneOf("signal", "panic", "reboot", "memory", null),
-      ...place,
+      ...locationFields,
     }),
   ),
 });
 export type ExplainedMember = InferReadonly<typeof member>;
 
 /** `atMs` is the skew-corrected time since the episode began, or null without timestamps. */
-const at = { member: text, term: number, ...place, atMs: amountOrNull };
-const campaign = strictObject({ ...at, why: oneOf("timeout", "transfer") });
+const memberEventFields = { member: text, term: number, ...locationFields, atMs: amountOrNull };
+const campaign = strictObject({ ...memberEventFields, why: oneOf("timeout", "transfer") });
 
 const timelineEntry = strictObject({
   atMs: amountOrNull,
   timestamp: textOrNull,
   member: text,
   message: text,
-  ...place,
+  ...locationFields,
 });
 export type TimelineEntry = InferReadonly<typeof timelineEntry>;
 
@@ -202,7 +202,7 @@ const leadershipPeriod = strictObject({
   leader: textOrNull,
   term: numberOrNull,
   durationMs: amountOrNull,
-  ...place,
+  ...locationFields,
 });
 export type LeadershipPeriod = InferReadonly<typeof leadershipPeriod>;
 
@@ -233,23 +233,23 @@ const episode = strictObject({
     what: oneOf("start", "return", "leaderLost", "transfer", "isolation", "unknown"),
     member: text,
     message: text,
-    ...place,
+    ...locationFields,
     timestamp: textOrNull,
   }),
   campaigns: list(campaign),
   /** The pre-vote rounds, which do not raise the term. */
   preCampaigns: list(campaign),
-  elections: list(strictObject(at)),
+  elections: list(strictObject(memberEventFields)),
   stepDowns: list(
     strictObject({
-      ...at,
+      ...memberEventFields,
       newTerm: number,
       cause: Type.Union([strictObject({ message: text, from: text }), Type.Null()]),
     }),
   ),
-  quorumLosses: list(strictObject(at)),
+  quorumLosses: list(strictObject(memberEventFields)),
   votesIgnoredByLease: number,
-  falseLeads: list(strictObject({ ...at, lead: text })),
+  falseLeads: list(strictObject({ ...memberEventFields, lead: text })),
   stable: Type.Union([strictObject({ leader: text, term: number }), Type.Null()]),
   /** How long the cluster had no stable leader; this is the duration that reports print. */
   outageMs: amountOrNull,
@@ -293,7 +293,7 @@ export const explanationSchema = documentSchema(
     /** Evidence that a read may have been stale, or null if there is none. */
     staleReads: Type.Union([staleReads, Type.Null()]),
     /** The line at which the main finding begins, or null if there is no finding. */
-    finding: Type.Union([strictObject({ ...place, episode: numberOrNull }), Type.Null()]),
+    finding: Type.Union([strictObject({ ...locationFields, episode: numberOrNull }), Type.Null()]),
     /** The leaders in chronological order. */
     leadershipPeriods: list(leadershipPeriod),
     /** Each member's consecutive states. `timestamp` is a time of day; the last state has no duration. */
@@ -331,7 +331,7 @@ export const explanationSchema = documentSchema(
       }),
     ),
     /** The first lines of each source that appear to be about Raft but could not be parsed. */
-    unparsed: list(strictObject({ ...place, text, why: text })),
+    unparsed: list(strictObject({ ...locationFields, text, why: text })),
     /**
      * True if every episode has a cause. Otherwise `missing` lists the information that is lacking.
      */

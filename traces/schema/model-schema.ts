@@ -35,13 +35,13 @@ import {
   textSchema,
 } from "./shared-types.ts";
 
-type Fields<Of> = { readonly [Key in keyof Required<Of>]: TSchema };
+type Fields<T> = { readonly [Key in keyof Required<T>]: TSchema };
 
-const whole = <Of>(fields: Fields<Of>) =>
-  Type.Unsafe<Of>(Type.Object(fields, noAdditionalProperties));
+const exactObject = <T>(fields: Fields<T>) =>
+  Type.Unsafe<T>(Type.Object(fields, noAdditionalProperties));
 
-const oneOf = <Word extends string>(words: Readonly<Record<Word, true>>) =>
-  Type.Unsafe<Word>({ enum: Object.keys(words) });
+const exactEnum = <Value extends string>(values: Readonly<Record<Value, true>>) =>
+  Type.Unsafe<Value>({ enum: Object.keys(values) });
 
 const boolean = Type.Boolean();
 const optional = Type.Optional;
@@ -51,11 +51,11 @@ const node = integerSchema(`a member number from 1 to ${maxMembers}`, 1, maxMemb
 
 /** The fields with which traces and results record their search configuration. */
 export const configFields = {
-  network: whole<SearchConfig["network"]>({
+  network: exactObject<SearchConfig["network"]>({
     delay: Type.Union([countSchema, Type.Unsafe({ enum: ["sync", "lockstep", "async"] })], {
       description: 'a number of ticks, "sync", "lockstep" or "async"',
     }),
-    order: oneOf({ fifo: true, any: true }),
+    order: exactEnum({ fifo: true, any: true }),
     loss: countSchema,
     dup: countSchema,
     skew: Type.Union([countSchema, Type.Literal("async")], {
@@ -63,24 +63,24 @@ export const configFields = {
     }),
     timers: optional(Type.Literal("free")),
   }),
-  bounds: whole<SearchConfig["bounds"]>({
+  bounds: exactObject<SearchConfig["bounds"]>({
     capacity: countSchema,
     maxCampaigns: nullableCountSchema,
     countedStepDowns: nullableCountSchema,
   }),
-  reductions: whole<SearchConfig["reductions"]>({
-    timeouts: oneOf({ lazy: true, eager: true }),
+  reductions: exactObject<SearchConfig["reductions"]>({
+    timeouts: exactEnum({ lazy: true, eager: true }),
     termNormalization: boolean,
     por: boolean,
     symmetry: optional(boolean),
-    abstraction: optional(oneOf({ progress: true, safety: true, reads: true, none: true })),
+    abstraction: optional(exactEnum({ progress: true, safety: true, reads: true, none: true })),
   }),
 };
 
-const valueOf = ({ description, values }: RuleDefinition): TSchema =>
+const toRuleSchema = ({ description, values }: RuleDefinition): TSchema =>
   typeof values[0] === "boolean" ? boolean : Type.Unsafe({ title: description, enum: [...values] });
 
-const eachRule = <Name extends string>(
+const mapRules = <Name extends string>(
   rules: Readonly<Record<Name, RuleDefinition>>,
   schemaOf: (rule: RuleDefinition) => TSchema,
 ): Record<Name, TSchema> =>
@@ -90,11 +90,11 @@ const eachRule = <Name extends string>(
 
 /** The rules that a variant file may set, which exclude mutations and modules. */
 export const ruleFieldSchemas: Fields<Omit<VersionRules, "bug" | "module">> = {
-  ...eachRule(requiredRuleDefinitions, valueOf),
-  ...eachRule(optionalRuleDefinitions, (rule) => optional(valueOf(rule))),
+  ...mapRules(requiredRuleDefinitions, toRuleSchema),
+  ...mapRules(optionalRuleDefinitions, (rule) => optional(toRuleSchema(rule))),
 };
 
-export const rulesSchema = whole<VersionRules>({
+export const rulesSchema = exactObject<VersionRules>({
   ...ruleFieldSchemas,
   module: optional(
     Type.String({ description: "the hash of a variant module", pattern: "^[0-9a-f]{24}$" }),
@@ -118,14 +118,14 @@ export const budgetFieldSchemas: Fields<Budgets> = {
   ...mapKeysToConstant(readBudgetDescriptions, optional(countSchema)),
 };
 
-const change = whole<ConfChange>({
-  kind: oneOf<ConfChange["kind"]>({ addVoter: true, addLearner: true, remove: true }),
+const change = exactObject<ConfChange>({
+  kind: exactEnum<ConfChange["kind"]>({ addVoter: true, addLearner: true, remove: true }),
   member: node,
 });
 const ids = Type.Array(node, { maxItems: maxMembers });
 
 const entries = Type.Array(
-  whole<EntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
+  exactObject<EntryRun>({ term: countSchema, last: countSchema, change: optional(change) }),
   {
     description: "an array of entry runs, each with a term and a last index",
   },
@@ -139,13 +139,13 @@ const memberId = Type.String({
 export const initialMemberFieldSchemas: Fields<Omit<InitialMemberSpec, "id" | "electionElapsed">> =
   {
     name: nameSchema,
-    condition: oneOf<InitialMemberSpec["condition"]>({
+    condition: exactEnum<InitialMemberSpec["condition"]>({
       up: true,
       down: true,
       isolated: true,
       restarted: true,
     }),
-    role: oneOf<InitialMemberSpec["role"]>({ follower: true, leader: true }),
+    role: exactEnum<InitialMemberSpec["role"]>({ follower: true, leader: true }),
     term: countSchema,
     vote: countSchema,
     lead: countSchema,
@@ -154,7 +154,7 @@ export const initialMemberFieldSchemas: Fields<Omit<InitialMemberSpec, "id" | "e
     compacted: optional(countSchema),
   };
 
-const startingMember = whole<InitialMemberSpec>({
+const startingMember = exactObject<InitialMemberSpec>({
   ...initialMemberFieldSchemas,
   id: optional(memberId),
   electionElapsed: optional(countSchema),
@@ -165,18 +165,20 @@ export const tickMsSchema = integerSchema("an integer from 1 to 1000000000", 1, 
 export const pauseTicksSchema = integerSchema("an integer from 1 to 1000", 1, 1000);
 export const clusterSizeSchema = integerSchema(`an integer from 2 to ${maxMembers}`, 2, maxMembers);
 
-const links = Type.Array(whole<Link>({ from: node, to: node, oneWay: boolean }), { maxItems: 20 });
+const links = Type.Array(exactObject<Link>({ from: node, to: node, oneWay: boolean }), {
+  maxItems: 20,
+});
 
-export const replacementStepSchema = oneOf<ReplacementStep>({
+export const replacementStepSchema = exactEnum<ReplacementStep>({
   add: true,
   learner: true,
   promote: true,
   remove: true,
 });
 
-export const scenarioSchema = whole<Scenario>({
+export const scenarioSchema = exactObject<Scenario>({
   name: nameSchema,
-  start: oneOf<Scenario["start"]>({
+  start: exactEnum<Scenario["start"]>({
     rejoin: true,
     partition: true,
     "leader-crash": true,
@@ -192,7 +194,7 @@ export const scenarioSchema = whole<Scenario>({
   term: countSchema,
   electionTick: electionTickSchema,
   tickMs: tickMsSchema,
-  budgets: whole<Budgets>(budgetFieldSchemas),
+  budgets: exactObject<Budgets>(budgetFieldSchemas),
   targets: Type.Array(node, { maxItems: maxMembers }),
   oneEntryPerAppend: boolean,
   defaultNetwork: optional(Type.Literal("async")),
@@ -208,15 +210,15 @@ export const scenarioSchema = whole<Scenario>({
   voters: optional(ids),
 });
 
-export const memberIdentitySchema = whole<MemberIdentity>({
+export const memberIdentitySchema = exactObject<MemberIdentity>({
   name: nameSchema,
   id: memberId,
   node,
 });
 
-type Counts = "term" | "logTerm" | "index" | "commit" | "rejectHint";
+type NumericField = "term" | "logTerm" | "index" | "commit" | "rejectHint";
 
-export interface TraceMessage extends Readonly<Partial<Record<Counts, number>>> {
+export interface TraceMessage extends Readonly<Partial<Record<NumericField, number>>> {
   readonly type: MessageType;
   readonly from: string;
   readonly to: string;
@@ -238,7 +240,7 @@ export const actionSchema = Type.Unsafe<Action>(
  * The fields that a trace represents differently from the model. Members appear by name, or as null
  * for none. An optional field changes to null when it is removed.
  */
-interface Shown {
+interface DisplayFields {
   readonly vote: string | null;
   readonly lead: string | null;
   readonly leadTransferee: string | null;
@@ -257,11 +259,14 @@ interface Shown {
   readonly broken?: readonly { readonly to: string; readonly oneWay: boolean }[] | null;
 }
 
-type Plain<Fields> = {
+type Unbranded<Fields> = {
   readonly [Name in keyof Fields]: Fields[Name] extends number ? number : Fields[Name];
 };
 
 /** A member's state as a flat record. Times are in ticks. */
-export type MemberFields = Plain<Omit<Member & NodeState, keyof Shown | "node" | "id">> & Shown;
+export type MemberFields = Unbranded<
+  Omit<Member & NodeState, keyof DisplayFields | "node" | "id">
+> &
+  DisplayFields;
 
 export type EnvironmentFields = Readonly<Omit<Environment, "left">> & RemainingBudget;

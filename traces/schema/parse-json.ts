@@ -11,12 +11,12 @@ import { stripLeadingDot, formatPathSegment } from "../util/json-diff.ts";
  * error.
  */
 export function parseJson(text: string): Result<unknown> {
-  const bare = text.startsWith("\ufeff") ? text.slice(1) : text;
-  if (bare.trim() === "") return err("invalid JSON: the input is empty.");
+  const json = text.startsWith("\ufeff") ? text.slice(1) : text;
+  if (json.trim() === "") return err("invalid JSON: the input is empty.");
   try {
-    const value: unknown = JSON.parse(bare);
-    const invalid = findUnsafeJson(value);
-    return invalid === null ? { ok: true, value } : err(invalid);
+    const value: unknown = JSON.parse(json);
+    const problem = findUnsafeJson(value);
+    return problem === null ? { ok: true, value } : err(problem);
   } catch (error) {
     return err(describeSyntaxError(error));
   }
@@ -31,7 +31,7 @@ function describeSyntaxError(error: unknown): string {
 }
 
 /** Protects recursive readers and printers. Valid documents are far shallower. */
-const depthMax = 200;
+const maxDepth = 200;
 
 /**
  * Checks for excessive nesting and for keys named `__proto__`, which could set a prototype when an
@@ -40,22 +40,22 @@ const depthMax = 200;
  * @returns An error message, or null if the value is safe.
  */
 export function findUnsafeJson(value: unknown): string | null {
-  const waiting = [{ value, path: "", depth: 0 }];
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+  const stack = [{ value, path: "", depth: 0 }];
+  for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
     if (typeof next.value !== "object" || next.value === null) continue;
     const { path, depth } = next;
-    const where = path === "" ? "top level" : stripLeadingDot(path);
-    if (depth > depthMax) return `${where}: nested more than ${depthMax} levels deep.`;
+    const location = path === "" ? "top level" : stripLeadingDot(path);
+    if (depth > maxDepth) return `${location}: nested more than ${maxDepth} levels deep.`;
     const isArray = Array.isArray(next.value);
     for (const [key, inner] of Object.entries(next.value) as [string, unknown][]) {
-      if (key === "__proto__") return `${where}: the key "__proto__" is not allowed.`;
+      if (key === "__proto__") return `${location}: the key "__proto__" is not allowed.`;
       if (typeof inner !== "object" || inner === null) continue;
-      const innerPath = shortened(path + (isArray ? `[${key}]` : formatPathSegment(key)));
-      waiting.push({ value: inner, path: innerPath, depth: depth + 1 });
+      const innerPath = truncatePath(path + (isArray ? `[${key}]` : formatPathSegment(key)));
+      stack.push({ value: inner, path: innerPath, depth: depth + 1 });
     }
   }
   return null;
 }
 
 /** Keeps the end of a very long path. */
-const shortened = (path: string): string => (path.length > 200 ? `…${path.slice(-150)}` : path);
+const truncatePath = (path: string): string => (path.length > 200 ? `…${path.slice(-150)}` : path);

@@ -89,43 +89,46 @@ export function parseDocument<Name extends Format>(
   const parsed = parseJson(text);
   if (!parsed.ok) return parsed;
   const value = upgradeUserFile(parsed.value);
-  const foreign = foreignFormat(format, value);
-  if (foreign !== null) return err(foreign);
-  const fits = validatorOf(format);
-  if (!fits(value)) {
+  const formatError = findFormatError(format, value);
+  if (formatError !== null) return err(formatError);
+  const validate = getValidator(format);
+  if (!validate(value)) {
     // If no alternative of a union matches, the last error describes the union itself.
-    const error = fits.errors?.at(-1);
+    const error = validate.errors?.at(-1);
     if (error === undefined) throw new Error("Ajv rejected a document without an error");
     return err(describeSchemaError(error, value));
   }
   const document = value as QuorateDocument;
-  const invalid = document.format === "quorate-trace" ? invalidStart(document) : null;
-  return invalid === null ? { ok: true, value: value as DocumentOf<Name> } : err(invalid);
+  const problem = document.format === "quorate-trace" ? findTraceClusterError(document) : null;
+  return problem === null ? { ok: true, value: value as DocumentOf<Name> } : err(problem);
 }
 
 /** Returns an error message if the value has another format or version, otherwise null. */
-function foreignFormat(format: Format, value: unknown): string | null {
+function findFormatError(format: Format, value: unknown): string | null {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     return `top level: expected an object with "format": "${format}", got ${formatValueForError(value)}.`;
   }
-  const { format: own, version: found } = value as { format?: unknown; version?: unknown };
-  if (own !== format) {
-    return `format: expected "${format}", got ${formatValueForError(own)}.`;
+  const { format: actualFormat, version: actualVersion } = value as {
+    format?: unknown;
+    version?: unknown;
+  };
+  if (actualFormat !== format) {
+    return `format: expected "${format}", got ${formatValueForError(actualFormat)}.`;
   }
-  if (found === 1) {
+  if (actualVersion === 1) {
     const advice =
       format === "quorate-sweep-plan" ? "use the current option names" : "generate the file again";
     return `version: format version 1 is no longer supported, expected ${version}; ${advice}.`;
   }
-  return found === version
+  return actualVersion === version
     ? null
-    : `version: expected ${version}, got ${formatValueForError(found)}.`;
+    : `version: expected ${version}, got ${formatValueForError(actualVersion)}.`;
 }
 
 const compiled = new Map<Format, ValidateFunction>();
 
 /** Compiles a validator on first use, because most commands read at most one document. */
-function validatorOf(format: Format): ValidateFunction {
+function getValidator(format: Format): ValidateFunction {
   const known = compiled.get(format);
   if (known !== undefined) return known;
   const options = { strict: true, strictRequired: false, allowUnionTypes: true };
@@ -136,7 +139,7 @@ function validatorOf(format: Format): ValidateFunction {
 }
 
 /** Checks a trace's initial cluster. A replay checks the rest of the trace. */
-const invalidStart = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
+const findTraceClusterError = ({ scenarioSettings: { cluster }, members }: Trace): string | null =>
   cluster === undefined
     ? null
     : findInitialClusterError(cluster, members, "scenarioSettings.cluster");
@@ -151,20 +154,20 @@ const invalidStart = ({ scenarioSettings: { cluster }, members }: Trace): string
 export function findInitialClusterError(
   cluster: readonly InitialMemberSpec[],
   members: readonly { readonly name: string }[],
-  where: string,
+  location: string,
 ): string | null {
   const names = members.map(({ name }) => name);
   if (cluster.length !== names.length || cluster.some(({ name }, i) => name !== names[i])) {
-    return `${where}: expected each of ${names.join(", ")} once, in this order.`;
+    return `${location}: expected each of ${names.join(", ")} once, in this order.`;
   }
   for (const [i, member] of cluster.entries()) {
-    const invalid = invalidLog(member) ?? invalidRole(member, i + 1, cluster.length);
-    if (invalid !== null) return `${where}[${i}] (${member.name})${invalid}`;
+    const problem = findLogError(member) ?? findRoleError(member, i + 1, cluster.length);
+    if (problem !== null) return `${location}[${i}] (${member.name})${problem}`;
   }
   return null;
 }
 
-function invalidLog({ log, term, commit, compacted = 0 }: InitialMemberSpec): string | null {
+function findLogError({ log, term, commit, compacted = 0 }: InitialMemberSpec): string | null {
   if (compacted > commit)
     return `.compacted: expected at most ${commit} (the commit index), got ${compacted}.`;
   for (const [i, run] of log.entries()) {
@@ -182,22 +185,22 @@ function invalidLog({ log, term, commit, compacted = 0 }: InitialMemberSpec): st
     : null;
 }
 
-function invalidRole(member: InitialMemberSpec, own: number, members: number): string | null {
+function findRoleError(member: InitialMemberSpec, self: number, members: number): string | null {
   const { role, condition, term, vote, lead } = member;
   if (vote > members) return `.vote: expected a member number or 0, got ${vote}.`;
   if (lead > members) return `.lead: expected a member number or 0, got ${lead}.`;
   if (term === 0 && vote !== 0) return ".vote: expected no vote in term 0.";
-  const hasBegunAnew = condition === "down" || condition === "restarted";
+  const hasLostVolatileState = condition === "down" || condition === "restarted";
   if (role === "follower") {
-    if (lead === own)
+    if (lead === self)
       return ".lead: a follower cannot be its own leader; expected another member or none.";
-    return hasBegunAnew && lead !== 0
+    return hasLostVolatileState && lead !== 0
       ? `.lead: expected no leader for a member that is ${condition}.`
       : null;
   }
-  if (hasBegunAnew) return `.role: expected "follower" for a member that is ${condition}.`;
+  if (hasLostVolatileState) return `.role: expected "follower" for a member that is ${condition}.`;
   if (term === 0) return ".term: expected at least 1 for a leader, got 0.";
-  return vote === own && lead === own
+  return vote === self && lead === self
     ? null
     : '.vote: expected "vote" and "lead" of a leader to be omitted or to name the leader itself.';
 }
@@ -212,56 +215,60 @@ export function describeSchemaError(
   value: unknown,
   root = "top level",
 ): string {
-  const where = error.instancePath === "" ? root : pathOf(error.instancePath, value);
+  const location = error.instancePath === "" ? root : formatPointer(error.instancePath, value);
   const params: Readonly<Record<string, unknown>> = error.params;
   switch (error.keyword) {
     case "required":
-      return `${where}: missing required field ${quoted(params["missingProperty"])}.`;
+      return `${location}: missing required field ${quote(params["missingProperty"])}.`;
     case "additionalProperties":
-      return unknownField(where, params["additionalProperty"], error);
+      return describeUnknownField(location, params["additionalProperty"], error);
     default:
-      return `${where}: expected ${wanted(error)}, got ${formatValueForError(error.data)}.`;
+      return `${location}: expected ${describeExpected(error)}, got ${formatValueForError(error.data)}.`;
   }
 }
 
-function unknownField(where: string, field: unknown, { parentSchema }: ErrorObject): string {
+function describeUnknownField(
+  location: string,
+  field: unknown,
+  { parentSchema }: ErrorObject,
+): string {
   const known = Object.keys((parentSchema?.["properties"] as object | undefined) ?? {});
-  const near = suggestNames(currentFieldName(String(field)) ?? String(field), known);
-  const names = (near.length > 0 ? near : known).map(quoted).join(", ");
-  const mend = near.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
-  return `${where}: unknown field ${quoted(field)}; ${mend}`;
+  const suggestions = suggestNames(currentFieldName(String(field)) ?? String(field), known);
+  const names = (suggestions.length > 0 ? suggestions : known).map(quote).join(", ");
+  const hint = suggestions.length > 0 ? `did you mean ${names}?` : `expected one of ${names}.`;
+  return `${location}: unknown field ${quote(field)}; ${hint}`;
 }
 
-function wanted({ keyword, params, parentSchema, message }: ErrorObject): string {
+function describeExpected({ keyword, params, parentSchema, message }: ErrorObject): string {
   const description: unknown = parentSchema?.["description"];
   if (typeof description === "string") return description;
   if (keyword === "const") return formatValueForError(params["allowedValue"]);
-  if (keyword === "enum") return oneOf(params["allowedValues"] as readonly unknown[]);
-  if (keyword === "type") return article(String(params["type"]));
+  if (keyword === "enum") return formatAlternatives(params["allowedValues"] as readonly unknown[]);
+  if (keyword === "type") return withArticle(String(params["type"]));
   return `a value that ${message ?? "matches the schema"}`;
 }
 
-function article(type: string): string {
+function withArticle(type: string): string {
   if (type === "null") return type;
   return /^[aeio]/.test(type) ? `an ${type}` : `a ${type}`;
 }
 
-const oneOf = (values: readonly unknown[]): string =>
+const formatAlternatives = (values: readonly unknown[]): string =>
   `one of ${values.map(formatValueForError).join(", ")}`;
 
 /** Converts a JSON pointer into `value` to a path such as `steps[3].action.kind`. */
-function pathOf(pointer: string, value: unknown): string {
-  let at = value;
+function formatPointer(pointer: string, value: unknown): string {
+  let current = value;
   let path = "";
-  for (const part of pointer.slice(1).split("/")) {
-    const key = part.replaceAll("~1", "/").replaceAll("~0", "~");
-    path += Array.isArray(at) ? `[${key}]` : formatPathSegment(key);
-    at = (at as Readonly<Record<string, unknown>> | undefined)?.[key];
+  for (const segment of pointer.slice(1).split("/")) {
+    const key = segment.replaceAll("~1", "/").replaceAll("~0", "~");
+    path += Array.isArray(current) ? `[${key}]` : formatPathSegment(key);
+    current = (current as Readonly<Record<string, unknown>> | undefined)?.[key];
   }
-  return stripLeadingDot(cutShort(path, 200));
+  return stripLeadingDot(truncate(path, 200));
 }
 
-const quoted = (name: unknown): string => formatValueForError(String(name));
+const quote = (name: unknown): string => formatValueForError(String(name));
 
 /**
  * Formats a value for an error message: a scalar as truncated JSON, and anything else by its type.
@@ -270,8 +277,8 @@ export function formatValueForError(value: unknown): string {
   if (value === undefined) return "undefined";
   if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
   if (typeof value === "object" && value !== null) return "an object";
-  return cutShort(typeof value === "number" ? String(value) : JSON.stringify(value), 80);
+  return truncate(typeof value === "number" ? String(value) : JSON.stringify(value), 80);
 }
 
-const cutShort = (text: string, length: number): string =>
+const truncate = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length)}…` : text;

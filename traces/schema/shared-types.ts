@@ -7,12 +7,12 @@ import Type from "typebox";
 import type { Static, TProperties, TSchema } from "typebox";
 
 /** The deeply readonly type of the values that a schema accepts. */
-export type InferReadonly<Schema extends TSchema> = Frozen<Static<Schema>>;
+export type InferReadonly<Schema extends TSchema> = DeepReadonly<Static<Schema>>;
 
-type Plain = string | number | boolean | null | undefined;
-type Frozen<Value> = Value extends Plain
+type Primitive = string | number | boolean | null | undefined;
+type DeepReadonly<Value> = Value extends Primitive
   ? Value
-  : { readonly [Key in keyof Value]: Frozen<Value[Key]> };
+  : { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
 
 export const noAdditionalProperties = { additionalProperties: false } as const;
 /** Creates an object schema that rejects unknown fields. */
@@ -47,28 +47,32 @@ const control = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
 const oneLine = `^[^${control}]*$`;
 const textLimits = { maxLength: 10_000, pattern: oneLine };
 const nameLimits = { minLength: 1, maxLength: 200, pattern: oneLine };
-const countText = "an integer from 0 to 9007199254740991";
-const textSays = "one line of text without control characters";
-const nameSays = "a name of 1 to 200 characters without control characters";
+const countDescription = "an integer from 0 to 9007199254740991";
+const textDescription = "one line of text without control characters";
+const nameDescription = "a name of 1 to 200 characters without control characters";
 
-export const countSchema = integerSchema(countText, 0);
-export const textSchema = Type.String({ description: textSays, ...textLimits });
-export const nameSchema = Type.String({ description: nameSays, ...nameLimits });
+export const countSchema = integerSchema(countDescription, 0);
+export const textSchema = Type.String({ description: textDescription, ...textLimits });
+export const nameSchema = Type.String({ description: nameDescription, ...nameLimits });
 
 const orNull = <Value>(type: string, description: string, limits: object) =>
   Type.Unsafe<Value | null>({ type: [type, "null"], description, ...limits });
 
-export const nullableCountSchema = orNull<number>("integer", `${countText}, or null`, {
+export const nullableCountSchema = orNull<number>("integer", `${countDescription}, or null`, {
   minimum: 0,
   maximum: Number.MAX_SAFE_INTEGER,
 });
-export const nullableAmountSchema = orNull<number>("number", "a non-negative number or null", {
+export const nullableNumberSchema = orNull<number>("number", "a non-negative number or null", {
   minimum: 0,
 });
-export const nullableTextSchema = orNull<string>("string", `${textSays}, or null`, textLimits);
+export const nullableTextSchema = orNull<string>(
+  "string",
+  `${textDescription}, or null`,
+  textLimits,
+);
 export const nullableNameSchema = orNull<string>(
   "string",
-  `${nameSays}, or null for none`,
+  `${nameDescription}, or null for none`,
   nameLimits,
 );
 
@@ -84,18 +88,18 @@ export const hashSchema = Type.String({
 export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 
 /** Creates a schema that accepts exactly the given strings. */
-export const stringEnum = <const Words extends readonly string[]>(...words: Words) =>
-  Type.Unsafe<Words[number]>({ enum: words });
+export const stringEnum = <const Values extends readonly string[]>(...values: Values) =>
+  Type.Unsafe<Values[number]>({ enum: values });
 
 export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous");
 
 /** Creates the schema of a two-element tuple. */
-export const pairSchema = <One extends TSchema, Other extends TSchema = One>(
-  a: One,
+export const pairSchema = <First extends TSchema, Second extends TSchema = First>(
+  a: First,
   b: TSchema = a,
   description = "a pair: before and after",
 ) =>
-  Type.Unsafe<[Static<One>, Static<Other>]>({
+  Type.Unsafe<[Static<First>, Static<Second>]>({
     description,
     type: "array",
     prefixItems: [a, b],
@@ -113,8 +117,8 @@ export const runTimingsSchema = Type.Record(
 );
 
 /** Returns an object that maps every key of `names` to `value`. */
-export const mapKeysToConstant = <Name extends string, Same>(
+export const mapKeysToConstant = <Name extends string, Value>(
   names: Readonly<Record<Name, unknown>>,
-  same: Same,
-): Record<Name, Same> =>
-  Object.fromEntries(Object.keys(names).map((name) => [name, same])) as Record<Name, Same>;
+  value: Value,
+): Record<Name, Value> =>
+  Object.fromEntries(Object.keys(names).map((name) => [name, value])) as Record<Name, Value>;

@@ -41,14 +41,14 @@ export type SweepParameters = InferReadonly<typeof cellFields>;
 const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
 
 /** Extends a numeric schema to accept an inclusive range such as "3..20". */
-const valueOf = (field: TSchema): TSchema => {
+const allowRanges = (field: TSchema): TSchema => {
   const isText = !("anyOf" in field) && !("minimum" in field);
   if (isText) return field;
   const { description = "a non-negative integer" } = field as { description?: string };
   return Type.Union([field, range], { description: `${description}, or a range such as "3..20"` });
 };
 
-const eachField = (schemaOf: (field: TSchema) => TSchema) =>
+const mapParameters = (schemaOf: (field: TSchema) => TSchema) =>
   Type.Partial(
     Type.Object(
       Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, schemaOf(field)])),
@@ -57,8 +57,8 @@ const eachField = (schemaOf: (field: TSchema) => TSchema) =>
   );
 
 const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[]>>>(
-  eachField((field) =>
-    Type.Array(valueOf(field), { description: "a non-empty array", minItems: 1 }),
+  mapParameters((field) =>
+    Type.Array(allowRanges(field), { description: "a non-empty array", minItems: 1 }),
   ),
 );
 
@@ -66,8 +66,8 @@ const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[
 const match = Type.Unsafe<
   Partial<Record<SweepParameterName, SweepParameterValue | SweepParameterValue[]>>
 >(
-  eachField((field) =>
-    Type.Union([valueOf(field), Type.Array(valueOf(field))], {
+  mapParameters((field) =>
+    Type.Union([allowRanges(field), Type.Array(allowRanges(field))], {
       description: "a value, or an array of values",
     }),
   ),

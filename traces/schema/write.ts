@@ -14,10 +14,10 @@ export const serializeDocument = (document: QuorateDocument): string =>
 
 /** Writes a document atomically and returns its path. */
 export const writeDocument = (
-  folder: string,
+  directory: string,
   name: string,
   document: QuorateDocument,
-): Result<string> => writeFileAtomic(folder, name, serializeDocument(document));
+): Result<string> => writeFileAtomic(directory, name, serializeDocument(document));
 
 /**
  * Writes a temporary file and renames it, so that readers never see partial content. Creates the
@@ -25,11 +25,11 @@ export const writeDocument = (
  *
  * @returns The path of the file, or an error message.
  */
-export function writeFileAtomic(folder: string, name: string, text: string): Result<string> {
-  const path = join(folder, name);
-  const temporary = join(folder, `.${name.slice(0, 100)}.${randomUUID()}.tmp`);
+export function writeFileAtomic(directory: string, name: string, text: string): Result<string> {
+  const path = join(directory, name);
+  const temporary = join(directory, `.${name.slice(0, 100)}.${randomUUID()}.tmp`);
   try {
-    makeFolder(folder);
+    ensureDirectory(directory);
     writeFileSync(temporary, text, { flush: true });
     renameSync(temporary, path);
     return { ok: true, value: path };
@@ -45,14 +45,14 @@ export function writeFileAtomic(folder: string, name: string, text: string): Res
  * Creates a directory and its parents. Node's `recursive` option hangs in directories such as
  * /proc.
  */
-export function makeFolder(folder: string): void {
-  if (existsSync(folder)) return;
-  makeFolder(dirname(folder));
+export function ensureDirectory(directory: string): void {
+  if (existsSync(directory)) return;
+  ensureDirectory(dirname(directory));
   try {
-    mkdirSync(folder);
+    mkdirSync(directory);
   } catch (error) {
     // Another process may have created it concurrently.
-    if (!existsSync(folder)) throw error;
+    if (!existsSync(directory)) throw error;
   }
 }
 

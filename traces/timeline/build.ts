@@ -22,35 +22,46 @@ import type {
 export function buildLogTimeline({ members, initial, steps }: LoggedRun): Timeline {
   let before: MemberStatesByName = new Map(members.map(({ name }) => [name, initial[name] ?? {}]));
   const start = before;
-  const moments = steps.map((step, i): TimelineStep => {
-    const { member, atMs, facts, lines } = step;
+  const timelineSteps = steps.map((step, i): TimelineStep => {
+    const { member, atMs, events, lines } = step;
     const after = new Map(before);
     for (const [name, fields] of Object.entries(step.fields)) {
       after.set(name, { ...after.get(name), ...fields });
     }
-    const says =
-      facts.length > 0
-        ? summarizeEvents(facts)
+    const description =
+      events.length > 0
+        ? summarizeEvents(events)
         : `${replaceIdsWithNames(lines[0]?.text ?? member, members)}.`;
-    const moment = { at: i, member, atMs, facts, lines, before, after, tick: 0, step: null, says };
+    const timelineStep = {
+      index: i,
+      member,
+      atMs,
+      events,
+      lines,
+      before,
+      after,
+      tick: 0,
+      traceStep: null,
+      description,
+    };
     before = after;
-    return moment;
+    return timelineStep;
   });
   const arrows = steps.flatMap(({ member, received }, i): readonly MessageArrow[] => {
     if (received === null) return [];
     const { from, type, term, isIgnored, sentIn, isSendInferred } = received;
-    const fate = isIgnored ? "ignored" : "delivered";
+    const outcome = isIgnored ? "ignored" : "delivered";
     const message = { from, to: member, type, term: term ?? 0, reject: false, isRoutine: false };
-    return [{ ...message, fate, isSendInferred, sentAt: sentIn ?? i, endsAt: i }];
+    return [{ ...message, outcome, isSendInferred, sentAt: sentIn ?? i, endsAt: i }];
   });
   const unknown = {
     electionTick: null,
     tickMs: null,
     hasLeases: false,
     loop: null,
-    led: new Set<string>(),
+    knownLeaders: new Set<string>(),
   };
-  return { members, moments, initial: start, arrows, ...unknown };
+  return { members, steps: timelineSteps, initial: start, arrows, ...unknown };
 }
 
 /** Replaces hexadecimal member IDs in `text` with member names. */
@@ -69,13 +80,13 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
   const { electionTick, tickMs } = scenarioSettings;
   const nameOf = createTraceNameLookup(members);
   const requests = labelReadRequests(trace);
-  const initial = since?.moments.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
+  const initial = since?.steps.at(-1)?.after ?? since?.initial ?? initialMembers(trace);
   const ticks = new Map<string, number>();
   const knownLeaders = new Set(
-    since?.led ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
+    since?.knownLeaders ?? [...initial.values()].map(({ term, lead }) => `${term} ${lead}`),
   );
   let [before, tick]: [MemberStatesByName, number] = [initial, 0];
-  const moments = steps.map((step, i): TimelineStep => {
+  const timelineSteps = steps.map((step, i): TimelineStep => {
     const { member, action, log } = step;
     if (action.kind === "tick") ticks.set(member, (ticks.get(member) ?? 0) + 1);
     tick = Math.max(tick, ticks.get(member) ?? 0);
@@ -84,33 +95,44 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
     if (current.role === "leader") knownLeaders.add(`${current.term} ${member}`);
     const previous = before.get(member) ?? {};
     const read = toReadEvent(step, [previous, current], requests, nameOf);
-    const facts = [
+    const events = [
       ...(read === null ? [] : [read]),
       ...deriveEvents(trace, step, previous, current, knownLeaders),
       ...(trace.kind === "counterexample" && i === (trace.violatedAt ?? steps.length - 1)
         ? [{ kind: "violated", member, property: trace.property } as const]
         : []),
     ];
-    const says =
-      facts.length > 0 ? summarizeEvents(facts) : `${describeAction(step, current, nameOf)}.`;
+    const description =
+      events.length > 0 ? summarizeEvents(events) : `${describeAction(step, current, nameOf)}.`;
     const lines = log.map((text) => ({ text, place: null }));
     // With free timers, ticks do not measure time.
     const tickTimeMs = trace.network.timers === "free" ? null : tick * tickMs;
     const atMs = trace.history?.stepTimesMs[i] ?? tickTimeMs;
-    const moment = { at: i, member, tick, atMs, facts, says, lines, before, after, step };
+    const timelineStep = {
+      index: i,
+      member,
+      tick,
+      atMs,
+      events,
+      description,
+      lines,
+      before,
+      after,
+      traceStep: step,
+    };
     before = after;
-    return moment;
+    return timelineStep;
   });
   return {
     members,
     electionTick,
     tickMs,
     initial,
-    moments,
-    led: knownLeaders,
+    steps: timelineSteps,
+    knownLeaders,
     hasLeases: rules.checkQuorum,
-    arrows: buildArrows(moments, nameOf),
-    loop: loop === undefined ? null : { from: loop, lap: (steps.length - loop) / 2 },
+    arrows: buildArrows(timelineSteps, nameOf),
+    loop: loop === undefined ? null : { from: loop, length: (steps.length - loop) / 2 },
   };
 }
 
@@ -175,7 +197,7 @@ function deriveEvents(
         {
           kind: "note",
           member,
-          says: `is asked to ${kind === "remove" ? `remove ${name}` : added}`,
+          text: `is asked to ${kind === "remove" ? `remove ${name}` : added}`,
         },
       ];
     }
@@ -190,7 +212,7 @@ function deriveEvents(
       );
       let before = previous;
       return lines.flatMap((_, i) => {
-        const { fact, stateDelta } = interpretRaftLine({
+        const { fact: event, stateDelta } = interpretRaftLine({
           member,
           lines,
           at: i,
@@ -198,7 +220,7 @@ function deriveEvents(
           led: knownLeaders,
         });
         before = { ...before, ...stateDelta };
-        return fact ?? [];
+        return event ?? [];
       });
     }
   }
@@ -208,7 +230,7 @@ type MutableArrow = { -readonly [Field in keyof MessageArrow]: MessageArrow[Fiel
 
 /** Pairs each send with its delivery or loss. Identical messages are paired in FIFO order. */
 function buildArrows(
-  moments: readonly TimelineStep[],
+  timelineSteps: readonly TimelineStep[],
   nameOf: (node: number) => string,
 ): readonly MessageArrow[] {
   const arrows: MutableArrow[] = [];
@@ -226,38 +248,38 @@ function buildArrows(
       isRoutine,
       isSendInferred: false,
       endsAt: null,
-      fate: "underWay",
+      outcome: "inFlight",
     };
     arrows.push(arrow);
     return { text: JSON.stringify(message), arrow };
   };
-  for (const moment of moments) {
-    const { at, step, member, before, after } = moment;
-    if (step !== null && "message" in step.action) {
-      const message = toTraceMessage(step.action.message, nameOf);
+  for (const timelineStep of timelineSteps) {
+    const { index, traceStep, member, before, after } = timelineStep;
+    if (traceStep !== null && "message" in traceStep.action) {
+      const message = toTraceMessage(traceStep.action.message, nameOf);
       const text = JSON.stringify(message);
       const entry = inFlight.find((other) => other.text === text) ?? send(message, -1);
       inFlight = inFlight.filter((other) => other !== entry);
-      if (step.action.kind === "duplicate")
+      if (traceStep.action.kind === "duplicate")
         inFlight = [send(message, entry.arrow.sentAt), ...inFlight];
       Object.assign(
         entry.arrow,
-        classifyDelivery(entry.arrow, moment, step.action.kind === "lose"),
+        classifyDelivery(entry.arrow, timelineStep, traceStep.action.kind === "lose"),
       );
     }
     // A message to a member that is down, or over a broken link, never reaches the inbox.
-    for (const message of step?.sent ?? []) {
-      const entry = send(message, at);
+    for (const message of traceStep?.sent ?? []) {
+      const entry = send(message, index);
       const [queuedBefore = 0, queuedAfter = 0] = [before, after].map(
         (members) => members.get(message.to)?.inbox,
       );
       if (queuedAfter > queuedBefore) inFlight = [...inFlight, entry];
-      else Object.assign(entry.arrow, { endsAt: at, fate: "gone" });
+      else Object.assign(entry.arrow, { endsAt: index, outcome: "dropped" });
     }
     // A member that crashes or is partitioned loses the messages in flight to it.
     if (after.get(member)?.inbox !== 0) continue;
     const lost = inFlight.filter(({ arrow }) => arrow.to === member);
-    for (const { arrow } of lost) Object.assign(arrow, { endsAt: at, fate: "lost" });
+    for (const { arrow } of lost) Object.assign(arrow, { endsAt: index, outcome: "lost" });
     inFlight = inFlight.filter((entry) => !lost.includes(entry));
   }
   return arrows;
@@ -265,21 +287,21 @@ function buildArrows(
 
 function classifyDelivery(
   { from, to, type, term, isRoutine }: MessageArrow,
-  { at, before, after, step }: TimelineStep,
+  { index, before, after, traceStep }: TimelineStep,
   isLost: boolean,
 ): Partial<MessageArrow> {
-  if (isLost) return { endsAt: at, fate: "lost" };
+  if (isLost) return { endsAt: index, outcome: "lost" };
   const [previous, current] = [before.get(to), after.get(to)];
   const isStale = term !== 0 && term < (previous?.term ?? 0);
-  const isAnswered = step?.sent.some((response) => response.to === from) === true;
+  const isAnswered = traceStep?.sent.some((response) => response.to === from) === true;
   const isIgnored = !isAnswered && (isStale || type === "MsgVote" || type === "MsgPreVote");
   const changesState =
     previous?.term !== current?.term ||
     previous?.role !== current?.role ||
     previous?.lead !== current?.lead;
   return {
-    endsAt: at,
-    fate: isIgnored ? "ignored" : "delivered",
+    endsAt: index,
+    outcome: isIgnored ? "ignored" : "delivered",
     isRoutine: isRoutine && !changesState && !isStale,
   };
 }

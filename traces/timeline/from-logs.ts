@@ -25,7 +25,7 @@ export interface LoggedStep {
   readonly member: string;
   /** The skew-corrected time, which never decreases between steps, or null without timestamps. */
   readonly atMs: number | null;
-  readonly facts: readonly TimelineEvent[];
+  readonly events: readonly TimelineEvent[];
   readonly lines: readonly (TimelineLogLine & { readonly place: LogLineLocation })[];
   /** The fields that the step changes, by member name. */
   readonly fields: Readonly<Record<string, PartialMemberState>>;
@@ -37,16 +37,19 @@ type Line = HistoryEvent["line"];
 type NameOf = (id: string) => string;
 
 /** Groups history events, which must be in causal order, into steps with member names for IDs. */
-export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryEvent[]): LoggedRun {
+export function buildLoggedRun(
+  analysis: LogAnalysis,
+  historyEvents: readonly HistoryEvent[],
+): LoggedRun {
   const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
     name: name ?? id,
     id,
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const ordered = orderSteps(groupLines(moments.filter(isShown)), analysis.order.sentBy);
-  const ends = findProcessEnds(moments);
-  const known = inferInitialStates(moments, analysis);
+  const ordered = orderSteps(groupLines(historyEvents.filter(isShown)), analysis.order.sentBy);
+  const ends = findProcessEnds(historyEvents);
+  const known = inferInitialStates(historyEvents, analysis);
   const initial = Object.fromEntries(
     [...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]),
   );
@@ -60,20 +63,20 @@ export function buildLoggedRun(analysis: LogAnalysis, moments: readonly HistoryE
     ] = group;
     // Coarse timestamps and residual skew can contradict the causal order, which takes precedence.
     if (ms !== null) atMs = Math.max(ms, atMs ?? ms);
-    const ownDelta = fieldsAfter(group, analysis, ends);
+    const ownDelta = collectStateDelta(group, analysis, ends);
     const raftEvents = group.flatMap(({ line }) => analysis.interpretations.get(line)?.fact ?? []);
     const stateDeltas = [...inferLeaders(raftEvents, known), [id, ownDelta] as const];
     for (const [memberId, fields] of stateDeltas)
       known.set(memberId, { ...known.get(memberId), ...fields });
-    const facts = [
+    const events = [
       ...extractServerEvents(group, known.get(id)?.term, nameOf),
-      ...raftEvents.filter((fact) => !isStartupConfiguration(fact, group)),
+      ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
     ];
     return {
       member: nameOf(id),
       atMs,
       received: received && { ...received, from: nameOf(received.from) },
-      facts: named(facts, nameOf),
+      events: named(events, nameOf),
       fields: Object.fromEntries(
         stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)]),
       ),
@@ -94,12 +97,12 @@ function extractServerEvents(
 ): readonly TimelineEvent[] {
   const member = group[0].member.id;
   const verb = group[0].line.process > 0 ? "restarts" : "starts";
-  const says = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
+  const text = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
   const [event] = group.flatMap(({ line }) => (line.source === "server" ? [line.event] : []));
   const note = event === undefined ? null : describeServerEvent(event, nameOf);
   return [
-    ...(isStart(group) ? [{ kind: "starts", member, says } as const] : []),
-    ...(note === null ? [] : [{ kind: "note", member, says: note } as const]),
+    ...(isStart(group) ? [{ kind: "starts", member, text } as const] : []),
+    ...(note === null ? [] : [{ kind: "note", member, text: note } as const]),
   ];
 }
 
@@ -110,13 +113,14 @@ const isStartupConfiguration = ({ kind }: TimelineEvent, group: LineGroup): bool
     group.some(({ line }) => line.source === "raft" && line.parsed.kind === "newRaft"));
 
 /** Selects Raft lines, process starts, and the server lines that matter for elections. */
-const isShown = (moment: HistoryEvent): boolean =>
-  isRaftEvent(moment) || isStart([moment]) || hasNote(moment.line);
+const isShown = (historyEvent: HistoryEvent): boolean =>
+  isRaftEvent(historyEvent) || isStart([historyEvent]) || hasNote(historyEvent.line);
 
 /** Returns the last line of each process that is known to have exited. */
-function findProcessEnds(moments: readonly HistoryEvent[]): ReadonlySet<Line> {
+function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Line> {
   const last = new Map<string, HistoryEvent>();
-  for (const moment of moments) last.set(`${moment.member.id} ${moment.line.process}`, moment);
+  for (const historyEvent of historyEvents)
+    last.set(`${historyEvent.member.id} ${historyEvent.line.process}`, historyEvent);
   const ended = [...last.values()].filter(
     ({ member, line }) => (member.processes[line.process]?.end ?? null) !== null,
   );
@@ -124,18 +128,18 @@ function findProcessEnds(moments: readonly HistoryEvent[]): ReadonlySet<Line> {
 }
 
 /** Groups lines into steps, ordered by their first lines. */
-function groupLines(moments: readonly HistoryEvent[]): readonly LineGroup[] {
+function groupLines(historyEvents: readonly HistoryEvent[]): readonly LineGroup[] {
   const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
   const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
-  for (const moment of moments) {
-    const open = latest.get(moment.member.id);
-    if (open !== undefined && continuesStep(open, moment)) {
-      open.push(moment);
+  for (const historyEvent of historyEvents) {
+    const open = latest.get(historyEvent.member.id);
+    if (open !== undefined && continuesStep(open, historyEvent)) {
+      open.push(historyEvent);
       continue;
     }
-    const group: [HistoryEvent, ...HistoryEvent[]] = [moment];
+    const group: [HistoryEvent, ...HistoryEvent[]] = [historyEvent];
     groups.push(group);
-    latest.set(moment.member.id, group);
+    latest.set(historyEvent.member.id, group);
   }
   return groups;
 }
@@ -166,14 +170,15 @@ const predecessorKinds: Partial<Readonly<Record<Kind, readonly Kind[]>>> = {
 };
 
 /** Returns true if the line continues the member's latest step. */
-function continuesStep(group: LineGroup, moment: HistoryEvent): boolean {
+function continuesStep(group: LineGroup, historyEvent: HistoryEvent): boolean {
   const [first] = group;
   const last = group.at(-1) ?? first;
-  if (first.line.process !== moment.line.process) return false;
-  if (!isRaftEvent(moment)) return !isRaftEvent(last) && last.line.text === moment.line.text;
+  if (first.line.process !== historyEvent.line.process) return false;
+  if (!isRaftEvent(historyEvent))
+    return !isRaftEvent(last) && last.line.text === historyEvent.line.text;
   if (!isRaftEvent(last))
-    return isStart(group) && group.length === 1 && beginsRaft(moment.line.parsed.kind);
-  const [{ parsed }, before] = [moment.line, last.line.parsed];
+    return isStart(group) && group.length === 1 && beginsRaft(historyEvent.line.parsed.kind);
+  const [{ parsed }, before] = [historyEvent.line, last.line.parsed];
   switch (parsed.kind) {
     case "receivedVote":
       return parsed.fields.from === parsed.fields.node;
@@ -207,7 +212,7 @@ function isStart([{ member, line }]: LineGroup): boolean {
 }
 
 /** Returns the fields of the member's state that these lines set. */
-function fieldsAfter(
+function collectStateDelta(
   group: LineGroup,
   { interpretations }: LogAnalysis,
   ends: ReadonlySet<Line>,
@@ -228,27 +233,27 @@ const leaderFields = (lead: string, term: number | undefined): PartialMemberStat
 
 /** Infers a leader's state from its followers' lines, because its own log may be missing. */
 const inferLeaders = (
-  facts: readonly TimelineEvent[],
+  events: readonly TimelineEvent[],
   known: ReadonlyMap<string, PartialMemberState>,
 ): readonly (readonly [string, PartialMemberState])[] =>
-  facts.flatMap((fact) => {
-    if (fact.kind !== "follows" || fact.lead === null) return [];
-    const isNewTerm = (known.get(fact.lead)?.term ?? -1) < fact.term;
-    return isNewTerm ? [[fact.lead, leaderFields(fact.lead, fact.term)] as const] : [];
+  events.flatMap((event) => {
+    if (event.kind !== "follows" || event.lead === null) return [];
+    const isNewTerm = (known.get(event.lead)?.term ?? -1) < event.term;
+    return isNewTerm ? [[event.lead, leaderFields(event.lead, event.term)] as const] : [];
   });
 
 /** Infers each member's state before its first line, keyed by member ID. */
 function inferInitialStates(
-  moments: readonly HistoryEvent[],
+  historyEvents: readonly HistoryEvent[],
   { interpretations }: LogAnalysis,
 ): Map<string, PartialMemberState> {
   const initial = new Map<string, PartialMemberState>();
-  for (const moment of moments) {
+  for (const historyEvent of historyEvents) {
     const {
       member: { id },
       line,
-    } = moment;
-    const stateBefore = isStart([moment]) ? {} : interpretations.get(line)?.was;
+    } = historyEvent;
+    const stateBefore = isStart([historyEvent]) ? {} : interpretations.get(line)?.was;
     if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
   }
   for (const { lead, term } of [...initial.values()])

@@ -9,19 +9,19 @@ import type { MemberStatesByName, Timeline } from "./timeline.ts";
 
 export function exportMarkdown(trace: Trace): string {
   const timeline = buildTraceTimeline(trace);
-  const { initial, moments, loop } = timeline;
+  const { initial, steps, loop } = timeline;
   let number = 0;
   let recorded = initial;
   const paragraphs = narrate(timeline).flatMap((passage): readonly string[] => {
-    const { kind, at, to, says } = passage;
-    const heading = headingAt(timeline, at);
-    if (kind === "quiet") return [...heading, escapeMarkdown(says)];
+    const { kind, firstStep, lastStep, description } = passage;
+    const heading = headingAt(timeline, firstStep);
+    if (kind === "quiet") return [...heading, escapeMarkdown(description)];
     number += 1;
-    const after = moments[to]?.after ?? recorded;
+    const after = steps[lastStep]?.after ?? recorded;
     const event = formatEvent(
       timeline,
       passage,
-      `**${number}.**${formatTime(trace, timeline, at)}`,
+      `**${number}.**${formatTime(trace, timeline, firstStep)}`,
       formatStateChanges(recorded, after),
     );
     recorded = after;
@@ -35,7 +35,7 @@ export function exportMarkdown(trace: Trace): string {
     "## Initial state",
     `State: ${escapeMarkdown(formatStateChanges(new Map(), initial))}`,
     loop === null ? "## Events" : "## Prefix",
-    ...(moments.length === 0 ? ["The trace has no steps."] : paragraphs),
+    ...(steps.length === 0 ? ["The trace has no steps."] : paragraphs),
   ];
   return `${sections.join("\n\n")}\n`;
 }
@@ -54,22 +54,22 @@ function formatSettings(trace: Trace): string {
     .join("\n");
 }
 
-function headingAt(timeline: Timeline, at: number): readonly string[] {
-  const { from, lap } = timeline.loop ?? { from: -1, lap: 0 };
-  if (at === from + lap) return ["### Iteration 2"];
-  if (at !== from) return [];
+function headingAt(timeline: Timeline, index: number): readonly string[] {
+  const { from, length } = timeline.loop ?? { from: -1, length: 0 };
+  if (index === from + length) return ["### Iteration 2"];
+  if (index !== from) return [];
   const repeated = `${describeCycle(timeline) ?? ""} Two iterations are shown.`;
   return ["## Cycle", repeated, "### Iteration 1"];
 }
 
 function formatEvent(
   timeline: Timeline,
-  { at, to, says }: NarratedPassage,
+  { firstStep, lastStep, description }: NarratedPassage,
   heading: string,
   record: string,
 ): readonly string[] {
-  const { moments } = timeline;
-  const loggingSteps = moments.slice(at, to + 1).filter(({ lines }) => lines.length > 0);
+  const { steps } = timeline;
+  const loggingSteps = steps.slice(firstStep, lastStep + 1).filter(({ lines }) => lines.length > 0);
   const names = [...new Set(loggingSteps.map(({ member }) => member))];
   const log = names.flatMap((name) => [
     `${name}:`,
@@ -77,9 +77,9 @@ function formatEvent(
       member === name ? lines.map(({ text }) => `  ${text}`) : [],
     ),
   ]);
-  const meanwhile = summarizeQuietSteps(timeline, at, to);
+  const meanwhile = summarizeQuietSteps(timeline, firstStep, lastStep);
   return [
-    `${heading} ${escapeMarkdown(says)}`,
+    `${heading} ${escapeMarkdown(description)}`,
     ...(log.length === 0 ? [] : [codeBlock(log)]),
     ...(meanwhile === "" ? [] : [`Meanwhile: ${escapeMarkdown(meanwhile)}`]),
     `State: ${escapeMarkdown(record)}`,
@@ -89,10 +89,10 @@ function formatEvent(
 /** Formats the time of a step. With free timers, ticks do not measure time, so this returns "". */
 function formatTime(
   { network, scenarioSettings }: Trace,
-  { moments }: Timeline,
-  at: number,
+  { steps }: Timeline,
+  index: number,
 ): string {
-  const tick = moments[at]?.tick ?? 0;
+  const tick = steps[index]?.tick ?? 0;
   const seconds = ((tick * scenarioSettings.tickMs) / 1000).toFixed(1);
   return network.timers === "free" ? "" : ` Tick ${tick} (${seconds} s):`;
 }
@@ -128,21 +128,21 @@ function formatStateChanges(before: MemberStatesByName, after: MemberStatesByNam
 }
 
 /** Describes how terms grow in each iteration of the cycle, or returns null without a cycle. */
-function describeCycle({ loop, moments, initial }: Timeline): string | null {
+function describeCycle({ loop, steps, initial }: Timeline): string | null {
   if (loop === null) return null;
-  const membersAt = (count: number): MemberStatesByName => moments[count - 1]?.after ?? initial;
-  const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.lap)];
+  const membersAt = (count: number): MemberStatesByName => steps[count - 1]?.after ?? initial;
+  const [begins, ends] = [membersAt(loop.from), membersAt(loop.from + loop.length)];
   const shifts = [...ends].map(([name, { term = 0 }]) => term - (begins.get(name)?.term ?? 0));
   const [shift = 0, ...others] = new Set(shifts);
   const isHigher = others.length > 0 ? "terms are higher" : `every term is ${shift} higher`;
   const terms = shift === 0 && others.length === 0 ? "" : `, in which ${isHigher}`;
-  return `Each iteration of ${loop.lap} steps returns the cluster to an equivalent state${terms}.`;
+  return `Each iteration of ${loop.length} steps returns the cluster to an equivalent state${terms}.`;
 }
 
 /** Exports a trace as lines such as `tick 12 mn-0: ID became leader at term 152`. */
 export const exportLog = (trace: Trace): string =>
   buildTraceTimeline(trace)
-    .moments.flatMap(({ tick, member, lines }) =>
+    .steps.flatMap(({ tick, member, lines }) =>
       lines.map(({ text }) => `tick ${tick} ${member}: ${text}\n`),
     )
     .join("");

@@ -10,34 +10,41 @@ import { formatList, pluralize } from "../util/format.ts";
 export interface NarratedPassage {
   /** A quiet passage contains nothing that affects the election. */
   readonly kind: "event" | "quiet";
-  readonly at: number;
-  readonly to: number;
-  readonly says: string;
+  readonly firstStep: number;
+  readonly lastStep: number;
+  readonly description: string;
 }
 
 /** Splits a timeline into passages. No passage crosses the start of a cycle iteration. */
 export function narrate(timeline: Timeline): readonly NarratedPassage[] {
-  const { moments, loop } = timeline;
-  const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.lap];
+  const { steps, loop } = timeline;
+  const iterationStarts = loop === null ? [] : [loop.from, loop.from + loop.length];
   const starts = [...new Set([0, ...iterationStarts])];
-  return starts.flatMap((start, part) => {
-    const end = starts[part + 1] ?? moments.length;
+  return starts.flatMap((start, i) => {
+    const end = starts[i + 1] ?? steps.length;
     const passages: NarratedPassage[] = [];
-    const addQuietPassage = (to: number): void => {
+    const addQuietPassage = (lastStep: number): void => {
       const last = passages.at(-1);
-      const at = last === undefined ? start : last.to + 1;
-      const says = summarizeQuietSteps(timeline, at, to);
-      if (says === "" && last !== undefined) passages[passages.length - 1] = { ...last, to };
-      else if (at <= to)
-        passages.push({ kind: "quiet", at, to, says: says || "No election events." });
+      const firstStep = last === undefined ? start : last.lastStep + 1;
+      const description = summarizeQuietSteps(timeline, firstStep, lastStep);
+      if (description === "" && last !== undefined)
+        passages[passages.length - 1] = { ...last, lastStep };
+      else if (firstStep <= lastStep)
+        passages.push({
+          kind: "quiet",
+          firstStep,
+          lastStep,
+          description: description || "No election events.",
+        });
     };
-    for (const { at, to, facts } of groupEvents(
-      moments.slice(start, end),
+    for (const { firstStep, lastStep, events } of groupEvents(
+      steps.slice(start, end),
       timeline.tickMs ?? maxLogEffectDelayMs,
     )) {
-      addQuietPassage(at - 1);
-      const says = facts.length > 0 ? summarizeEvents(facts) : (moments[at]?.says ?? "");
-      passages.push({ kind: "event", at, to, says });
+      addQuietPassage(firstStep - 1);
+      const description =
+        events.length > 0 ? summarizeEvents(events) : (steps[firstStep]?.description ?? "");
+      passages.push({ kind: "event", firstStep, lastStep, description });
     }
     addQuietPassage(end - 1);
     return passages;
@@ -48,36 +55,36 @@ export function narrate(timeline: Timeline): readonly NarratedPassage[] {
 const maxLogEffectDelayMs = 1000;
 
 /** Returns true if the step has a log line or an event. */
-export const isNotableStep = ({ lines, facts }: TimelineStep): boolean =>
-  lines.length + facts.length > 0;
+export const isNotableStep = ({ lines, events }: TimelineStep): boolean =>
+  lines.length + events.length > 0;
 
 interface EventGroup {
-  readonly at: number;
-  to: number;
+  readonly firstStep: number;
+  lastStep: number;
   endsMs: number;
-  readonly facts: TimelineEvent[];
+  readonly events: TimelineEvent[];
 }
 
-function groupEvents(moments: readonly TimelineStep[], pauseMs: number): readonly EventGroup[] {
-  const events: EventGroup[] = [];
-  for (const moment of moments.filter(isNotableStep)) {
-    const { at, facts } = moment;
-    const current = events.at(-1);
-    const atMs = moment.atMs ?? 0;
+function groupEvents(steps: readonly TimelineStep[], pauseMs: number): readonly EventGroup[] {
+  const groups: EventGroup[] = [];
+  for (const step of steps.filter(isNotableStep)) {
+    const { index, events } = step;
+    const current = groups.at(-1);
+    const atMs = step.atMs ?? 0;
     // A message that was delayed by more than a tick starts an event of its own.
     if (
       current === undefined ||
       atMs > current.endsMs + pauseMs ||
-      startsNewGroup(facts, current.facts)
+      startsNewGroup(events, current.events)
     ) {
-      events.push({ at, to: at, endsMs: atMs, facts: [...facts] });
+      groups.push({ firstStep: index, lastStep: index, endsMs: atMs, events: [...events] });
     } else {
-      current.to = at;
+      current.lastStep = index;
       current.endsMs = atMs;
-      current.facts.push(...facts);
+      current.events.push(...events);
     }
   }
-  return events;
+  return groups;
 }
 
 /** Event kinds that always start a new passage. */
@@ -115,8 +122,8 @@ function startsNewGroup(
 }
 
 /** Summarizes related events in one sentence that starts with their cause. */
-export function summarizeEvents(facts: readonly TimelineEvent[]): string {
-  const [cause, ...rest] = facts.filter((fact) => !isSuperseded(fact, facts));
+export function summarizeEvents(events: readonly TimelineEvent[]): string {
+  const [cause, ...rest] = events.filter((event) => !isSuperseded(event, events));
   if (cause === undefined) return "";
   const isCampaign = cause.kind === "campaign" || cause.kind === "preCampaign";
   // The outcome of a member's own campaign belongs in the first clause.
@@ -124,32 +131,32 @@ export function summarizeEvents(facts: readonly TimelineEvent[]): string {
     ({ kind, member }) =>
       isCampaign && member === cause.member && (kind === "campaign" || kind === "elected"),
   );
-  const others = rest.filter((fact) => !outcomes.includes(fact) && !isImplied(fact, facts));
+  const others = rest.filter((event) => !outcomes.includes(event) && !isImplied(event, events));
   const first = describeEvent(cause, [cause.member]) + describeOutcomes(outcomes);
   return `${[...new Set([first, ...mergeClauses(others)])].join("; ")}.`;
 }
 
 /** Detects a membership change that a later one by the same member supersedes. */
-const isSuperseded = (fact: TimelineEvent, facts: readonly TimelineEvent[]): boolean =>
-  fact.kind === "reconfigured" &&
-  facts.findLast(({ kind, member }) => kind === fact.kind && member === fact.member) !== fact;
+const isSuperseded = (event: TimelineEvent, events: readonly TimelineEvent[]): boolean =>
+  event.kind === "reconfigured" &&
+  events.findLast(({ kind, member }) => kind === event.kind && member === event.member) !== event;
 
 /** Detects votes and followers that the clause about an election already covers. */
-function isImplied(fact: TimelineEvent, facts: readonly TimelineEvent[]): boolean {
-  const elected = facts.filter(({ kind }) => kind === "elected").map(({ member }) => member);
+function isImplied(event: TimelineEvent, events: readonly TimelineEvent[]): boolean {
+  const elected = events.filter(({ kind }) => kind === "elected").map(({ member }) => member);
   return (
-    (fact.kind === "granted" && elected.includes(fact.candidate)) ||
-    (fact.kind === "follows" && fact.lead !== null && elected.includes(fact.lead))
+    (event.kind === "granted" && elected.includes(event.candidate)) ||
+    (event.kind === "follows" && event.lead !== null && elected.includes(event.lead))
   );
 }
 
 const describeOutcomes = (outcomes: readonly TimelineEvent[]): string =>
   outcomes
-    .map((fact, i) => {
-      if (fact.kind === "elected") return ` and becomes leader${describeVoters(fact.voters)}`;
+    .map((event, i) => {
+      if (event.kind === "elected") return ` and becomes leader${describeVoters(event.voters)}`;
       const and = i === outcomes.length - 1 ? " and" : ",";
-      return fact.kind === "campaign"
-        ? `, wins them${and} starts an election at term ${fact.term}`
+      return event.kind === "campaign"
+        ? `, wins them${and} starts an election at term ${event.term}`
         : "";
     })
     .join("");
@@ -162,65 +169,69 @@ function describeVoters(voters: readonly string[] | null): string {
 }
 
 /** Returns one clause per event, merging identical responses from several members. */
-function mergeClauses(facts: readonly TimelineEvent[]): readonly string[] {
-  const groups = new Map<string, { readonly fact: TimelineEvent; readonly members: Set<string> }>();
-  for (const fact of facts) {
-    const isResponse = "candidate" in fact || fact.kind === "follows";
-    const key = JSON.stringify(isResponse ? { ...fact, member: "" } : fact);
-    const group = groups.get(key) ?? { fact, members: new Set() };
-    group.members.add(fact.member);
+function mergeClauses(events: readonly TimelineEvent[]): readonly string[] {
+  const groups = new Map<
+    string,
+    { readonly event: TimelineEvent; readonly members: Set<string> }
+  >();
+  for (const event of events) {
+    const isResponse = "candidate" in event || event.kind === "follows";
+    const key = JSON.stringify(isResponse ? { ...event, member: "" } : event);
+    const group = groups.get(key) ?? { event, members: new Set() };
+    group.members.add(event.member);
     groups.set(key, group);
   }
-  return [...groups.values()].map(({ fact, members }) => describeEvent(fact, [...members]));
+  return [...groups.values()].map(({ event, members }) => describeEvent(event, [...members]));
 }
 
 /** Describes an event with `members` as the grammatical subject. */
-function describeEvent(fact: TimelineEvent, members: readonly string[]): string {
+function describeEvent(event: TimelineEvent, members: readonly string[]): string {
   const subject = formatList(members);
   const s = members.length === 1 ? "s" : "";
-  if ("candidate" in fact) return `${subject} ${describeVoteResponse(fact, members.length === 1)}`;
-  switch (fact.kind) {
+  if ("candidate" in event)
+    return `${subject} ${describeVoteResponse(event, members.length === 1)}`;
+  switch (event.kind) {
     case "campaign":
-      return `${subject} ${campaignPhrases[fact.by]} election at term ${fact.term}`;
+      return `${subject} ${campaignPhrases[event.by]} election at term ${event.term}`;
     case "preCampaign":
-      return `${subject} requests pre-votes for term ${fact.term}`;
+      return `${subject} requests pre-votes for term ${event.term}`;
     case "elected":
-      return `${subject} becomes leader at term ${fact.term}${describeVoters(fact.voters)}`;
+      return `${subject} becomes leader at term ${event.term}${describeVoters(event.voters)}`;
     case "gaveUp":
-      return `${subject} loses the election at term ${fact.term}`;
+      return `${subject} loses the election at term ${event.term}`;
     case "deposed":
-      return `${subject} steps down as leader of term ${fact.term}${describeStepDownCause(fact)}`;
+      return `${subject} steps down as leader of term ${event.term}${describeStepDownCause(event)}`;
     case "lostQuorum":
-      return `${subject} steps down as leader of term ${fact.term}, because CheckQuorum failed`;
+      return `${subject} steps down as leader of term ${event.term}, because CheckQuorum failed`;
     case "follows":
-      return fact.lead === null
-        ? `${subject} ${members.length === 1 ? "has" : "have"} no leader at term ${fact.term}`
-        : `${subject} follow${s} ${fact.lead} at term ${fact.term}`;
+      return event.lead === null
+        ? `${subject} ${members.length === 1 ? "has" : "have"} no leader at term ${event.term}`
+        : `${subject} follow${s} ${event.lead} at term ${event.term}`;
     case "falseLead":
-      return `${subject} wrongly treats ${fact.lead} as leader of term ${fact.term}`;
+      return `${subject} wrongly treats ${event.lead} as leader of term ${event.term}`;
     case "asked":
-      return `${subject} is asked to transfer its leadership to ${fact.to}`;
+      return `${subject} is asked to transfer its leadership to ${event.to}`;
     case "reconfigured":
-      return `${subject} applies a membership change: ${describeMembership(fact)}`;
+      return `${subject} applies a membership change: ${describeMembership(event)}`;
     case "panicked":
-      return `${subject} panics: ${fact.text}`;
+      return `${subject} panics: ${event.text}`;
     case "restarted":
-      return `${subject} restarts${fact.advance === 0 ? "" : `, ${describeTickAdvance(fact.advance)}`}`;
+      return `${subject} restarts${event.advance === 0 ? "" : `, ${describeTickAdvance(event.advance)}`}`;
     case "violated":
-      return `${fact.property} is violated`;
+      return `${event.property} is violated`;
     case "cut":
     case "heal":
-      return `${subject} ${describeLinkChange(fact)}`;
+      return `${subject} ${describeLinkChange(event)}`;
     case "crash":
     case "pause":
     case "resume":
     case "peersConnect":
-      return `${subject} ${faultPhrases[fact.kind]}`;
+      return `${subject} ${faultPhrases[event.kind]}`;
     case "note":
     case "read":
     case "starts":
     case "stops":
-      return `${subject} ${fact.says}`;
+      return `${subject} ${event.text}`;
   }
 }
 
@@ -314,17 +325,21 @@ const isFromStaleLeader = (
 ): boolean => (type === "MsgApp" || type === "MsgHeartbeat") && term < (state.term ?? 0);
 
 /** Summarizes routine steps, as in "3 ticks pass; 4 heartbeats arrive.", or returns "". */
-export function summarizeQuietSteps({ moments }: Timeline, at: number, to: number): string {
-  const quiet = moments.slice(at, to + 1).filter((moment) => !isNotableStep(moment));
+export function summarizeQuietSteps(
+  { steps }: Timeline,
+  firstStep: number,
+  lastStep: number,
+): string {
+  const quiet = steps.slice(firstStep, lastStep + 1).filter((step) => !isNotableStep(step));
   const arrived: string[] = [];
   const others: string[] = [];
-  for (const { step, member, after, says } of quiet) {
-    const action = step?.action;
+  for (const { traceStep, member, after, description } of quiet) {
+    const action = traceStep?.action;
     if (action === undefined || timerActionKinds.has(action.kind)) continue;
     if (action.kind === "deliver" && !isFromStaleLeader(action.message, after.get(member) ?? {})) {
       const { type, reject } = action.message;
       arrived.push(reject ? "rejection" : (messageNouns[type] ?? type));
-    } else others.push(says.slice(0, -1));
+    } else others.push(description.slice(0, -1));
   }
   const arrivals = [...new Set(arrived)].map((noun) =>
     pluralize(arrived.filter((other) => other === noun).length, noun),
@@ -333,7 +348,7 @@ export function summarizeQuietSteps({ moments }: Timeline, at: number, to: numbe
     commit === quiet[0]?.before.get(name)?.commit ? [] : [`${name} has committed up to ${commit}`],
   );
   const clauses = [
-    ...describeTicks(quiet, moments),
+    ...describeTicks(quiet, steps),
     ...(arrivals.length === 0
       ? []
       : [`${formatList(arrivals)} arrive${arrived.length === 1 ? "s" : ""}`]),
@@ -359,13 +374,16 @@ function describeTicks(
   quiet: readonly TimelineStep[],
   all: readonly TimelineStep[],
 ): readonly string[] {
-  const ticks = quiet.filter(({ step }) => step?.action.kind === "tick");
+  const ticks = quiet.filter(({ traceStep }) => traceStep?.action.kind === "tick");
   const up = [...(ticks.at(-1)?.after ?? [])].flatMap(([name, fields]) =>
     fields.up === true ? [name] : [],
   );
   const counts = up.map((name) => ticks.filter(({ member }) => member === name).length);
   if (Math.max(...counts) - Math.min(...counts) <= 1) {
-    const passed = ticks.reduce((sum, { at, tick }) => sum + tick - (all[at - 1]?.tick ?? 0), 0);
+    const passed = ticks.reduce(
+      (sum, { index, tick }) => sum + tick - (all[index - 1]?.tick ?? 0),
+      0,
+    );
     return passed === 0 ? [] : [`${pluralize(passed, "tick")} pass${passed === 1 ? "es" : ""}`];
   }
   return [...new Set(counts)].flatMap((count) => {

@@ -25,7 +25,7 @@ export function toReadEvent(
     isAnswered && before.lead === after.lead
       ? `${describeSend(sent)}, and responds to the client`
       : describeSend(sent);
-  const toEvent = (says: string): TimelineEvent => ({ kind: "read", member, says: says + suffix });
+  const toEvent = (text: string): TimelineEvent => ({ kind: "read", member, text: text + suffix });
   if (action.kind === "read" || action.kind === "readAgain") {
     const request = `request ${requests.get(action.context) ?? action.context}`;
     const isResend = before.reading?.waiting.includes(action.context) === true;

@@ -12,12 +12,12 @@ export interface Timeline {
   /** True if followers ignore vote requests during the leader's lease (CheckQuorum). */
   readonly hasLeases: boolean;
   readonly initial: MemberStatesByName;
-  readonly moments: readonly TimelineStep[];
+  readonly steps: readonly TimelineStep[];
   readonly arrows: readonly MessageArrow[];
   /** Every known leader as "TERM NAME", such as "152 mn-0". Used to detect false leaders. */
-  readonly led: ReadonlySet<string>;
+  readonly knownLeaders: ReadonlySet<string>;
   /** The first step and the length of a lasso's cycle. The timeline contains two iterations. */
-  readonly loop: { readonly from: number; readonly lap: number } | null;
+  readonly loop: { readonly from: number; readonly length: number } | null;
 }
 
 /** Member states by name, in the order of the timeline's members. */
@@ -25,7 +25,7 @@ export type MemberStatesByName = ReadonlyMap<string, PartialMemberState>;
 
 /** One step of one member. */
 export interface TimelineStep {
-  readonly at: number;
+  readonly index: number;
   readonly member: string;
   /** The highest tick count of any member after this step. Always 0 for logs. */
   readonly tick: number;
@@ -34,14 +34,14 @@ export interface TimelineStep {
    * never decreases from one step to the next, and is null if there is no timestamp.
    */
   readonly atMs: number | null;
-  readonly facts: readonly TimelineEvent[];
+  readonly events: readonly TimelineEvent[];
   /** Describes the step in one sentence. */
-  readonly says: string;
+  readonly description: string;
   readonly lines: readonly TimelineLogLine[];
   readonly before: MemberStatesByName;
   readonly after: MemberStatesByName;
   /** The underlying trace step, or null for logs. */
-  readonly step: TraceStep | null;
+  readonly traceStep: TraceStep | null;
 }
 
 /** A log line; `place` is null if the model printed it. */
@@ -73,7 +73,7 @@ export interface MessageArrow {
    * The index of the step that delivers or loses it, or null if it is still in flight at the end.
    */
   readonly endsAt: number | null;
-  readonly fate: "delivered" | "ignored" | "lost" | "gone" | "underWay";
+  readonly outcome: "delivered" | "ignored" | "lost" | "dropped" | "inFlight";
   /** True for a heartbeat, append or response that does not affect the election. */
   readonly isRoutine: boolean;
 }
@@ -92,9 +92,9 @@ export type TimelineEvent =
         /** Marks the violating step of a counterexample. */
         | { readonly kind: "violated"; readonly property: string }
         /** Progress of a client read. The text is a predicate whose subject is the member. */
-        | { readonly kind: "read"; readonly says: string }
+        | { readonly kind: "read"; readonly text: string }
         /** Occurs only in logs. The text is a predicate whose subject is the member. */
-        | { readonly kind: "starts" | "stops"; readonly says: string }
+        | { readonly kind: "starts" | "stops"; readonly text: string }
       ));
 
 export type TimelineEventKind = TimelineEvent["kind"];

@@ -38,7 +38,7 @@ export interface StateMachine {
    */
   readonly canonicalKey: (state: MachineState) => string;
   /** Returns the names of the bounds that disable steps in this state. */
-  readonly refusals: (state: MachineState) => readonly string[];
+  readonly limitingBounds: (state: MachineState) => readonly string[];
 }
 
 export interface MachineState {
@@ -101,7 +101,7 @@ export function recordInitialState({ members, initial, hashOf }: StateMachine): 
   const fields = initial.parts.map((part) => [nameOf(part.node.id), toMemberFields(part, nameOf)]);
   return {
     members: Object.fromEntries(fields) as InitialState["members"],
-    environment: environmentFields(initial.shared),
+    environment: toEnvironmentFields(initial.shared),
     hash: hashOf(initial),
   };
 }
@@ -119,30 +119,30 @@ export function recordStep(
     action,
     member: nameOf(action.member),
     log: lines.filter(({ level }) => level !== "D").map(({ text }) => text),
-    changes: changesBetween(before, after, nameOf),
+    changes: diffStates(before, after, nameOf),
     sent: sent.map((message) => toTraceMessage(message, nameOf)),
     hash: hashOf(after),
   };
 }
 
-function changesBetween(
+function diffStates(
   before: MachineState,
   after: MachineState,
   nameOf: MemberNameLookup,
 ): StateChanges {
-  const ofMember = (part: Member, slot: number): readonly [string, object][] => {
+  const diffMember = (part: Member, slot: number): readonly [string, object][] => {
     const earlier = before.parts[slot];
     if (earlier === undefined || earlier === part) return [];
-    const changed = changedFields(toMemberFields(earlier, nameOf), toMemberFields(part, nameOf));
+    const changed = diffFields(toMemberFields(earlier, nameOf), toMemberFields(part, nameOf));
     return Object.keys(changed).length === 0 ? [] : [[nameOf(part.node.id), changed]];
   };
   return {
-    members: Object.fromEntries(after.parts.flatMap(ofMember)),
-    environment: changedFields(environmentFields(before.shared), environmentFields(after.shared)),
+    members: Object.fromEntries(after.parts.flatMap(diffMember)),
+    environment: diffFields(toEnvironmentFields(before.shared), toEnvironmentFields(after.shared)),
   };
 }
 
-function changedFields<Fields extends object>(before: Fields, after: Fields): FieldChanges<Fields> {
+function diffFields<Fields extends object>(before: Fields, after: Fields): FieldChanges<Fields> {
   const names = [...new Set([...Object.keys(before), ...Object.keys(after)])] as (keyof Fields)[];
   const changed = names.filter((name) => !isJsonEqual(before[name], after[name]));
   const pairs: Readonly<Record<string, unknown>> = Object.fromEntries(
@@ -187,7 +187,7 @@ export function toMemberFields(
   };
 }
 
-const environmentFields = ({ left, ...counts }: Environment): EnvironmentFields => ({
+const toEnvironmentFields = ({ left, ...counts }: Environment): EnvironmentFields => ({
   ...counts,
   ...left,
 });
@@ -211,12 +211,12 @@ function describeProgress(peer: Progress, nameOf: MemberNameLookup): string {
 /** Replaces member numbers with names, and omits fields that are zero, false or empty. */
 export function toTraceMessage(message: Message, nameOf: MemberNameLookup): TraceMessage {
   const { type, from, to, reject, entries, context, ...counts } = message;
-  const given = Object.entries(counts).filter(([, count]) => count !== 0);
+  const nonZero = Object.entries(counts).filter(([, count]) => count !== 0);
   return {
     type,
     from: nameOf(from),
     to: nameOf(to),
-    ...(Object.fromEntries(given) as Partial<TraceMessage>),
+    ...(Object.fromEntries(nonZero) as Partial<TraceMessage>),
     ...(reject ? { reject } : {}),
     ...(entries.length > 0 ? { entries } : {}),
     ...(context === "" ? {} : { context }),

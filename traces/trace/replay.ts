@@ -12,9 +12,9 @@ export type StepReplayResult =
    * `states` holds the initial state and the state after each step, for re-evaluating the property.
    */
   | { readonly ok: true; readonly steps: number; readonly states: readonly MachineState[] }
-  | ({ readonly ok: false } & Invalid);
+  | ({ readonly ok: false } & ReplayMismatch);
 
-interface Invalid {
+interface ReplayMismatch {
   /** The index of the mismatching step, or -1 if the mismatch is outside the steps. */
   readonly step: number;
   readonly why: string;
@@ -25,16 +25,16 @@ interface Invalid {
  * configuration.
  */
 export function replaySteps(trace: Trace, machine: StateMachine): StepReplayResult {
-  const start = invalidStart(trace, machine);
+  const start = findInitialStateMismatch(trace, machine);
   if (start !== null) return { ok: false, step: -1, why: start };
   const states = [machine.initial];
   for (const [i, step] of trace.steps.entries()) {
     const before = states[i] ?? machine.initial;
-    const next = retake(step, before, machine, trace.rules.wording);
+    const next = replayStep(step, before, machine, trace.rules.wording);
     if (!next.ok) return { ok: false, step: i, why: `steps[${i}]${next.why}` };
     states.push(next.after);
   }
-  const cycle = invalidCycle(trace, machine, states);
+  const cycle = findCycleError(trace, machine, states);
   if (cycle !== null) return { ok: false, ...cycle };
   const historyError = findHistoryError(trace);
   if (historyError !== null) return { ok: false, step: -1, why: historyError };
@@ -64,7 +64,7 @@ function findHistoryError({ history, steps, members, scenarioSettings }: Trace):
   return null;
 }
 
-function invalidStart(
+function findInitialStateMismatch(
   { scenario, scenarioSettings: { name }, members, initial }: Trace,
   machine: StateMachine,
 ): string | null {
@@ -73,39 +73,42 @@ function invalidStart(
     members: machine.members,
     initial: recordInitialState(machine),
   };
-  return differsFrom({ scenario, members, initial }, computed)?.slice(1) ?? null;
+  return describeDifference({ scenario, members, initial }, computed)?.slice(1) ?? null;
 }
 
-type Retaken =
+type StepResult =
   | { readonly ok: true; readonly after: MachineState }
   | { readonly ok: false; readonly why: string };
 
 /** Replays one step. If its action has several outcomes, the recorded hash selects among them. */
-function retake(
+function replayStep(
   recorded: TraceStep,
   before: MachineState,
   machine: StateMachine,
   wording: Trace["rules"]["wording"],
-): Retaken {
+): StepResult {
   const successors = machine.successors(before);
   const taken = successors.filter(({ action }) => isJsonEqual(action, recorded.action));
   const step = taken.find(({ after }) => machine.hashOf(after) === recorded.hash) ?? taken[0];
   if (step === undefined) {
-    const refusals = machine.refusals(before);
-    return { ok: false, why: `.action: ${notEnabled(recorded, successors, refusals)}` };
+    const limitingBounds = machine.limitingBounds(before);
+    return {
+      ok: false,
+      why: `.action: ${describeDisabledAction(recorded, successors, limitingBounds)}`,
+    };
   }
-  const why = differsFrom(recorded, recordStep(before, step, machine, wording));
+  const why = describeDifference(recorded, recordStep(before, step, machine, wording));
   return why === null ? { ok: true, after: step.after } : { ok: false, why };
 }
 
 /**
  * Checks that each iteration of a lasso's cycle returns to an equivalent state and lets time pass.
  */
-function invalidCycle(
+function findCycleError(
   trace: Trace,
   machine: StateMachine,
   states: readonly MachineState[],
-): Invalid | null {
+): ReplayMismatch | null {
   const { kind, loop, loopIterations, steps } = trace;
   if (kind !== "lasso" && loop === undefined) return null;
   if (loop === undefined || loopIterations === undefined) {
@@ -118,21 +121,21 @@ function invalidCycle(
       why: `loop: expected the remaining steps to form ${loopIterations} iterations of equal length.`,
     };
   }
-  const keyAt = (at: number): string => machine.canonicalKey(states[at] ?? machine.initial);
-  for (let lap = 1; lap <= loopIterations; lap += 1) {
-    const [from, to] = [loop + (lap - 1) * length, loop + lap * length];
+  const keyAt = (index: number): string => machine.canonicalKey(states[index] ?? machine.initial);
+  for (let iteration = 1; iteration <= loopIterations; iteration += 1) {
+    const [from, to] = [loop + (iteration - 1) * length, loop + iteration * length];
     if (keyAt(from) !== keyAt(to)) {
-      const where = `after iteration ${lap} (steps[${to - 1}])`;
+      const where = `after iteration ${iteration} (steps[${to - 1}])`;
       return {
         step: to - 1,
         why: `loop: ${where} the cluster has not returned to an equivalent state.`,
       };
     }
-    const idle = withoutTick(trace, machine, states[from] ?? machine.initial, from, to);
+    const idle = findMemberWithoutTick(trace, machine, states[from] ?? machine.initial, from, to);
     if (idle !== null) {
       return {
         step: from,
-        why: `loop: ${idle} does not tick in iteration ${lap}, so the cycle is unfair.`,
+        why: `loop: ${idle} does not tick in iteration ${iteration}, so the cycle is unfair.`,
       };
     }
   }
@@ -143,16 +146,16 @@ function invalidCycle(
  * Returns a member that is running at the start of an iteration but never ticks in it, or null. A
  * pause counts as a tick, because time also passes for a paused member.
  */
-function withoutTick(
+function findMemberWithoutTick(
   { steps }: Trace,
   { members }: StateMachine,
   start: MachineState,
   from: number,
   to: number,
 ): string | null {
-  const lap = steps.slice(from, to);
+  const iteration = steps.slice(from, to);
   const ticked = new Set(
-    lap
+    iteration
       .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
       .map(({ action }) => action.member),
   );
@@ -165,14 +168,14 @@ function withoutTick(
  * Returns a message such as `.term[1]: recorded 153, computed 152.`, or null if the values are
  * equal.
  */
-function differsFrom(recorded: unknown, computed: unknown): string | null {
+function describeDifference(recorded: unknown, computed: unknown): string | null {
   const found = findJsonDifference(recorded, computed);
   if (found === null) return null;
-  return `${found.path}: recorded ${asJson(found.left)}, computed ${asJson(found.right)}.`;
+  return `${found.path}: recorded ${formatJson(found.left)}, computed ${formatJson(found.right)}.`;
 }
 
 /** Formats a value as JSON, truncating it if it is long. */
-function asJson(value: unknown): string {
+function formatJson(value: unknown): string {
   if (value === undefined) return "nothing";
   const text = JSON.stringify(value);
   return text.length > 160 ? `${text.slice(0, 160)}…` : text;
@@ -181,47 +184,47 @@ function asJson(value: unknown): string {
 /**
  * Explains why an action is not enabled, naming the closest enabled action and any limiting bounds.
  */
-function notEnabled(
+function describeDisabledAction(
   { action, member }: TraceStep,
   successors: readonly MachineStep[],
-  refusals: readonly string[],
+  limitingBounds: readonly string[],
 ): string {
   const enabled = successors.map((step) => step.action);
-  const own = enabled.filter((other) => other.member === action.member);
-  const ofSameKind = own.filter(({ kind }) => kind === action.kind);
+  const memberActions = enabled.filter((other) => other.member === action.member);
+  const ofSameKind = memberActions.filter(({ kind }) => kind === action.kind);
   const message = messageOf(action);
   const why =
     message !== null &&
     !ofSameKind.some((other) => findJsonDifference(messageOf(other), message) === null)
       ? `${member} has no such ${message.type} to ${action.kind}`
       : `${member} cannot ${action.kind} here`;
-  const nearest = nearestTo(action, ofSameKind);
-  const bounds = [...new Set(refusals)].join(", ");
-  const refused = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;
-  return `${why}${nearest ?? whatItCan(member, own)}${refused}.`;
+  const nearest = describeClosestAction(action, ofSameKind);
+  const bounds = [...new Set(limitingBounds)].join(", ");
+  const boundsNote = bounds === "" ? "" : `; bounds that disable steps here: ${bounds}`;
+  return `${why}${nearest ?? describeEnabledActions(member, memberActions)}${boundsNote}.`;
 }
 
 /** Describes the first difference from the enabled action that has the most fields in common. */
-function nearestTo(action: Action, ofSameKind: readonly Action[]): string | null {
+function describeClosestAction(action: Action, ofSameKind: readonly Action[]): string | null {
   const scored = ofSameKind
-    .map((other) => ({ other, shared: sharedFields(action, other) }))
+    .map((other) => ({ other, shared: countEqualFields(action, other) }))
     .sort((a, b) => b.shared - a.shared);
   const nearest = scored[0]?.other;
   if (nearest === undefined) return null;
   const difference = findJsonDifference(action, nearest);
   if (difference === null) return null;
   const { path, left, right } = difference;
-  const values = `recorded ${asJson(left)}, enabled ${asJson(right)}`;
+  const values = `recorded ${formatJson(left)}, enabled ${formatJson(right)}`;
   return ` as recorded; the closest enabled action differs in ${path.slice(1)}: ${values}`;
 }
 
-function sharedFields(action: Action, other: Action): number {
-  const [fields, others] = [flat(action), flat(other)];
+function countEqualFields(action: Action, other: Action): number {
+  const [fields, others] = [flattenAction(action), flattenAction(other)];
   return [...fields].filter(([name, value]) => others.get(name) === value).length;
 }
 
 /** Merges the fields of an action and its message, so that all have the same weight. */
-const flat = (action: Action): ReadonlyMap<string, string> =>
+const flattenAction = (action: Action): ReadonlyMap<string, string> =>
   new Map(
     Object.entries({ ...action, ...messageOf(action) }).map(([name, value]) => [
       name,
@@ -231,8 +234,8 @@ const flat = (action: Action): ReadonlyMap<string, string> =>
 
 const messageOf = (action: Action): Message | null => ("message" in action ? action.message : null);
 
-function whatItCan(member: string, own: readonly Action[]): string {
-  const kinds = [...new Set(own.map(({ kind }) => kind))];
+function describeEnabledActions(member: string, memberActions: readonly Action[]): string {
+  const kinds = [...new Set(memberActions.map(({ kind }) => kind))];
   return kinds.length === 0
     ? `; ${member} has no enabled actions`
     : `; enabled actions of ${member}: ${kinds.join(", ")}`;

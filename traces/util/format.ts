@@ -32,15 +32,15 @@ export const defaultLineWidth = 80;
 /** Wraps text at spaces. Each prefix counts towards the width of its line. */
 export function wrapText(
   text: string,
-  first: string,
-  rest: string,
+  firstPrefix: string,
+  continuationPrefix: string,
   columns = defaultLineWidth,
 ): readonly string[] {
-  const lines = [first];
+  const lines = [firstPrefix];
   let isEmpty = true;
   for (const word of text.split(" ")) {
     const line = lines.at(-1) ?? "";
-    if (!isEmpty && line.length + 1 + word.length > columns) lines.push(rest + word);
+    if (!isEmpty && line.length + 1 + word.length > columns) lines.push(continuationPrefix + word);
     else lines[lines.length - 1] = isEmpty ? line + word : `${line} ${word}`;
     isEmpty = false;
   }

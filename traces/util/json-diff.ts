@@ -18,12 +18,15 @@ export const isJsonEqual = (left: unknown, right: unknown): boolean =>
 /** Returns the first difference in the key order of `right`, or null if the values are equal. */
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
   if (left === right) return null;
-  if (Array.isArray(left) && Array.isArray(right)) return arraysDiffer(left, right);
-  if (isObject(left) && isObject(right)) return objectsDiffer(left, right);
+  if (Array.isArray(left) && Array.isArray(right)) return findArrayDifference(left, right);
+  if (isObject(left) && isObject(right)) return findObjectDifference(left, right);
   return { path: "", left, right };
 }
 
-function arraysDiffer(left: readonly unknown[], right: readonly unknown[]): JsonDifference | null {
+function findArrayDifference(
+  left: readonly unknown[],
+  right: readonly unknown[],
+): JsonDifference | null {
   const length = Math.max(left.length, right.length);
   for (let i = 0; i < length; i += 1) {
     const found = findJsonDifference(left[i], right[i]);
@@ -34,7 +37,7 @@ function arraysDiffer(left: readonly unknown[], right: readonly unknown[]): Json
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function objectsDiffer(left: Fields, right: Fields): JsonDifference | null {
+function findObjectDifference(left: Fields, right: Fields): JsonDifference | null {
   for (const key of new Set([...Object.keys(right), ...Object.keys(left)])) {
     const found = findJsonDifference(ownField(left, key), ownField(right, key));
     if (found !== null) return { ...found, path: `${formatPathSegment(key)}${found.path}` };

@@ -8,7 +8,7 @@ import leven from "leven";
  */
 export function suggestNames(name: string, known: readonly string[]): readonly string[] {
   const near = known
-    .map((candidate) => ({ candidate, distance: distanceOf(name, candidate) }))
+    .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .filter(({ candidate, distance }) => distance <= candidate.length / 2)
     .sort((a, b) => a.distance - b.distance);
   return near
@@ -17,17 +17,17 @@ export function suggestNames(name: string, known: readonly string[]): readonly s
     .map(({ candidate }) => candidate);
 }
 
-const shownMost = 8;
+const maxListedNames = 8;
 
 /** Formats the error for an unknown name, with suggestions or else the first few known names. */
 export function formatUnknownName(noun: string, name: string, known: readonly string[]): string {
   const near = suggestNames(name, known);
-  const first = known.slice(0, shownMost).join(", ");
-  const end = known.length > shownMost ? ", …" : ".";
-  const mend = near.length > 0 ? `Did you mean ${near.join(", ")}?` : `Known: ${first}${end}`;
-  return `unknown ${noun} "${name}". ${mend}`;
+  const first = known.slice(0, maxListedNames).join(", ");
+  const end = known.length > maxListedNames ? ", …" : ".";
+  const hint = near.length > 0 ? `Did you mean ${near.join(", ")}?` : `Known: ${first}${end}`;
+  return `unknown ${noun} "${name}". ${hint}`;
 }
 
 /** Returns the case-insensitive edit distance between the first 100 characters of two names. */
-const distanceOf = (a: string, b: string): number =>
+const editDistance = (a: string, b: string): number =>
   leven(a.slice(0, 100).toLowerCase(), b.slice(0, 100).toLowerCase());

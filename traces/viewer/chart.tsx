@@ -61,7 +61,7 @@ export function OverviewChart({
       <div class="chart-lanes" aria-hidden="true" onClick={selectNearest}>
         {strips}
         {scale.breaks.map(({ from, to, durationMs }) => (
-          <Bar
+          <IntervalBar
             key={from}
             kind="axis-break"
             from={from}
@@ -69,7 +69,7 @@ export function OverviewChart({
             label={formatDuration(durationMs)}
           />
         ))}
-        <Axis marks={scale.marks} />
+        <TimeAxis marks={scale.marks} />
         <i class="cursor" style={{ left: toPercent(scale.positions[selected] ?? 0) }} />
       </div>
     </section>
@@ -79,7 +79,7 @@ export function OverviewChart({
 /** Converts an axis position to a CSS length. */
 export const toPercent = (fraction: number): string => `${(fraction * 100).toFixed(3)}%`;
 
-export function Axis({ marks }: { readonly marks: readonly AxisMark[] }) {
+export function TimeAxis({ marks }: { readonly marks: readonly AxisMark[] }) {
   return (
     <div class="axis">
       {marks.map(({ position, label }) => (
@@ -102,7 +102,7 @@ interface BarProps {
 }
 
 /** Draws an interval, with its label in the widest free part. page.css hides a label that does not fit. */
-export function Bar({ kind, from, to, label, obstacles = [] }: BarProps) {
+export function IntervalBar({ kind, from, to, label, obstacles = [] }: BarProps) {
   let widest = { from, to: from };
   let start = from;
   for (const obstacle of [...obstacles, { from: to, to }]) {
@@ -142,11 +142,19 @@ function LeaderStrip({
       {leadershipPeriods.map(({ leader, term, durationMs }, i) => {
         const extent = { from: starts[i] ?? 0, to: starts[i + 1] ?? 1, obstacles: scale.breaks };
         if (leader !== null)
-          return <Bar key={i} kind={`leader ${termCssClass(term)}`} label={leader} {...extent} />;
+          return (
+            <IntervalBar key={i} kind={`leader ${termCssClass(term)}`} label={leader} {...extent} />
+          );
         if (durationMs === null) return null;
         const kind = durationMs === longestMs ? "outage longest" : "outage";
         return (
-          <Bar key={i} kind={kind} label={formatDuration(durationMs)} {...extent} obstacles={[]} />
+          <IntervalBar
+            key={i}
+            kind={kind}
+            label={formatDuration(durationMs)}
+            {...extent}
+            obstacles={[]}
+          />
         );
       })}
     </div>
@@ -157,11 +165,11 @@ function LeaderStrip({
 function CycleStrip({ timeline: { loop }, scale: { positions } }: StripProps) {
   if (loop === null) return null;
   const boundary = (iteration: number): number =>
-    positions[Math.max(0, loop.from + iteration * loop.lap - 1)] ?? 1;
+    positions[Math.max(0, loop.from + iteration * loop.length - 1)] ?? 1;
   return (
     <div class="strip">
-      <Bar kind="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
-      <Bar kind="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
+      <IntervalBar kind="iteration" from={boundary(0)} to={boundary(1)} label="cycle" />
+      <IntervalBar kind="iteration" from={boundary(1)} to={boundary(2)} label="repeats" />
     </div>
   );
 }
@@ -197,7 +205,7 @@ export function MemberStrips(props: MemberStripsProps) {
     return (
       <div key={name} class="strip member">
         {intervals.map(({ from, to, value }) => (
-          <Bar
+          <IntervalBar
             key={from}
             {...value}
             from={positionOf(from)}
@@ -235,11 +243,11 @@ function placeIcons(
     readonly position: number;
     readonly step: number;
   }[] = [];
-  const steps = timeline.moments.filter((step) => step.member === member);
+  const steps = timeline.steps.filter((step) => step.member === member);
   for (const kind of markedKinds) {
-    for (const { at: step, facts } of steps) {
+    for (const { index: step, events } of steps) {
       const position = scale.positions[step] ?? -1;
-      if (position < 0 || !facts.some((fact) => fact.kind === kind)) continue;
+      if (position < 0 || !events.some((event) => event.kind === kind)) continue;
       const neighbour = groups.find(
         (group) =>
           Math.abs(group.position - position) < (iconSpacing * (group.kinds.length + 1)) / 2,

@@ -22,8 +22,8 @@ const maxExpandedEpisodes = 3;
 
 export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
   const steps: StepsByLocation = new Map(
-    timeline.moments.flatMap(({ at, lines }) =>
-      lines.map(({ place }) => [`${place?.file}:${place?.line}`, at]),
+    timeline.steps.flatMap(({ index, lines }) =>
+      lines.map(({ place }) => [`${place?.file}:${place?.line}`, index]),
     ),
   );
   const { answer, checks, episodes, finding } = explanation;
@@ -61,7 +61,7 @@ export function ExplanationPanel({ explanation, timeline }: ExplanationProps) {
         <p key={name} class="warning">{`${name} is violated: ${description}`}</p>
       ))}
       <h2>Settings</h2>
-      <DefinitionList facts={describeSettings(explanation)} />
+      <DefinitionList entries={describeSettings(explanation)} />
       <Legend />
     </>
   );
@@ -151,8 +151,8 @@ interface EvidenceProps {
 
 /** Shows a piece of evidence with its location, linked to its step if that is displayed. */
 function Evidence({ message, place: { file, line }, steps }: EvidenceProps) {
-  const at = steps.get(`${file}:${line}`);
-  const link = at === undefined ? {} : { href: stepUrlHash(at) };
+  const index = steps.get(`${file}:${line}`);
+  const link = index === undefined ? {} : { href: stepUrlHash(index) };
   return (
     <p>
       {escapeInvisibleCharacters(message)}{" "}

@@ -15,7 +15,7 @@ function formatBugReport(explanation: Explanation): string {
   return renderExplanationMarkdown({ ...explanation, episodes: mainEpisodes });
 }
 
-export function CopyButton({ explanation }: { readonly explanation: Explanation }) {
+export function CopyMarkdownButton({ explanation }: { readonly explanation: Explanation }) {
   const [label, setLabel] = useState("Copy as Markdown");
   const copy = (): void => {
     const showResult = (result: string) => () => setLabel(result);
@@ -31,7 +31,7 @@ export function CopyButton({ explanation }: { readonly explanation: Explanation 
 }
 
 /** Makes the browser save `content` as a file. */
-export function download(fileName: string, content: Blob): void {
+export function downloadFile(fileName: string, content: Blob): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(content);
   link.download = fileName;
@@ -39,9 +39,9 @@ export function download(fileName: string, content: Blob): void {
   URL.revokeObjectURL(link.href);
 }
 
-export function SaveButton({ data }: { readonly data: RunPageData }) {
+export function SaveReportButton({ data }: { readonly data: RunPageData }) {
   const save = async (): Promise<void> => {
-    download("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
+    downloadFile("etcd.html", new Blob([await clonePageWithData(data)], { type: "text/html" }));
   };
   return (
     <ToolbarButton title="Save as a standalone HTML report" onClick={() => void save()}>

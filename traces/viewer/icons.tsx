@@ -41,8 +41,8 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
 export const iconKinds = Object.keys(icons) as TimelineEventKind[];
 
 /** Returns the distinct icons of these events, most important first. */
-export const iconsForEvents = (facts: readonly TimelineEvent[]): readonly TimelineEventKind[] =>
-  iconKinds.filter((kind) => facts.some((fact) => fact.kind === kind));
+export const iconsForEvents = (events: readonly TimelineEvent[]): readonly TimelineEventKind[] =>
+  iconKinds.filter((kind) => events.some((event) => event.kind === kind));
 
 export const iconLabel = (kind: TimelineEventKind): string => icons[kind]?.label ?? "";
 
@@ -50,7 +50,7 @@ export const iconLabel = (kind: TimelineEventKind): string => icons[kind]?.label
 export function IconShape({ kind, x, y }: { kind: TimelineEventKind; x: number; y: number }) {
   const { path, tone } = icons[kind] ?? { path: "", tone: "plain" };
   return (
-    <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-sign={kind}>
+    <g class={`sign ${tone}`} transform={`translate(${x} ${y})`} data-icon={kind}>
       <circle r="11" />
       <path d={path} transform="scale(0.72)" />
     </g>
@@ -156,7 +156,7 @@ export function Legend() {
           </li>
         ))}
       </ul>
-      <DefinitionList facts={shortcuts} />
+      <DefinitionList entries={shortcuts} />
     </details>
   );
 }

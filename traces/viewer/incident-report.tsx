@@ -6,7 +6,7 @@ import type { History } from "../logs/history/history.ts";
 import { formatDuration, pluralize } from "../util/format.ts";
 import type { TimelineEventKind, Timeline } from "../timeline/timeline.ts";
 import { buildLogTimeline, buildTraceTimeline } from "../timeline/build.ts";
-import { Axis, Bar, MemberStrips, toPercent } from "./chart.tsx";
+import { TimeAxis, IntervalBar, MemberStrips, toPercent } from "./chart.tsx";
 import { buildLogPageData, findStepForLogLine, escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageLink } from "./page-data.ts";
 import { EventIcon, iconLabel } from "./icons.tsx";
@@ -173,7 +173,7 @@ function buildTracks({
       title: startTime === "" ? "Incident log" : `Incident log, from ${startTime}`,
       timeline: log,
       firstStep,
-      originMs: log.moments[firstStep]?.atMs ?? 0,
+      originMs: log.steps[firstStep]?.atMs ?? 0,
       links: [{ text: "Step through", href: "logs.html" }],
     },
   ];
@@ -198,7 +198,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
     ...report.history.members.map(({ raft }) => raft[0]?.timestamp?.resolutionMs ?? 0),
   );
   const lengthsMs = tracks.map(
-    ({ timeline, originMs }) => (timeline.moments.at(-1)?.atMs ?? originMs) - originMs,
+    ({ timeline, originMs }) => (timeline.steps.at(-1)?.atMs ?? originMs) - originMs,
   );
   const longestMs = Math.max(1000, ...lengthsMs);
   // The margins show the state before the outage and after the last election.
@@ -215,7 +215,7 @@ function Comparison({ report }: { readonly report: IncidentReport }) {
       <div class="chart" aria-hidden="true">
         <div class="chart-names" />
         <div class="chart-lanes">
-          <Axis marks={marks} />
+          <TimeAxis marks={marks} />
         </div>
       </div>
       <figcaption>
@@ -255,11 +255,11 @@ function TrackView({
   marks,
   positionOf,
 }: TrackProps) {
-  const steps = timeline.moments.slice(firstStep);
+  const steps = timeline.steps.slice(firstStep);
   const stepsWith = (kind: TimelineEventKind) =>
-    steps.filter(({ facts }) => facts.some((fact) => fact.kind === kind));
-  const positions = timeline.moments.map(({ at, atMs }) =>
-    at < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
+    steps.filter(({ events }) => events.some((event) => event.kind === kind));
+  const positions = timeline.steps.map(({ index, atMs }) =>
+    index < firstStep ? -1 : positionOf((atMs ?? originMs) - originMs),
   );
   // The state of the members is unknown after the last step, so their strips end just beyond it.
   const end = Math.min(1, (positions.at(-1) ?? 0) + 0.07);
@@ -294,13 +294,18 @@ function TrackView({
           ))}
           {hasRecovered && (
             <div class="strip leaders">
-              <Bar
+              <IntervalBar
                 kind="outage"
                 from={positionOf(0)}
                 to={positionOf(outageMs)}
                 label={formatDuration(outageMs)}
               />
-              <Bar kind="recovered" from={positionOf(outageMs)} to={1} label={election.member} />
+              <IntervalBar
+                kind="recovered"
+                from={positionOf(outageMs)}
+                to={1}
+                label={election.member}
+              />
             </div>
           )}
           <MemberStrips

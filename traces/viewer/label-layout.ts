@@ -6,12 +6,12 @@ interface Point {
 }
 
 /** A rectangle, given by its centre. */
-export interface Box extends Point {
+export interface BoundingBox extends Point {
   readonly width: number;
   readonly height: number;
 }
 
-export interface Label {
+export interface DiagramLabel {
   readonly text: string;
   /** CSS classes. */
   readonly kind: string;
@@ -28,16 +28,16 @@ const lineHeight = 14;
  * earlier labels. A label without such a position is omitted.
  */
 export function placeLabels(
-  labels: readonly Label[],
-  obstacles: readonly Box[],
+  labels: readonly DiagramLabel[],
+  obstacles: readonly BoundingBox[],
   diagramWidth: number,
-): readonly (Label & Point)[] {
+): readonly (DiagramLabel & Point)[] {
   const occupied = [...obstacles];
-  const isFree = (box: Box): boolean =>
+  const isFree = (box: BoundingBox): boolean =>
     box.x >= box.width / 2 &&
     box.x + box.width / 2 <= diagramWidth &&
     !occupied.some((other) => overlaps(box, other));
-  const placed: (Label & Point)[] = [];
+  const placed: (DiagramLabel & Point)[] = [];
   for (const label of labels) {
     const size = { width: label.text.length * characterWidth + 3, height: lineHeight };
     const box = label.candidates.map((centre) => ({ ...centre, ...size })).find(isFree);
@@ -48,5 +48,5 @@ export function placeLabels(
   return placed;
 }
 
-const overlaps = (a: Box, b: Box): boolean =>
+const overlaps = (a: BoundingBox, b: BoundingBox): boolean =>
   2 * Math.abs(a.y - b.y) < a.height + b.height && 2 * Math.abs(a.x - b.x) < a.width + b.width;

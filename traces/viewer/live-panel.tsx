@@ -27,7 +27,7 @@ export interface NextStepsResponse {
   /** The steps that are enabled in the resulting state. */
   readonly choices: readonly TraceStep[];
   /** The bounds that disable further steps in that state. */
-  readonly refused: readonly string[];
+  readonly limitingBounds: readonly string[];
 }
 
 interface LiveProps {
@@ -46,11 +46,12 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
     );
   }
   if (state === null) return <BranchControls live={live} trace={trace} selected={selected} />;
-  const { request, taken, choices, refused } = state;
+  const { request, taken, choices, limitingBounds } = state;
   const { after, chosen } = request;
   const since = after === 0 ? "the start" : `step ${after} of the trace`;
   const describeStep = (step: TraceStep): string =>
-    buildTraceTimeline({ ...withoutLoop(trace), steps: [step] }, timeline).moments[0]?.says ?? "";
+    buildTraceTimeline({ ...toWalkTrace(trace), steps: [step] }, timeline).steps[0]?.description ??
+    "";
   return (
     <>
       <h2>Explore</h2>
@@ -79,8 +80,8 @@ export function LivePanel({ live, trace, timeline, selected }: LiveProps) {
           </li>
         ))}
       </ol>
-      {refused.length === 0 ? null : (
-        <p class="soft">{`Further steps are disabled by these bounds: ${[...new Set(refused)].join(", ")}.`}</p>
+      {limitingBounds.length === 0 ? null : (
+        <p class="soft">{`Further steps are disabled by these bounds: ${[...new Set(limitingBounds)].join(", ")}.`}</p>
       )}
     </>
   );
@@ -172,11 +173,11 @@ export const extendTraceWithLiveSteps = (
   trace: Trace,
   { request, taken }: NonNullable<LiveModel["state"]>,
 ): Trace => ({
-  ...withoutLoop(trace),
+  ...toWalkTrace(trace),
   steps: [...trace.steps.slice(0, request.after), ...taken],
 });
 
 /** Turns a trace into a plain walk, dropping the fields that refer to its original steps. */
-export function withoutLoop({ loop, loopIterations, violatedAt, history, ...trace }: Trace): Trace {
+export function toWalkTrace({ loop, loopIterations, violatedAt, history, ...trace }: Trace): Trace {
   return { ...trace, kind: "walk" };
 }

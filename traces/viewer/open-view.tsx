@@ -7,7 +7,7 @@ import { DefinitionList, PageLayout, ToolbarButton, startEmbeddedWorker } from "
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import type { PageHeader, RunPageData } from "./page-data.ts";
 import { RunView } from "./run-view.tsx";
-import { SaveButton } from "./export-buttons.tsx";
+import { SaveReportButton } from "./export-buttons.tsx";
 
 /** The data embedded in a page: an execution to show, or the file picker with its example log. */
 export type PageData = RunPageData | OpenData;
@@ -20,7 +20,7 @@ export const PageView = ({ data }: { readonly data: PageData }) =>
   data.kind === "open" ? <OpenView {...data} /> : <RunView data={data} />;
 
 /** The header of the file picker. */
-export const dropPageHeader: PageHeader = {
+export const fileDropPageHeader: PageHeader = {
   title: "Analyze etcd logs",
   paragraphs: [
     {
@@ -33,20 +33,20 @@ export const dropPageHeader: PageHeader = {
 
 type LoadState =
   | { readonly kind: "waiting" }
-  | { readonly kind: "reading"; readonly share: number }
-  | { readonly kind: "failed"; readonly why: string }
+  | { readonly kind: "reading"; readonly fraction: number }
+  | { readonly kind: "failed"; readonly error: string }
   /** The counter serves as a key, which resets the viewer's state for each set of files. */
   | { readonly kind: "read"; readonly data: RunPageData; readonly number: number };
 
 function OpenView({ example: { name, text } }: OpenData) {
-  const { reading, open, close } = useFileLoader();
+  const { loadState, open, close } = useFileLoader();
   const [isOver, setOver] = useState(false);
   useDrop((dropped) => void open(listDroppedFiles(dropped)), setOver);
-  if (reading.kind === "read") {
-    const { data, number } = reading;
+  if (loadState.kind === "read") {
+    const { data, number } = loadState;
     const tools = (
       <>
-        <SaveButton data={data} />
+        <SaveReportButton data={data} />
         <ToolbarButton onClick={close}>Open other files</ToolbarButton>
       </>
     );
@@ -54,10 +54,10 @@ function OpenView({ example: { name, text } }: OpenData) {
   }
   const openExample = (): void => void open([{ name, file: new File([text], name) }]);
   return (
-    <PageLayout {...dropPageHeader}>
+    <PageLayout {...fileDropPageHeader}>
       <main class="opener">
         <div class={`drop${isOver ? " over" : ""}`}>
-          <LoadStatus reading={reading} />
+          <LoadStatus loadState={loadState} />
           <p class="buttons">
             <FileButton label="Choose files" onFiles={open} />
             <FileButton label="Choose a folder" isFolder onFiles={open} />
@@ -65,7 +65,7 @@ function OpenView({ example: { name, text } }: OpenData) {
           </p>
         </div>
         <h2>Collecting logs</h2>
-        <DefinitionList facts={logLocations} />
+        <DefinitionList entries={logLocations} />
         <p>
           One log is enough, but logs from all members give the best result. You can also open a
           trace file.
@@ -78,20 +78,20 @@ function OpenView({ example: { name, text } }: OpenData) {
 let loadCount = 0;
 
 function useFileLoader() {
-  const [reading, setReading] = useState<LoadState>({ kind: "waiting" });
+  const [loadState, setLoadState] = useState<LoadState>({ kind: "waiting" });
   const open = async (files: readonly NamedFile[] | Promise<readonly NamedFile[]>) => {
     loadCount += 1;
     const number = loadCount;
     const update = (next: LoadState): void => {
-      if (number === loadCount) setReading(next);
+      if (number === loadCount) setLoadState(next);
     };
-    update({ kind: "reading", share: 0 });
+    update({ kind: "reading", fraction: 0 });
     history.replaceState(null, "", location.pathname + location.search);
-    const read = await readFiles(await files, (share) => update({ kind: "reading", share }));
+    const read = await readFiles(await files, (fraction) => update({ kind: "reading", fraction }));
     if (read.ok) update({ kind: "read", data: read.value, number });
-    else update({ kind: "failed", why: read.error });
+    else update({ kind: "failed", error: read.error });
   };
-  return { reading, open, close: () => setReading({ kind: "waiting" }) };
+  return { loadState, open, close: () => setLoadState({ kind: "waiting" }) };
 }
 
 const logLocations = {
@@ -101,18 +101,18 @@ const logLocations = {
   Docker: "docker logs etcd > $(hostname).log 2>&1",
 };
 
-function LoadStatus({ reading }: { readonly reading: LoadState }) {
-  switch (reading.kind) {
+function LoadStatus({ loadState }: { readonly loadState: LoadState }) {
+  switch (loadState.kind) {
     case "reading":
       return (
         <p role="status">
-          <progress value={reading.share} max={1} aria-label="Progress" /> Reading…
+          <progress value={loadState.fraction} max={1} aria-label="Progress" /> Reading…
         </p>
       );
     case "failed":
       return (
         <p class="warning" role="alert">
-          {escapeInvisibleCharacters(reading.why)}
+          {escapeInvisibleCharacters(loadState.error)}
         </p>
       );
     default:
@@ -198,20 +198,20 @@ async function listFiles(entry: FileSystemEntry): Promise<readonly NamedFile[]> 
 
 /** Messages from the reader: progress as a fraction from 0 to 1, then the result. */
 export type ReaderWorkerMessage =
-  | { readonly kind: "progress"; readonly share: number }
+  | { readonly kind: "progress"; readonly fraction: number }
   | { readonly kind: "read"; readonly read: Result<RunPageData> };
 
 /** Parses the files in a worker, so that the page stays responsive. */
 async function readFiles(
   files: readonly NamedFile[],
-  onProgress: (share: number) => void,
+  onProgress: (fraction: number) => void,
 ): Promise<Result<RunPageData>> {
   const worker = await startEmbeddedWorker("reader");
   try {
     return await new Promise<Result<RunPageData>>((resolve) => {
       worker.onerror = ({ message }) => resolve({ ok: false, error: `Reading failed: ${message}` });
       worker.onmessage = ({ data }: MessageEvent<ReaderWorkerMessage>) => {
-        if (data.kind === "progress") onProgress(data.share);
+        if (data.kind === "progress") onProgress(data.fraction);
         else resolve(data.read);
       };
       worker.postMessage(files);

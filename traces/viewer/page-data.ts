@@ -25,7 +25,7 @@ export type RunPageData =
 /** Optional context for a page that is part of a larger report. */
 export interface PageFrame {
   readonly title?: string;
-  readonly says?: string;
+  readonly description?: string;
   readonly links?: readonly PageLink[];
   /** The path of the trace's JSON file, for the replay command. */
   readonly jsonPath?: string;
@@ -57,18 +57,18 @@ function selectLines({ order: { all }, electionEvents }: LogAnalysis): readonly 
     event: { position },
   } of electionEvents) {
     const context = all.slice(Math.max(0, position - contextLines), position + contextLines);
-    for (const moment of context.slice(0, maxLines - shown.size)) shown.add(moment);
+    for (const event of context.slice(0, maxLines - shown.size)) shown.add(event);
   }
-  return all.filter((moment) => shown.has(moment));
+  return all.filter((event) => shown.has(event));
 }
 
 /** Returns the step that contains a log line, or else the nearest earlier line of the same file. */
-export function findStepForLogLine({ moments }: Timeline, file: string, line: number): number {
+export function findStepForLogLine({ steps }: Timeline, file: string, line: number): number {
   let [found, nearest] = [0, -1];
-  for (const { at, lines } of moments) {
+  for (const { index, lines } of steps) {
     for (const { place } of lines) {
       if (place?.file !== file || place.line > line || place.line <= nearest) continue;
-      [found, nearest] = [at, place.line];
+      [found, nearest] = [index, place.line];
     }
   }
   return found;
@@ -90,13 +90,13 @@ export const buildPageHeader = (data: RunPageData): PageHeader =>
 
 function buildLogHeader(explanation: Explanation): PageHeader {
   const { members } = explanation;
-  const [first, ...says] = listAnswerParagraphs(explanation);
+  const [first, ...paragraphs] = listAnswerParagraphs(explanation);
   const names = members.map(({ name, version }) =>
     version === null ? name : `${name} (etcd ${version})`,
   );
   return {
     title: first?.text ?? "",
-    paragraphs: says,
+    paragraphs: paragraphs,
     subtitle: `From the logs of ${names.join(", ")}`,
   };
 }
@@ -111,7 +111,7 @@ function buildTraceHeader(trace: Trace, frame?: PageFrame): PageHeader {
   const detail = reason.replace(`${property}: `, "");
   const isNamed = members.some(({ name }) => detail.startsWith(name));
   const finding = `${isNamed ? detail.charAt(0) : detail.charAt(0).toUpperCase()}${detail.slice(1)}.`;
-  const texts = frame?.says === undefined ? [finding] : [frame.says, finding];
+  const texts = frame?.description === undefined ? [finding] : [frame.description, finding];
   return {
     title: frame?.title ?? formatTraceTitle(trace),
     paragraphs: texts.map((text) => ({ label: "", text })),
@@ -123,7 +123,7 @@ function buildTraceHeader(trace: Trace, frame?: PageFrame): PageHeader {
 /** Replaces control, invisible and bidirectional characters with their code points. */
 export const escapeInvisibleCharacters = (text: string): string =>
   text.replaceAll(
-    // eslint-disable-next-line no-control-regex -- these are the characters that are meant
+    // eslint-disable-next-line no-control-regex -- matching control characters is the purpose
     /[\u0000-\u001f\u007f-\u009f\u00ad\u200b-\u200f\u2028-\u202f\u2060-\u206f\ufeff\ufff9-\ufffb]/g,
     (character) =>
       `\u27e8U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}\u27e9`,

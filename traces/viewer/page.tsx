@@ -18,7 +18,7 @@ import type { History } from "../logs/history/history.ts";
 import type { EmbeddedWorkerName } from "./shell.tsx";
 import { IncidentReportView } from "./incident-report.tsx";
 import type { IncidentReport } from "./incident-report.tsx";
-import { PageView, dropPageHeader } from "./open-view.tsx";
+import { PageView, fileDropPageHeader } from "./open-view.tsx";
 import type { PageData } from "./open-view.tsx";
 import { buildLogPageData, buildPageHeader } from "./page-data.ts";
 import type { PageFrame } from "./page-data.ts";
@@ -79,7 +79,7 @@ async function renderInteractivePage(
   data: PageData,
   workers: readonly EmbeddedWorkerName[],
 ): Promise<string> {
-  const { title } = data.kind === "open" ? dropPageHeader : buildPageHeader(data);
+  const { title } = data.kind === "open" ? fileDropPageHeader : buildPageHeader(data);
   const embedded = await Promise.all(
     workers.map(async (name) => embedBlock(name, await loadBundle(name))),
   );
@@ -141,29 +141,29 @@ export interface KnownBugEntry {
   /** The bug's name, which is also the anchor of its section. */
   readonly name: string;
   readonly title: string;
-  readonly says: string;
+  readonly description: string;
   readonly source: string;
   /** The variant that was checked. */
-  readonly rules: string;
-  readonly found: string;
-  readonly isFound: boolean;
+  readonly variantLabel: string;
+  readonly result: string;
+  readonly isViolated: boolean;
   /** The result of checking the fix, or null if no fix was checked. */
-  readonly cured: string | null;
-  readonly cureSays: string;
+  readonly fixResult: string | null;
+  readonly fixDescription: string;
   /** The URL of the counterexample, or null if there is none. */
   readonly link: string | null;
   /** The URL of the trace with the fix, or null if there is none. */
-  readonly cureLink: string | null;
+  readonly fixLink: string | null;
 }
 
 interface KnownBugsProps {
-  readonly exhibits: readonly KnownBugEntry[];
+  readonly bugs: readonly KnownBugEntry[];
   /** The titles of bugs that were not checked. */
   readonly missing: readonly string[];
 }
 
 /** Lists each bug with links to its counterexample and its fix. */
-const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
+const KnownBugsView = ({ bugs, missing }: KnownBugsProps) => (
   <main class="known-bugs">
     <h1>Known Raft bugs</h1>
     <p>
@@ -173,19 +173,31 @@ const KnownBugsView = ({ exhibits, missing }: KnownBugsProps) => (
     {missing.length === 0 ? null : (
       <p class="warning">{`Stopped early. Not checked: ${missing.join(", ")}.`}</p>
     )}
-    {exhibits.map(
-      ({ name, title, says, source, rules, found, isFound, cured, cureSays, link, cureLink }) => (
+    {bugs.map(
+      ({
+        name,
+        title,
+        description,
+        source,
+        variantLabel,
+        result,
+        isViolated,
+        fixResult,
+        fixDescription,
+        link,
+        fixLink,
+      }) => (
         <section key={name} id={name}>
           <h2>{title}</h2>
-          <p>{says}</p>
-          <p class={isFound ? "bad" : "good"}>
-            {`${rules}: `}
-            {link === null ? found : <a href={link}>{found}</a>}.
+          <p>{description}</p>
+          <p class={isViolated ? "bad" : "good"}>
+            {`${variantLabel}: `}
+            {link === null ? result : <a href={link}>{result}</a>}.
           </p>
           <p class="good">
-            {cured === null ? "Fix: " : "With the fix: "}
-            {cureLink === null ? cured : <a href={cureLink}>{cured}</a>}
-            {`${cured === null ? "" : ". "}${cureSays}`}
+            {fixResult === null ? "Fix: " : "With the fix: "}
+            {fixLink === null ? fixResult : <a href={fixLink}>{fixResult}</a>}
+            {`${fixResult === null ? "" : ". "}${fixDescription}`}
           </p>
           <p class="subtitle">{source}</p>
         </section>

@@ -20,7 +20,7 @@ async function read(files: readonly NamedFile[]): Promise<Result<RunPageData>> {
   let bytesRead = 0;
   const onBytes = (count: number): void => {
     bytesRead += count;
-    send({ kind: "progress", share: bytesRead / totalBytes });
+    send({ kind: "progress", fraction: bytesRead / totalBytes });
   };
   const sources = files.map(({ name, file }) => ({ name, pieces: streamChunks(file, onBytes) }));
   const history = await readLogs(sources);

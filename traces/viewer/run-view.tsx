@@ -16,7 +16,7 @@ import {
 } from "./shell.tsx";
 import { OverviewChart } from "./chart.tsx";
 import { ExplanationPanel } from "./explanation-panel.tsx";
-import { CopyButton } from "./export-buttons.tsx";
+import { CopyMarkdownButton } from "./export-buttons.tsx";
 import { LivePanel, extendTraceWithLiveSteps, useLiveModel } from "./live-panel.tsx";
 import { buildPageHeader, findStepForLogLine } from "./page-data.ts";
 import type { RunPageData } from "./page-data.ts";
@@ -43,10 +43,11 @@ export function RunView({ data, tools }: ViewProps) {
   const navigation = useNavigation(timeline, explanation?.finding ?? null);
   const { rows, row, selected, found, tab, select, showStep } = navigation;
   useEffect(() => {
-    if (taken !== undefined) select(timeline.moments.length - 1);
+    if (taken !== undefined) select(timeline.steps.length - 1);
   }, [taken]);
   const panel = () => {
-    if (tab === "Step") return <StepPanel timeline={timeline} at={row.at} to={row.to} />;
+    if (tab === "Step")
+      return <StepPanel timeline={timeline} firstStep={row.firstStep} lastStep={row.lastStep} />;
     if (data.kind === "logs")
       return <ExplanationPanel explanation={data.explanation} timeline={timeline} />;
     if (tab === "Summary")
@@ -56,7 +57,7 @@ export function RunView({ data, tools }: ViewProps) {
   return (
     <PageLayout
       {...buildPageHeader(data)}
-      tools={[explanation && <CopyButton key="copy" {...{ explanation }} />, tools]}
+      tools={[explanation && <CopyMarkdownButton key="copy" {...{ explanation }} />, tools]}
       isFitted
     >
       <main class="stage">
@@ -88,7 +89,7 @@ type Navigation = ReturnType<typeof useNavigation>;
 
 /** Holds the selected step, the active tab and the search. Logs open at their main finding. */
 function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
-  const last = timeline.moments.length - 1;
+  const last = timeline.steps.length - 1;
   const first = useMemo(
     () => (finding === null ? 0 : findStepForLogLine(timeline, finding.file, finding.line)),
     [timeline],
@@ -103,12 +104,12 @@ function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
   );
   const found = useMemo(() => searchSteps(timeline, query), [timeline, query]);
   /** Selects a step and opens its details. */
-  const showStep = (at: number): void => {
-    select(at);
+  const showStep = (index: number): void => {
+    select(index);
     if (tab === "Summary") setTab("Step");
   };
-  const current = rows.findIndex(({ to }) => selected <= to);
-  const moveBy = (offset: number) => () => showStep(rows[current + offset]?.at ?? selected);
+  const current = rows.findIndex(({ lastStep }) => selected <= lastStep);
+  const moveBy = (offset: number) => () => showStep(rows[current + offset]?.firstStep ?? selected);
   const [selectPrevious, selectNext] = [moveBy(-1), moveBy(1)];
   const toggleEveryStep = (): void => setShowsEveryStep(!showsEveryStep);
   const searchBox = useRef<HTMLInputElement>(null);
@@ -127,7 +128,7 @@ function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
     End: () => showStep(last),
     "/": () => searchBox.current?.focus(),
   });
-  const row = rows[current] ?? { at: 0, to: -1 };
+  const row = rows[current] ?? { firstStep: 0, lastStep: -1 };
   return {
     rows,
     row,
@@ -150,15 +151,20 @@ function useNavigation(timeline: Timeline, finding: Explanation["finding"]) {
 /**
  * Returns the steps whose description, log lines, member or messages contain `text`, ignoring case.
  */
-export function searchSteps({ moments }: Timeline, text: string): readonly number[] {
+export function searchSteps({ steps }: Timeline, text: string): readonly number[] {
   const needle = text.trim().toLowerCase();
   if (needle === "") return [];
-  return moments.flatMap(({ at, says, member, lines, step }) => {
+  return steps.flatMap(({ index, description, member, lines, traceStep }) => {
     const places = lines.map(
       ({ text: line, place }) => `${line} ${place?.file ?? ""}:${place?.line}`,
     );
-    const searchable = [says, member, ...places, ...(step?.sent.map(({ type }) => type) ?? [])];
-    return searchable.some((field) => field.toLowerCase().includes(needle)) ? [at] : [];
+    const searchable = [
+      description,
+      member,
+      ...places,
+      ...(traceStep?.sent.map(({ type }) => type) ?? []),
+    ];
+    return searchable.some((field) => field.toLowerCase().includes(needle)) ? [index] : [];
   });
 }
 
@@ -183,8 +189,8 @@ function Toolbar({ navigation }: { readonly navigation: Navigation }) {
   const search = ({ key, shiftKey, currentTarget }: KeyboardEvent): void => {
     if (key === "Escape" && currentTarget instanceof HTMLElement) currentTarget.blur();
     const next = shiftKey
-      ? (found.findLast((at) => at < selected) ?? found.at(-1))
-      : (found.find((at) => at > selected) ?? found[0]);
+      ? (found.findLast((index) => index < selected) ?? found.at(-1))
+      : (found.find((index) => index > selected) ?? found[0]);
     if (key === "Enter" && next !== undefined) showStep(next);
   };
   return (

@@ -6,7 +6,7 @@ import { isJsonEqual } from "../util/json-diff.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MessageArrow, Timeline } from "../timeline/timeline.ts";
 import { placeLabels } from "./label-layout.ts";
-import type { Box, Label } from "./label-layout.ts";
+import type { BoundingBox, DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { IconShape, iconsForEvents, termCssClass } from "./icons.tsx";
 
@@ -39,25 +39,25 @@ interface DrawingProps {
   readonly selected: number;
   readonly height: number;
   /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
-  readonly y: (at: number) => number;
-  readonly times: readonly { readonly at: number; readonly label: string }[];
+  readonly y: (index: number) => number;
+  readonly times: readonly { readonly index: number; readonly label: string }[];
 }
 
 export function SequenceDiagram(props: DrawingProps) {
   const { timeline, lanes, geometry, from, to, height, y } = props;
-  const isShown = (run: StepSpan<unknown>): boolean => run.to >= from && run.from < to;
+  const isShown = (span: StepSpan<unknown>): boolean => span.to >= from && span.from < to;
   const arrows = timeline.arrows
     .filter(({ sentAt, endsAt }) => sentAt < to && (endsAt ?? sentAt) >= from)
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // The row beside the diagram lists all events of a step; the lane shows the most important one.
-  const icons = timeline.moments.slice(from, to).flatMap(({ at: step, member, facts }) => {
-    const [kind] = iconsForEvents(facts);
+  const icons = timeline.steps.slice(from, to).flatMap(({ index: step, member, events }) => {
+    const [kind] = iconsForEvents(events);
     const lane = lanes.findIndex(({ name }) => name === member);
     return kind === undefined ? [] : [{ kind, x: laneX(geometry, lane), y: y(step) }];
   });
   const labels = placeLabels(
     [...labelTerms(props), ...labelArrows(arrows, geometry)],
-    icons.map((icon): Box => ({ ...icon, width: 23, height: 23 })),
+    icons.map((icon): BoundingBox => ({ ...icon, width: 23, height: 23 })),
     lanesWidth(geometry, lanes.length),
   );
   return (
@@ -76,11 +76,11 @@ export function SequenceDiagram(props: DrawingProps) {
       <Cycle {...props} />
       {lanes.map(({ name, bands, leads }, i) => (
         <g key={name}>
-          {bands.filter(isShown).map((run) => (
-            <BandShape key={run.from} run={run} x={laneX(geometry, i)} {...props} />
+          {bands.filter(isShown).map((span) => (
+            <BandShape key={span.from} span={span} x={laneX(geometry, i)} {...props} />
           ))}
-          {leads.filter(isShown).map((run) => (
-            <LeadShape key={run.from} run={run} x={laneX(geometry, i)} {...props} />
+          {leads.filter(isShown).map((span) => (
+            <LeadShape key={span.from} span={span} x={laneX(geometry, i)} {...props} />
           ))}
         </g>
       ))}
@@ -110,11 +110,11 @@ const stripes = {
 /** Draws a labelled horizontal line wherever the time changes. */
 function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   const { gutter, isNarrow } = geometry;
-  return times.map(({ at, label }) => (
-    <g key={at} class="time">
-      <path d={`M${gutter - 4} ${y(at)}H${lanesWidth(geometry, lanes.length)}`} />
+  return times.map(({ index, label }) => (
+    <g key={index} class="time">
+      <path d={`M${gutter - 4} ${y(index)}H${lanesWidth(geometry, lanes.length)}`} />
       {isNarrow ? null : (
-        <text x={gutter - 8} y={y(at) + 4}>
+        <text x={gutter - 8} y={y(index) + 4}>
           {label}
         </text>
       )}
@@ -122,33 +122,33 @@ function TimeLabels({ times, lanes, geometry, y }: DrawingProps) {
   ));
 }
 
-export const laneX = ({ gutter, lane }: DiagramGeometry, at: number): number =>
-  gutter + lane * (at + 0.5);
+export const laneX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
+  gutter + lane * (index + 0.5);
 
 /** Draws a bracket for each iteration of a lasso's cycle. */
 function Cycle({ timeline: { loop }, geometry, y, from, to }: DrawingProps) {
   if (loop === null) return null;
   const x = geometry.isNarrow ? 3 : 4;
-  return [loop.from, loop.from + loop.lap].map((start, lap) => {
-    const end = start + loop.lap - 1;
+  return [loop.from, loop.from + loop.length].map((start, iteration) => {
+    const end = start + loop.length - 1;
     if (end < from || start >= to) return null;
     const [top, bottom] = [y(start) - 9, y(end) + 9];
     return (
-      <g key={start} class="cycle" data-lap={lap + 1}>
+      <g key={start} class="cycle" data-iteration={iteration + 1}>
         <path d={`M${x + 7} ${top}H${x}V${bottom}H${x + 7}`} />
         <text transform={`translate(${x + 4} ${top + 8}) rotate(90)`}>
-          {lap === 0 ? "cycle" : "repeats"}
+          {iteration === 0 ? "cycle" : "repeats"}
         </text>
       </g>
     );
   });
 }
 
-type LaneShapeProps<Value> = DrawingProps & { readonly run: StepSpan<Value>; readonly x: number };
+type LaneShapeProps<Value> = DrawingProps & { readonly span: StepSpan<Value>; readonly x: number };
 
 /** Draws a section of a lane. Its colour shows the term and its fill shows the role. */
 function BandShape({
-  run: { from, to, value },
+  span: { from, to, value },
   x,
   geometry: { band },
   y,
@@ -172,7 +172,7 @@ function BandShape({
 }
 
 /** Draws a line beside a lane while the member knows a leader. */
-function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<KnownLeader>) {
+function LeadShape({ span: { from, to, value }, x, geometry, y }: LaneShapeProps<KnownLeader>) {
   const { isFalse, hasLease } = value;
   const [top, bottom] = [y(from) + 1, y(to) - 1];
   const side = x + geometry.band / 2 + 4;
@@ -181,12 +181,12 @@ function LeadShape({ run: { from, to, value }, x, geometry, y }: LaneShapeProps<
 }
 
 /** The fraction of the distance to the receiver that an arrow covers. */
-const reachByOutcome: Readonly<Record<MessageArrow["fate"], number>> = {
+const reachByOutcome: Readonly<Record<MessageArrow["outcome"], number>> = {
   delivered: 1,
   ignored: 1,
   lost: 0.62,
-  gone: 0.4,
-  underWay: 0.4,
+  dropped: 0.4,
+  inFlight: 0.4,
 };
 
 /** A message with its end points, in pixels. */
@@ -204,23 +204,25 @@ function routeArrow(
   arrow: MessageArrow,
   { lanes, geometry, selected, y }: DrawingProps,
 ): ArrowRoute | null {
-  const { fate, sentAt, endsAt } = arrow;
+  const { outcome, sentAt, endsAt } = arrow;
   const from = lanes.findIndex(({ name }) => name === arrow.from);
   const to = lanes.findIndex(({ name }) => name === arrow.to);
   if (from < 0 || to < 0 || from === to) return null;
   const side = Math.sign(to - from) * (geometry.band / 2);
   const [x1, y1] = [laneX(geometry, from) + side, y(sentAt)];
-  const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[fate];
+  const x2 = x1 + (laneX(geometry, to) - side - x1) * reachByOutcome[outcome];
   const y2 =
-    y1 + (endsAt === null || fate === "gone" ? 12 : (y(endsAt) - y1) * reachByOutcome[fate]);
+    y1 +
+    (endsAt === null || outcome === "dropped" ? 12 : (y(endsAt) - y1) * reachByOutcome[outcome]);
   return { arrow, x1, y1, x2, y2, isSelected: sentAt === selected || endsAt === selected };
 }
 
 function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
-  const { from, to, fate, isRoutine, isSendInferred, type, term } = arrow;
+  const { from, to, outcome, isRoutine, isSendInferred, type, term } = arrow;
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
-  const tip = fate === "lost" || fate === "gone" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
-  const classes = ["arrow", fate, termCssClass(term === 0 ? null : term)];
+  const tip =
+    outcome === "lost" || outcome === "dropped" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
+  const classes = ["arrow", outcome, termCssClass(term === 0 ? null : term)];
   if (isRoutine) classes.push("routine");
   if (isSelected) classes.push("selected");
   return (
@@ -238,7 +240,7 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
 }
 
 /** Requests a term number near the top of each band that is tall enough. */
-function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
+function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel[] {
   return lanes.flatMap(({ bands }, lane) =>
     bands.flatMap(({ from, to, value: { term, role, isUp } }) => {
       if (term === null || !isUp) return [];
@@ -257,9 +259,11 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly Label[] {
 function labelArrows(
   routes: readonly ArrowRoute[],
   { lane, band }: DiagramGeometry,
-): readonly Label[] {
+): readonly DiagramLabel[] {
   return routes
-    .filter(({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.fate !== "gone"))
+    .filter(
+      ({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.outcome !== "dropped"),
+    )
     .toSorted((a, b) => Number(b.isSelected) - Number(a.isSelected))
     .map(({ arrow, x1, y1, x2, y2 }) => {
       const width = Math.abs(x2 - x1);
@@ -314,9 +318,11 @@ export interface KnownLeader {
 export const buildMemberLanes = (timeline: Timeline): readonly MemberLane[] =>
   timeline.members.map(({ name }) => {
     const falseLeads = new Set(
-      timeline.moments.flatMap(({ facts }) =>
-        facts.flatMap((fact) =>
-          fact.kind === "falseLead" && fact.member === name ? [`${fact.term} ${fact.lead}`] : [],
+      timeline.steps.flatMap(({ events }) =>
+        events.flatMap((event) =>
+          event.kind === "falseLead" && event.member === name
+            ? [`${event.term} ${event.lead}`]
+            : [],
         ),
       ),
     );
@@ -324,7 +330,7 @@ export const buildMemberLanes = (timeline: Timeline): readonly MemberLane[] =>
     return {
       name,
       bands: groupIntoSpans(timeline, name, bandOf),
-      leads: leads.flatMap(({ value, ...run }) => (value === null ? [] : [{ ...run, value }])),
+      leads: leads.flatMap(({ value, ...span }) => (value === null ? [] : [{ ...span, value }])),
     };
   });
 
@@ -349,21 +355,21 @@ function leadOf(
 
 /** Splits a member's history into maximal spans in which `valueOf` is constant. */
 export function groupIntoSpans<Value>(
-  { initial, moments }: Timeline,
+  { initial, steps }: Timeline,
   name: string,
   valueOf: (fields: PartialMemberState) => Value,
 ): readonly StepSpan<Value>[] {
-  const runs: StepSpan<Value>[] = [];
+  const spans: StepSpan<Value>[] = [];
   let fields = initial.get(name) ?? {};
   let [from, value] = [-1, valueOf(fields)];
-  for (const { at, after } of moments) {
+  for (const { index, after } of steps) {
     const now = after.get(name) ?? {};
     if (now === fields) continue;
     fields = now;
     const next = valueOf(now);
     if (isJsonEqual(value, next)) continue;
-    runs.push({ from, to: at, value });
-    [from, value] = [at, next];
+    spans.push({ from, to: index, value });
+    [from, value] = [index, next];
   }
-  return [...runs, { from, to: moments.length, value }];
+  return [...spans, { from, to: steps.length, value }];
 }

@@ -57,9 +57,13 @@ export const ToolbarButton = (props: ComponentProps<"button">) => (
 );
 
 /** Renders name-value pairs as a definition list. */
-export const DefinitionList = ({ facts }: { readonly facts: Readonly<Record<string, string>> }) => (
+export const DefinitionList = ({
+  entries,
+}: {
+  readonly entries: Readonly<Record<string, string>>;
+}) => (
   <dl class="facts">
-    {Object.entries(facts).map(([name, value]) => [
+    {Object.entries(entries).map(([name, value]) => [
       <dt key={name}>{escapeInvisibleCharacters(name)}</dt>,
       <dd key={`${name} value`}>{escapeInvisibleCharacters(value)}</dd>,
     ])}

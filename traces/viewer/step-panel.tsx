@@ -5,26 +5,26 @@ import { pluralize } from "../util/format.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { MessageArrow, Timeline, TimelineStep } from "../timeline/timeline.ts";
 import { describeModel } from "../timeline/build.ts";
-import { download } from "./export-buttons.tsx";
+import { downloadFile } from "./export-buttons.tsx";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { DefinitionList, ToolbarButton, toStepNumber, stepUrlHash } from "./shell.tsx";
 import { Legend, EventIcon, TermChip, iconKinds, iconLabel } from "./icons.tsx";
 import { SourceLocationLabel } from "./timeline.tsx";
-import { Topology } from "./topology.tsx";
+import { NetworkTopology } from "./topology.tsx";
 
 interface StepProps {
   readonly timeline: Timeline;
   /** The first and last step that are shown. */
-  readonly at: number;
-  readonly to: number;
+  readonly firstStep: number;
+  readonly lastStep: number;
 }
 
 /** The maximum number of steps described at once. "Every step" gives access to the rest. */
 const maxDescribedSteps = 40;
 
-export function StepPanel({ timeline, at, to }: StepProps) {
-  const moments = timeline.moments.slice(at, to + 1);
-  const [first, last] = [moments[0], moments.at(-1)];
+export function StepPanel({ timeline, firstStep, lastStep }: StepProps) {
+  const steps = timeline.steps.slice(firstStep, lastStep + 1);
+  const [first, last] = [steps[0], steps.at(-1)];
   if (first === undefined || last === undefined) return <InitialState timeline={timeline} />;
   const { tick, atMs } = first;
   const when =
@@ -34,30 +34,34 @@ export function StepPanel({ timeline, at, to }: StepProps) {
   return (
     <div class="step-panel">
       <h2>
-        {at === to
-          ? `Step ${toStepNumber(at)}`
-          : `Steps ${toStepNumber(at)} to ${toStepNumber(to)}`}
+        {firstStep === lastStep
+          ? `Step ${toStepNumber(firstStep)}`
+          : `Steps ${toStepNumber(firstStep)} to ${toStepNumber(lastStep)}`}
         <span class="of">{when}</span>
       </h2>
-      {moments.slice(0, maxDescribedSteps).map((moment) => (
-        <StepDescription key={moment.at} moment={moment} />
+      {steps.slice(0, maxDescribedSteps).map((step) => (
+        <StepDescription key={step.index} step={step} />
       ))}
-      {moments.length > maxDescribedSteps ? (
-        <p>{`… and ${moments.length - maxDescribedSteps} more steps.`}</p>
+      {steps.length > maxDescribedSteps ? (
+        <p>{`… and ${steps.length - maxDescribedSteps} more steps.`}</p>
       ) : null}
-      <Messages timeline={timeline} first={at} last={Math.min(to, at + maxDescribedSteps - 1)} />
+      <Messages
+        timeline={timeline}
+        first={firstStep}
+        last={Math.min(lastStep, firstStep + maxDescribedSteps - 1)}
+      />
       <h3>Resulting state</h3>
       <StateTable timeline={timeline} before={first.before} after={last.after} />
-      <Topology title="Network" members={last.after} />
+      <NetworkTopology title="Network" members={last.after} />
     </div>
   );
 }
 
 /** Shows the description of a step and its log lines, with their original timestamps. */
-function StepDescription({ moment: { says, lines } }: { readonly moment: TimelineStep }) {
+function StepDescription({ step: { description, lines } }: { readonly step: TimelineStep }) {
   return (
     <>
-      <p class="description">{escapeInvisibleCharacters(says)}</p>
+      <p class="description">{escapeInvisibleCharacters(description)}</p>
       {lines.length === 0 ? null : (
         <div class="log-lines">
           {lines.map(({ text, place }, i) => (
@@ -72,12 +76,12 @@ function StepDescription({ moment: { says, lines } }: { readonly moment: Timelin
   );
 }
 
-const outcomeLabels: Readonly<Record<MessageArrow["fate"], string>> = {
+const outcomeLabels: Readonly<Record<MessageArrow["outcome"], string>> = {
   delivered: "delivered in",
   ignored: "ignored in",
   lost: "lost in",
-  gone: "dropped because the receiver or the link is down",
-  underWay: "still in flight at the end",
+  dropped: "dropped because the receiver or the link is down",
+  inFlight: "still in flight at the end",
 };
 
 /** Lists the messages that are sent or received in an inclusive range of steps. */
@@ -101,15 +105,15 @@ function Messages({
       <summary>{pluralize(arrows.length, "message")}</summary>
       <ul class="messages">
         {arrows.map((arrow, i) => {
-          const { from, to, type, term, reject, endsAt, fate } = arrow;
+          const { from, to, type, term, reject, endsAt, outcome } = arrow;
           return (
             <li key={i}>
               {escapeInvisibleCharacters(
                 `${from} → ${to}: ${type}${term === 0 ? "" : ` of term ${term}`}${reject ? " (rejection)" : ""}, `,
               )}
               <SendTime {...arrow} />
-              {`, ${outcomeLabels[fate]} `}
-              {endsAt === null || fate === "gone" ? null : <StepLink at={endsAt} />}
+              {`, ${outcomeLabels[outcome]} `}
+              {endsAt === null || outcome === "dropped" ? null : <StepLink index={endsAt} />}
             </li>
           );
         })}
@@ -123,14 +127,14 @@ function SendTime({ sentAt, endsAt, isSendInferred }: MessageArrow) {
   if (isSendInferred && sentAt === endsAt) return <>send time not logged</>;
   return (
     <>
-      sent in <StepLink at={sentAt} />
+      sent in <StepLink index={sentAt} />
       {isSendInferred && " (inferred)"}
     </>
   );
 }
 
-const StepLink = ({ at }: { readonly at: number }) => (
-  <a href={stepUrlHash(at)}>{`step ${toStepNumber(at)}`}</a>
+const StepLink = ({ index }: { readonly index: number }) => (
+  <a href={stepUrlHash(index)}>{`step ${toStepNumber(index)}`}</a>
 );
 
 type FieldFormatter = (fields: PartialMemberState, timeline: Timeline) => string;
@@ -251,7 +255,7 @@ export function TracePanel({
       <Events timeline={timeline} />
       <InitialState timeline={timeline} />
       <h3>Model</h3>
-      <DefinitionList facts={describeModel(trace)} />
+      <DefinitionList entries={describeModel(trace)} />
       <Replay {...{ trace, jsonPath }} />
       <Legend />
     </>
@@ -261,7 +265,7 @@ export function TracePanel({
 function InitialState({ timeline }: { readonly timeline: Timeline }) {
   return (
     <>
-      <Topology title="Initial network" members={timeline.initial} />
+      <NetworkTopology title="Initial network" members={timeline.initial} />
       <h3>Initial state</h3>
       <StateTable timeline={timeline} before={timeline.initial} after={timeline.initial} />
     </>
@@ -281,7 +285,7 @@ function Replay({ trace, jsonPath }: ReplayProps) {
   const argument = /^[\w./+-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
   const option = trace.rules.module === undefined ? "" : " --variant MODULE";
   const save = (): void =>
-    download(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
+    downloadFile(fileName, new Blob([JSON.stringify(trace)], { type: "application/json" }));
   return (
     <>
       <h3>Replay</h3>
@@ -297,8 +301,8 @@ function Cycle({ timeline: { loop } }: { readonly timeline: Timeline }) {
   if (loop === null) return null;
   return (
     <p>
-      {`The cycle of ${loop.lap} steps begins at `}
-      <StepLink at={loop.from} />
+      {`The cycle of ${loop.length} steps begins at `}
+      <StepLink index={loop.from} />
       {". It can repeat forever; two iterations are shown."}
     </p>
   );
@@ -306,19 +310,19 @@ function Cycle({ timeline: { loop } }: { readonly timeline: Timeline }) {
 
 /** Counts each kind of event and links to its first occurrence. */
 function Events({ timeline }: { readonly timeline: Timeline }) {
-  if (timeline.moments.every(({ facts }) => facts.length === 0))
+  if (timeline.steps.every(({ events }) => events.length === 0))
     return <p>No election or fault occurs in this trace.</p>;
   return (
     <ul class="events">
       {iconKinds.map((kind) => {
-        const occurrences = timeline.moments.filter(({ facts }) =>
-          facts.some((fact) => fact.kind === kind),
+        const occurrences = timeline.steps.filter(({ events }) =>
+          events.some((event) => event.kind === kind),
         );
         const [first] = occurrences;
         return first === undefined ? null : (
           <li key={kind}>
             <EventIcon kind={kind} /> {`${occurrences.length} × ${iconLabel(kind)}, first in `}
-            <StepLink at={first.at} />
+            <StepLink index={first.index} />
           </li>
         );
       })}

@@ -30,7 +30,7 @@ const margin = 0.035;
  * axis breaks. If no time passes (untimed traces, logs without timestamps), the axis counts steps.
  */
 export function createTimeScale(timeline: Timeline, maxMarks: number): TimeScale {
-  const steps = timeline.moments;
+  const steps = timeline.steps;
   const gapsMs = steps.map((_, i) => msSincePreviousStep(timeline, i));
   if (gapsMs.every((gapMs) => gapMs === 0)) return buildStepScale(steps.length, maxMarks);
 
@@ -103,7 +103,7 @@ export function roundUpInterval(value: number): number {
 }
 
 /** Returns the milliseconds between a step and the previous one, or 0 if either has no time. */
-export function msSincePreviousStep({ moments: steps, tickMs }: Timeline, index: number): number {
+export function msSincePreviousStep({ steps: steps, tickMs }: Timeline, index: number): number {
   const previousMs = index === 0 && tickMs !== null ? 0 : steps[index - 1]?.atMs;
   const currentMs = steps[index]?.atMs;
   return previousMs == null || currentMs == null ? 0 : currentMs - previousMs;
@@ -129,7 +129,7 @@ function formatTime({ tickMs }: Timeline, ms: number): string {
  * label can therefore be found in the log, and labels never run backwards.
  */
 export function formatStepTime(timeline: Timeline, index: number): string {
-  const step = timeline.moments[index];
+  const step = timeline.steps[index];
   if (step?.atMs == null) return "";
   const label = formatTime(timeline, step.atMs);
   if (timeline.tickMs !== null) return label;

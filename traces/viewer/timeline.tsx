@@ -20,7 +20,7 @@ import { readStepFromUrl, stepUrlHash } from "./shell.tsx";
 import { EventChip, TermChip, iconsForEvents } from "./icons.tsx";
 
 export interface TimelineRow extends NarratedPassage {
-  readonly signs: readonly TimelineEventKind[];
+  readonly icons: readonly TimelineEventKind[];
   readonly place: LogLineLocation | null;
   /** The length of the idle period before this row of a log, or 0 if there was none. */
   readonly pauseMs: number;
@@ -32,19 +32,24 @@ export function buildTimelineRows(
   showsEveryStep: boolean,
 ): readonly TimelineRow[] {
   const passages = showsEveryStep
-    ? timeline.moments.map((moment): NarratedPassage => {
-        const { at, says } = moment;
-        return { at, to: at, says, kind: isNotableStep(moment) ? "event" : "quiet" };
+    ? timeline.steps.map((step): NarratedPassage => {
+        const { index, description } = step;
+        return {
+          firstStep: index,
+          lastStep: index,
+          description,
+          kind: isNotableStep(step) ? "event" : "quiet",
+        };
       })
     : narrate(timeline);
   return passages.map((passage) => {
-    const { at, to } = passage;
-    const rowSteps = timeline.moments.slice(at, to + 1);
-    const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, at) : 0;
+    const { firstStep, lastStep } = passage;
+    const rowSteps = timeline.steps.slice(firstStep, lastStep + 1);
+    const ms = timeline.tickMs === null ? msSincePreviousStep(timeline, firstStep) : 0;
     return {
       ...passage,
       // The sentence already names the campaign.
-      signs: iconsForEvents(rowSteps.flatMap(({ facts }) => facts)).filter(
+      icons: iconsForEvents(rowSteps.flatMap(({ events }) => events)).filter(
         (kind) => kind !== "campaign" && kind !== "preCampaign",
       ),
       place: rowSteps[0]?.lines[0]?.place ?? null,
@@ -59,7 +64,7 @@ interface TimelineProps {
   readonly isNarrow: boolean;
   readonly selected: number;
   readonly found: readonly number[];
-  readonly onSelect: (at: number) => void;
+  readonly onSelect: (index: number) => void;
 }
 
 /** The page size of the list. Rendering more rows at once makes navigation slow. */
@@ -75,7 +80,7 @@ export function TimelineView({
 }: TimelineProps) {
   const lanes = useMemo(() => buildMemberLanes(timeline), [timeline]);
   const geometry = computeDiagramGeometry(isNarrow, lanes.length);
-  const current = rows.findIndex(({ to }) => selected <= to);
+  const current = rows.findIndex(({ lastStep }) => selected <= lastStep);
   const start = current - (current % maxRows);
   const shown = useMemo(() => rows.slice(start, start + maxRows), [rows, start]);
   const list = useRef<HTMLOListElement>(null);
@@ -83,10 +88,10 @@ export function TimelineView({
   useEffect(() => {
     if (selected > 0) scrollToRow(list.current?.querySelector("[aria-current]") ?? null);
   }, [selected, shown, height]);
-  const from = shown[0]?.at ?? 0;
-  const y = (at: number): number => (at < from ? 0 : (ys[at - from] ?? height));
+  const from = shown[0]?.firstStep ?? 0;
+  const y = (index: number): number => (index < from ? 0 : (ys[index - from] ?? height));
   const times = shown
-    .map(({ at }) => ({ at, label: formatStepTime(timeline, at) }))
+    .map(({ firstStep }) => ({ index: firstStep, label: formatStepTime(timeline, firstStep) }))
     .filter(({ label }) => label !== "")
     .filter(({ label }, i, labelled) => label !== labelled[i - 1]?.label);
   const [before, after] = [rows[start - 1], rows[start + maxRows]];
@@ -94,7 +99,7 @@ export function TimelineView({
     <div class="timeline" tabIndex={0} role="region" aria-label="Steps">
       <LaneHeaders timeline={timeline} geometry={geometry} selected={selected} />
       {before === undefined ? null : (
-        <a class="more" href={stepUrlHash(before.at)}>
+        <a class="more" href={stepUrlHash(before.firstStep)}>
           Earlier steps
         </a>
       )}
@@ -113,15 +118,15 @@ export function TimelineView({
           )}
           {shown.map((row) => (
             <RowItem
-              key={`${row.at} ${row.to}`}
-              time={isNarrow ? formatStepTime(timeline, row.at) : ""}
+              key={`${row.firstStep} ${row.lastStep}`}
+              time={isNarrow ? formatStepTime(timeline, row.firstStep) : ""}
               {...{ row, selected, found, onSelect }}
             />
           ))}
         </ol>
       </div>
       {after === undefined ? null : (
-        <a class="more" href={stepUrlHash(after.at)}>
+        <a class="more" href={stepUrlHash(after.firstStep)}>
           Later steps
         </a>
       )}
@@ -156,12 +161,16 @@ function useStepPositions(
     if (current === null) return;
     const measure = (): void => {
       const items = [...current.children] as HTMLElement[];
-      const ys = shown.flatMap(({ at, to }, row) => {
+      const ys = shown.flatMap(({ firstStep, lastStep }, row) => {
         const { offsetTop = 0, offsetHeight = 0, firstElementChild } = items[row] ?? {};
         const link = firstElementChild?.nextElementSibling ?? firstElementChild;
         const first = offsetTop + offsetHeight - (link?.clientHeight ?? 0) + inset;
-        const spacing = (offsetTop + offsetHeight - inset - first) / Math.max(1, to - at);
-        return Array.from({ length: to - at + 1 }, (_, i) => first + i * Math.max(0, spacing));
+        const spacing =
+          (offsetTop + offsetHeight - inset - first) / Math.max(1, lastStep - firstStep);
+        return Array.from(
+          { length: lastStep - firstStep + 1 },
+          (_, i) => first + i * Math.max(0, spacing),
+        );
       });
       setHeights({ ys, height: current.offsetHeight });
     };
@@ -186,29 +195,29 @@ type ItemProps = Pick<TimelineProps, "selected" | "found" | "onSelect"> & {
 };
 
 function RowItem({ row, time, selected, found, onSelect }: ItemProps) {
-  const { kind, at, to, says, signs, place, pauseMs } = row;
-  const isCurrent = at <= selected && selected <= to;
-  const isFound = found.some((match) => at <= match && match <= to);
+  const { kind, firstStep, lastStep, description, icons, place, pauseMs } = row;
+  const isCurrent = firstStep <= selected && selected <= lastStep;
+  const isFound = found.some((match) => firstStep <= match && match <= lastStep);
   const minHeight = Math.min(
     kind === "quiet" ? maxQuietHeight : maxRowHeight,
-    2 * inset + (to - at) * stepHeight,
+    2 * inset + (lastStep - firstStep) * stepHeight,
   );
   return (
     <li
-      class={`row ${kind}${isFound ? " found" : ""}${signs.includes("violated") ? " wrong" : ""}`}
+      class={`row ${kind}${isFound ? " found" : ""}${icons.includes("violated") ? " wrong" : ""}`}
     >
       {pauseMs === 0 ? null : <p class="pause">{`${formatDuration(pauseMs)} later`}</p>}
       <a
-        href={stepUrlHash(at)}
-        onClick={() => onSelect(at)}
+        href={stepUrlHash(firstStep)}
+        onClick={() => onSelect(firstStep)}
         style={{ minHeight: `${minHeight}px` }}
         {...(isCurrent ? { "aria-current": "step" } : {})}
       >
         {time !== "" && kind === "event" && <span class="row-time">{`${time} `}</span>}
-        {signs.map((sign) => (
-          <EventChip key={sign} kind={sign} />
+        {icons.map((icon) => (
+          <EventChip key={icon} kind={icon} />
         ))}
-        <span class="description">{escapeInvisibleCharacters(says)}</span>{" "}
+        <span class="description">{escapeInvisibleCharacters(description)}</span>{" "}
         <SourceLocationLabel place={place} />
       </a>
     </li>
@@ -234,7 +243,7 @@ interface LaneHeadersProps {
 
 /** Shows the member of each lane, with its term at the selected step. */
 function LaneHeaders({ timeline, geometry, selected }: LaneHeadersProps) {
-  const now = timeline.moments[selected]?.after ?? timeline.initial;
+  const now = timeline.steps[selected]?.after ?? timeline.initial;
   return (
     <div class="lane-heads" aria-hidden="true">
       {timeline.members.map(({ name }, i) => {

@@ -11,7 +11,7 @@ import { unwrap } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { root } from "../../support/figures.ts";
-import { historyIn } from "../validate/asking.ts";
+import { loadHistory } from "../validate/helpers.ts";
 import { assertMatchesLogs } from "../validate/matching.ts";
 import { quorate } from "./in-process.ts";
 
@@ -64,7 +64,7 @@ test("incident prints the README's results on one screen, and regenerates the ex
 test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
   const log = join(root, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
-  assertMatchesLogs(trace, await historyIn(log));
+  assertMatchesLogs(trace, await loadHistory(log));
 
   // The first line is the restart itself. etcd 3.1 sends its vote requests in random order.
   const logged = [

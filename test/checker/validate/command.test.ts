@@ -32,9 +32,9 @@ async function run(
 }
 
 test("selects the variant from the logged version and exits 0", async () => {
-  const found = await run([incident], { format: "json" });
-  assert.equal(found.code, 0);
-  const read = parseDocument("quorate-validation", found.out);
+  const result = await run([incident], { format: "json" });
+  assert.equal(result.code, 0);
+  const read = parseDocument("quorate-validation", result.out);
   assert.ok(read.ok, read.ok ? "" : read.error);
   assert.deepEqual([read.value.variant, read.value.verdict], ["etcd-3.1.4", "explained"]);
 });
@@ -49,9 +49,9 @@ test("reports the first impossible line and the responsible rule, and exits 1", 
 });
 
 test("reports unknown and exits 3 at the time limit", async () => {
-  const found = await run([incident], { maxSeconds: -1, format: "json" });
-  assert.equal(found.code, 3);
-  const read = parseDocument("quorate-validation", found.out);
+  const result = await run([incident], { maxSeconds: -1, format: "json" });
+  assert.equal(result.code, 3);
+  const read = parseDocument("quorate-validation", result.out);
   assert.ok(read.ok && read.value.verdict === "unknown" && read.value.refutedBy === null);
 });
 

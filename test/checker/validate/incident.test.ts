@@ -9,22 +9,22 @@ import { validateAgainstVariants } from "../../../checker/commands/validate.ts";
 import type { History, MemberHistory, RaftLine } from "../../../traces/logs/history/history.ts";
 import { parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import { historyOf } from "../../traces/logs/reading.ts";
-import { asked, historyIn } from "./asking.ts";
+import { validateAgainst, loadHistory } from "./helpers.ts";
 
-const incident = await historyIn(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
+const incident = await loadHistory(join(dirname(fileURLToPath(import.meta.url)), "incident.txt"));
 
-const changed = (change: (member: MemberHistory) => readonly RaftLine[]): History => ({
+const transformLogs = (transform: (member: MemberHistory) => readonly RaftLine[]): History => ({
   ...incident,
-  members: incident.members.map((member) => ({ ...member, raft: change(member) })),
+  members: incident.members.map((member) => ({ ...member, raft: transform(member) })),
 });
 
 test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
-  const found = validateAgainstVariants(incident, { variant: "auto" }, () => false);
-  assert.equal(found.variant, "etcd-3.1.4");
-  assert.equal(found.verdict, "explained");
-  assert.deepEqual(found.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
+  const result = validateAgainstVariants(incident, { variant: "auto" }, () => false);
+  assert.equal(result.variant, "etcd-3.1.4");
+  assert.equal(result.verdict, "explained");
+  assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });
   // The tick advance at a restart is not logged, so the lines cannot distinguish these variants.
-  assert.deepEqual(found.explainedBy, [
+  assert.deepEqual(result.explainedBy, [
     "etcd-3.1.4+no-tick-advance",
     "etcd-3.1.4+late-tick-advance",
   ]);
@@ -32,14 +32,14 @@ test("the incident conforms to etcd 3.1.4 but not to later versions", () => {
 
 test("later versions fail at the false leader's line because of higherTermLead", () => {
   for (const name of ["etcd-3.1.4+lead-fix", "etcd-3.4"]) {
-    const found = asked(incident, name, 5);
-    assert.equal(found.verdict, "unexplained");
+    const result = validateAgainst(incident, name, 5);
+    assert.equal(result.verdict, "unexplained");
     assert.equal(
-      found.firstUnexplained?.text,
+      result.firstUnexplained?.text,
       "raft.node: 60d080439b99d9ca changed leader " +
         "from 60d080439b99d9ca to 8296553e8d2c027d at term 152",
     );
-    const [nearest] = found.nearMisses;
+    const [nearest] = result.nearMisses;
     assert.equal(nearest?.action, "MsgAppResp of term 152 from mn-1 arrives");
     assert.match(nearest.guard, /^higherTermLead is "leadersOnly", and only "sender" would print/);
     assert.match(nearest.guard, /lost leader 60d080439b99d9ca at term 152" instead$/);
@@ -47,10 +47,10 @@ test("later versions fail at the false leader's line because of higherTermLead",
 });
 
 test("rejects a logged lease when CheckQuorum is off", () => {
-  const found = asked(incident, "etcd-3.1.4+no-check-quorum", 5);
-  assert.match(found.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
+  const result = validateAgainst(incident, "etcd-3.1.4+no-check-quorum", 5);
+  assert.match(result.firstUnexplained?.text ?? "", /ignored MsgVote .* lease is not expired/);
   assert.ok(
-    found.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
+    result.nearMisses.some(({ guard }) => guard.startsWith("checkQuorum is false, and only true")),
   );
 });
 
@@ -60,7 +60,7 @@ test("accepts each member's log without the logs of its peers", () => {
     const others = incident.members.filter((member) => member.name !== name);
     const absent = others.map((other) => ({ name: other.name, id: other.id }));
     assert.equal(
-      asked({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
+      validateAgainst({ ...incident, members, absent }, "etcd-3.1.4", 5).verdict,
       "explained",
       name,
     );
@@ -70,29 +70,33 @@ test("accepts each member's log without the logs of its peers", () => {
 test("accepts excerpts that begin and end at any line", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let from = 0; from < length; from += 1) {
-    const torn = changed(({ raft }) => raft.slice(from, from + 7));
-    assert.equal(asked(torn, "etcd-3.1.4", 5).verdict, "explained", `7 lines from ${from}`);
+    const truncated = transformLogs(({ raft }) => raft.slice(from, from + 7));
+    assert.equal(
+      validateAgainst(truncated, "etcd-3.1.4", 5).verdict,
+      "explained",
+      `7 lines from ${from}`,
+    );
   }
 });
 
 test("accepts the logs with any single line missing", () => {
   const { length } = incident.members[0]?.raft ?? [];
-  for (let left = 0; left < length; left += 1) {
-    const found = asked(
-      changed(({ raft }) => raft.toSpliced(left, 1)),
+  for (let omitted = 0; omitted < length; omitted += 1) {
+    const result = validateAgainst(
+      transformLogs(({ raft }) => raft.toSpliced(omitted, 1)),
       "etcd-3.1.4",
       5,
     );
     assert.equal(
-      found.verdict,
+      result.verdict,
       "explained",
-      `without line ${left}: ${found.firstUnexplained?.text ?? ""}`,
+      `without line ${omitted}: ${result.firstUnexplained?.text ?? ""}`,
     );
   }
 });
 
-const reworded = (from: RegExp, to: string): History =>
-  changed(({ raft }) =>
+const replaceInLines = (from: RegExp, to: string): History =>
+  transformLogs(({ raft }) =>
     raft.map((line) => {
       const text = line.text.replace(from, to);
       const parsed = parseRaftLine(text);
@@ -102,7 +106,11 @@ const reworded = (from: RegExp, to: string): History =>
   );
 
 test("reports an altered line as the first impossible line", () => {
-  const miscounted = asked(reworded(/1 vote rejections/, "0 vote rejections"), "etcd-3.1.4", 5);
+  const miscounted = validateAgainst(
+    replaceInLines(/1 vote rejections/, "0 vote rejections"),
+    "etcd-3.1.4",
+    5,
+  );
   assert.equal(miscounted.verdict, "unexplained");
   assert.match(
     miscounted.firstUnexplained?.text ?? "",
@@ -135,7 +143,7 @@ test("allows a crashed leader to lose unpersisted entries but not committed ones
     const text = lines.map(
       (line, i) => `Mar 13 05:51:0${i % 10} host etcd[${i < 12 ? 10 : 11}]: ${line}`,
     );
-    return asked(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
+    return validateAgainst(await historyOf({ "a.log": text.join("\n") }), "etcd-3.1.4", 10).verdict;
   };
   assert.equal(await verdictOf(11), "explained");
   assert.equal(await verdictOf(7), "unexplained");

@@ -11,7 +11,7 @@ import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
 import { formatRaftEvent, parseRaftLine } from "../../../traces/logs/etcd/raft-lines.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
-import { variantOf } from "./asking.ts";
+import { getVariant } from "./helpers.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
@@ -19,13 +19,13 @@ const electionTick = 5;
 interface Cluster {
   readonly rules: Rules;
   readonly nodes: NodeState[];
-  readonly pools: Message[][];
-  readonly cut: boolean[];
+  readonly inboxes: Message[][];
+  readonly isolated: boolean[];
   readonly lines: RaftLine[][];
   /** The number of restarts of each member. */
   readonly starts: number[];
   /** Whether each member's server is currently deferring the application of committed entries. */
-  readonly holds: boolean[];
+  readonly defersApply: boolean[];
   now: number;
 }
 
@@ -33,58 +33,58 @@ interface Cluster {
  * Runs a new three-member cluster for `steps` random steps, with message loss, delay and
  * reordering.
  */
-export function randomHistory(variant: string, seed: number, steps: number): History {
-  const random = randomOf(seed);
-  const cluster = newCluster(variant, 3);
+export function generateRandomHistory(variant: string, seed: number, steps: number): History {
+  const random = createSeededRandom(seed);
+  const cluster = createCluster(variant, 3);
   for (const [slot, id] of ids.slice(0, 3).entries()) {
     const none = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
     print(cluster, slot, `${id} became follower at term 0`);
     print(cluster, slot, `newRaft ${id} [${none}]`);
     print(cluster, slot, `${id} became follower at term 1`);
   }
-  return historyOf(cluster, steps, () => randomStep(cluster, random));
+  return runCluster(cluster, steps, () => randomStep(cluster, random));
 }
 
 /**
  * Runs five members for `steps` random steps, with restarts, membership changes and log compaction.
  */
-export function changingHistory(variant: string, seed: number, steps: number): History {
-  const random = randomOf(seed);
-  const cluster = newCluster(variant, 5);
+export function generateMembershipHistory(variant: string, seed: number, steps: number): History {
+  const random = createSeededRandom(seed);
+  const cluster = createCluster(variant, 5);
   const restart: Input = { kind: "restart", advance: 0, draws: "open" };
-  for (const slot of cluster.nodes.keys()) take(cluster, slot, restart, random);
-  const below = (count: number): number => Math.floor(random() * count);
-  return historyOf(cluster, steps, () => {
-    const slot = below(5);
+  for (const slot of cluster.nodes.keys()) applyInput(cluster, slot, restart, random);
+  const randomInt = (count: number): number => Math.floor(random() * count);
+  return runCluster(cluster, steps, () => {
+    const slot = randomInt(5);
     const node = cluster.nodes[slot];
     if (node === undefined) return;
     const waiting = node.progress.find(({ state }) => state === "snapshot");
     const choice = random();
-    if (random() < 0.01) cluster.holds[slot] = cluster.holds[slot] !== true;
-    if (choice < 0.003) take(cluster, slot, restart, random);
+    if (random() < 0.01) cluster.defersApply[slot] = cluster.defersApply[slot] !== true;
+    if (choice < 0.003) applyInput(cluster, slot, restart, random);
     else if (choice < 0.02) {
       cluster.nodes[slot] = { ...node, log: compactLog(node.log, node.applied ?? node.commit) };
     } else if (choice < 0.03 && waiting !== undefined) {
       const message = createSnapshotStatusMessage(node, waiting.id, false);
-      take(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+      applyInput(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
     } else if (choice < 0.04 && node.role === "leader") {
-      const kind = (["addVoter", "addLearner", "remove"] as const)[below(3)] ?? "remove";
-      const change = { kind, member: asNodeId(below(5) + 1) };
-      take(cluster, slot, { kind: "propose", change, draws: "open" }, random);
+      const kind = (["addVoter", "addLearner", "remove"] as const)[randomInt(3)] ?? "remove";
+      const change = { kind, member: asNodeId(randomInt(5) + 1) };
+      applyInput(cluster, slot, { kind: "propose", change, draws: "open" }, random);
     } else randomStep(cluster, random);
   });
 }
 
-function historyOf(cluster: Cluster, steps: number, next: () => void): History {
+function runCluster(cluster: Cluster, steps: number, next: () => void): History {
   for (let i = 0; i < steps; i += 1) {
     cluster.now += 1;
     next();
   }
-  const members = cluster.lines.map((lines, slot) => memberOf(ids[slot] ?? "", lines));
+  const members = cluster.lines.map((lines, slot) => toMemberHistory(ids[slot] ?? "", lines));
   return { product: "etcd", members, absent: [], clusterSize: members.length, sources: [] };
 }
 
-const memberOf = (id: string, raft: readonly RaftLine[]): History["members"][number] => ({
+const toMemberHistory = (id: string, raft: readonly RaftLine[]): History["members"][number] => ({
   name: id,
   id,
   version: null,
@@ -96,7 +96,7 @@ const memberOf = (id: string, raft: readonly RaftLine[]): History["members"][num
 });
 
 /** Creates a deterministic generator (xorshift32) of numbers in [0, 1). */
-export function randomOf(seed: number): () => number {
+export function createSeededRandom(seed: number): () => number {
   let state = (seed * 2654435761) >>> 0 || 1;
   return () => {
     state ^= state << 13;
@@ -108,8 +108,8 @@ export function randomOf(seed: number): () => number {
 }
 
 /** Creates a cluster in which the first three members vote. Any others have yet to join. */
-function newCluster(variant: string, size: 3 | 5): Cluster {
-  const { rules: version } = variantOf(variant);
+function createCluster(variant: string, size: 3 | 5): Cluster {
+  const { rules: version } = getVariant(variant);
   const slots = Array.from({ length: size }, (_, slot) => slot);
   const members = slots.map((slot) => asNodeId(slot + 1));
   const rules: Rules = {
@@ -133,65 +133,65 @@ function newCluster(variant: string, size: 3 | 5): Cluster {
       ...createNode(id, id > 3 ? fresh : old, rules, "open"),
       electionElapsed: advance,
     })),
-    pools: slots.map(() => []),
-    cut: slots.map(() => false),
+    inboxes: slots.map(() => []),
+    isolated: slots.map(() => false),
     lines: slots.map(() => []),
     starts: slots.map(() => 0),
-    holds: slots.map(() => false),
+    defersApply: slots.map(() => false),
     now: 0,
   };
 }
 
 function print({ lines, now, starts }: Cluster, slot: number, text: string): void {
   const parsed = parseRaftLine(text);
-  if (parsed === null) throw new Error(`no template has: ${text}`);
-  const own = lines[slot] ?? [];
-  const place = { file: ids[slot] ?? "", line: own.length + 1 };
+  if (parsed === null) throw new Error(`cannot parse the Raft line: ${text}`);
+  const memberLines = lines[slot] ?? [];
+  const place = { file: ids[slot] ?? "", line: memberLines.length + 1 };
   const timestamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
-  own.push({
+  memberLines.push({
     source: "raft",
     place,
     timestamp,
     process: starts[slot] ?? 0,
-    order: own.length,
+    order: memberLines.length,
     text,
     parsed,
   });
 }
 
 function randomStep(cluster: Cluster, random: () => number): void {
-  const { nodes, pools, cut } = cluster;
+  const { nodes, inboxes, isolated } = cluster;
   const slot = Math.floor(random() * nodes.length);
-  if (random() < 0.002) cut[slot] = cut[slot] !== true;
+  if (random() < 0.002) isolated[slot] = isolated[slot] !== true;
   const choice = random();
-  if (choice < 0.25) return take(cluster, slot, tick(random() < 0.25), random);
+  if (choice < 0.25) return applyInput(cluster, slot, tick(random() < 0.25), random);
   if (choice < 0.28 && nodes[slot]?.role === "leader") {
-    return take(cluster, slot, { kind: "propose", draws: "open" }, random);
+    return applyInput(cluster, slot, { kind: "propose", draws: "open" }, random);
   }
-  const pool = pools[slot] ?? [];
-  const [message] = pool.splice(random() < 0.9 ? 0 : Math.floor(random() * pool.length), 1);
+  const inbox = inboxes[slot] ?? [];
+  const [message] = inbox.splice(random() < 0.9 ? 0 : Math.floor(random() * inbox.length), 1);
   if (message === undefined) return;
-  take(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+  applyInput(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
 }
 
 const tick = (fires: boolean): Input => ({ kind: "tick", fires, draws: "open" });
 
-function take(cluster: Cluster, slot: number, input: Input, random: () => number): void {
-  const { nodes, pools, cut, rules } = cluster;
+function applyInput(cluster: Cluster, slot: number, input: Input, random: () => number): void {
+  const { nodes, inboxes, isolated, rules } = cluster;
   const node = nodes[slot];
   if (node === undefined) throw new Error(`no member ${slot}`);
-  const done = step(node, input, rules, cluster.holds[slot]);
-  if (done.panic !== null) return;
-  nodes[slot] = done.node;
+  const result = step(node, input, rules, cluster.defersApply[slot]);
+  if (result.panic !== null) return;
+  nodes[slot] = result.node;
   if (input.kind === "restart") cluster.starts[slot] = (cluster.starts[slot] ?? 0) + 1;
   const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
-  for (const event of done.events) {
+  for (const event of result.events) {
     const line = formatRaftEvent(event, rules.wording, idOf);
     if (line !== null && line.level !== "D") print(cluster, slot, line.text);
   }
-  for (const message of done.sent) {
+  for (const message of result.sent) {
     const to = message.to - 1;
-    const isLost = cut[slot] === true || cut[to] === true || random() < 0.05;
-    if (!isLost) pools[to]?.push(message);
+    const isLost = isolated[slot] === true || isolated[to] === true || random() < 0.05;
+    if (!isLost) inboxes[to]?.push(message);
   }
 }

@@ -12,7 +12,7 @@ import { reproduceEpisode } from "../../../checker/validate/reproduce.ts";
 import type { Reproduction } from "../../../checker/validate/reproduce.ts";
 import type { History, RaftLine } from "../../../traces/logs/history/history.ts";
 import { quorate } from "../commands/in-process.ts";
-import { historyIn, variantOf } from "./asking.ts";
+import { loadHistory, getVariant } from "./helpers.ts";
 import { assertMatchesLogs } from "./matching.ts";
 
 const recording = (name: string): string =>
@@ -23,14 +23,14 @@ function reproduce(
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
 ): Reproduction {
   const limits = { maxStates, isTimeUp: () => false };
-  const found = reproduceEpisode(
+  const result = reproduceEpisode(
     splitIntoEpisodes(history)[episode]!,
-    variantOf(variant),
+    getVariant(variant),
     { tickMs, electionTick },
     limits,
   );
-  assertMatchesLogs(found.trace, history);
-  return found;
+  assertMatchesLogs(result.trace, history);
+  return result;
 }
 
 const shiftTimestamps = (
@@ -48,7 +48,7 @@ const shiftTimestamps = (
 });
 
 test("reproduces the last of several rejoins, which took 13 seconds, without faults", async () => {
-  const history = await historyIn(recording("livelock-13.1s"));
+  const history = await loadHistory(recording("livelock-13.1s"));
   assert.equal(splitIntoEpisodes(history).length, 4);
   const { match, trace } = reproduce(history, { episode: 3 });
   assert.deepEqual([match.restarted, match.matchedLines, match.stopReason], ["sn-2", 148, null]);
@@ -64,7 +64,7 @@ for (const [name, variant, expected] of [
   ["etcd-3.1.16", "etcd-3.1.4+late-tick-advance", { delay: "sync", order: "any", partitions: 0 }],
 ] as const) {
   test(`finds the network behaviour that ${name} needs`, async () => {
-    const { match, trace } = reproduce(await historyIn(recording(name)), { variant });
+    const { match, trace } = reproduce(await loadHistory(recording(name)), { variant });
     assert.equal(match.stopReason, null);
     const { delay, order } = trace.network;
     assert.deepEqual(
@@ -75,7 +75,7 @@ for (const [name, variant, expected] of [
 }
 
 test("recovers a constant clock offset", async () => {
-  const history = await historyIn(recording("livelock-13.1s"));
+  const history = await loadHistory(recording("livelock-13.1s"));
   const { match, trace } = reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
   );
@@ -85,7 +85,7 @@ test("recovers a constant clock offset", async () => {
 });
 
 test("does not match the right lines at impossible times", async () => {
-  const history = await historyIn(recording("livelock-13.1s"));
+  const history = await loadHistory(recording("livelock-13.1s"));
   const maxStates = 1000;
   assert.equal(reproduce(history, { maxStates }).match.stopReason, null);
   assert.notEqual(reproduce(history, { maxStates, tickMs: 100 }).match.stopReason, null);
@@ -93,7 +93,7 @@ test("does not match the right lines at impossible times", async () => {
 });
 
 test("reproduces an episode when one member's log is missing", async () => {
-  const history = await historyIn(recording("livelock-13.1s"));
+  const history = await loadHistory(recording("livelock-13.1s"));
   const absent = history.members
     .filter(({ name }) => name === "mn-1")
     .map(({ name, id }) => ({ name, id }));
@@ -130,7 +130,7 @@ test("rejects options of the search without --out", async () => {
 });
 
 test("keeps a pre-vote with its campaign when timestamps have one-second resolution", async () => {
-  const history = await historyIn(recording("prevote-leader-partitioned"));
+  const history = await loadHistory(recording("prevote-leader-partitioned"));
   const { match } = reproduce(history, {
     variant: "etcd-3.4+prevote",
     tickMs: 100,

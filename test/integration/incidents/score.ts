@@ -1,7 +1,7 @@
 /** Grades an answer of `explain` against the ground truth. README.md defines the grades. */
 
 import { explain, parseLogs } from "../../../checker/api.ts";
-import type { Answer, Explanation } from "../../../traces/schema/explanation.ts";
+import type { Diagnosis, Explanation } from "../../../traces/schema/explanation.ts";
 import { findOutages } from "./recording.ts";
 import type { InjectedFault, Interval, Log, Truth } from "./recording.ts";
 import type { Fault } from "./schedule.ts";
@@ -12,7 +12,7 @@ export type Grade = "right" | "unknown" | "false";
 /** `statements` covers the other findings, the timelines, the advice and the invariant checks. */
 export type Score = Record<"leader" | "cause" | "culprit" | "duration" | "statements", Grade>;
 
-type Claim = Answer["cause"];
+type Claim = Diagnosis["cause"];
 
 /** These describe an election, not what started it, so they may name healthy members. */
 const symptomKinds: readonly Claim["kind"][] = ["lostQuorum", "splitVote", "falseLeadLivelock"];
@@ -144,7 +144,7 @@ export function isFalseClaim(claim: Claim, truth: Truth): boolean {
   );
 }
 
-function gradeLeader({ state, member }: Answer["leader"], truth: Truth): Grade {
+function gradeLeader({ state, member }: Diagnosis["leader"], truth: Truth): Grade {
   if (state === "unknown") return "unknown";
   const claimed = state === "none" ? null : resolveMember(String(member), truth);
   return claimed === truth.leader ? "right" : "false";
@@ -187,7 +187,7 @@ function gradeCause(claim: Claim, truth: Truth): Pick<Score, "cause" | "culprit"
  * Compares an outage with those that followed the fault that it is attributed to. Where a fault
  * caused several, the longest and the total are right, and any other one is incomplete.
  */
-function gradeDuration(outage: Answer["outage"], claim: Claim, truth: Truth): Grade {
+function gradeDuration(outage: Diagnosis["outage"], claim: Claim, truth: Truth): Grade {
   const toleranceMs = toleranceOf(truth);
   const all = findOutages(truth).map(lengthOf);
   if (outage?.ongoing && truth.leader !== null) return "false";
@@ -256,7 +256,7 @@ export function findFalseStatements(
   }
   const has = (...kinds: Fault["kind"][]): boolean =>
     truth.faults.some(({ fault }) => kinds.includes(fault.kind));
-  const isWarranted: Partial<Record<Answer["actions"][number]["kind"], boolean>> = {
+  const isWarranted: Partial<Record<Diagnosis["actions"][number]["kind"], boolean>> = {
     fixNetwork: has("partition"),
     startPeers: has("kill", "stop"),
     removeAndAddMember: has("kill", "stop", "removeMember"),

@@ -8,16 +8,17 @@ import { pathToFileURL } from "node:url";
 import { chromium } from "playwright-core";
 import type { Browser, Page } from "playwright-core";
 
-const usual = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
+const defaultPaths = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
 export const chromiumPath: string | null =
-  [process.env["CHROMIUM"], ...usual].find((path) => path !== undefined && existsSync(path)) ??
-  null;
+  [process.env["CHROMIUM"], ...defaultPaths].find(
+    (path) => path !== undefined && existsSync(path),
+  ) ?? null;
 
 /** The tests of a file share one browser and open their own pages. */
 let browser: Promise<Browser> | null = null;
 
-function launched(): Promise<Browser> {
+function getBrowser(): Promise<Browser> {
   if (chromiumPath === null)
     throw new Error(
       "Chromium was not found. Install it (apt-get install chromium) or set CHROMIUM to its path.",
@@ -27,12 +28,12 @@ function launched(): Promise<Browser> {
 
 /** Closes the shared browser, which would otherwise keep the process alive. */
 export async function closeBrowser(): Promise<void> {
-  const own = browser;
+  const running = browser;
   browser = null;
-  await (await own)?.close();
+  await (await running)?.close();
 }
 
-export interface Opened {
+export interface OpenedPage {
   readonly page: Page;
   /** Console errors and warnings, and uncaught exceptions. */
   readonly errors: readonly string[];
@@ -40,7 +41,7 @@ export interface Opened {
   readonly requests: readonly string[];
 }
 
-export interface Looks {
+export interface PageOptions {
   readonly width?: number;
   readonly height?: number;
   readonly scheme?: "light" | "dark";
@@ -48,12 +49,12 @@ export interface Looks {
 }
 
 /** Writes HTML to a temporary file, opens it, and waits until its script has started. */
-export async function opened(html: string, looks: Looks = {}): Promise<Opened> {
-  const { width = 1280, height = 800, scheme = "light", hash = "" } = looks;
+export async function openPage(html: string, options: PageOptions = {}): Promise<OpenedPage> {
+  const { width = 1280, height = 800, scheme = "light", hash = "" } = options;
   const file = join(mkdtempSync(join(tmpdir(), "quorate-page-")), "page.html");
   writeFileSync(file, html);
   const page = await (
-    await launched()
+    await getBrowser()
   ).newPage({ viewport: { width, height }, colorScheme: scheme });
   const errors: string[] = [];
   const requests: string[] = [];
@@ -70,15 +71,15 @@ export async function opened(html: string, looks: Looks = {}): Promise<Opened> {
 }
 
 /** Returns the step number in the page's URL, or NaN if there is none. */
-export async function stepOf(page: Page): Promise<number> {
+export async function readSelectedStep(page: Page): Promise<number> {
   const hash = String(await page.evaluate("location.hash"));
   return Number(/^#step=(\d+)$/.exec(hash)?.[1] ?? Number.NaN);
 }
 
 /** Waits until the URL selects a step. The page's security policy rules out polling with `eval`. */
-export const arrivesAt = (page: Page, step: number): Promise<void> =>
+export const waitForStep = (page: Page, step: number): Promise<void> =>
   page.waitForURL(({ hash }) => hash === `#step=${step}`);
 
 /** Waits until an element contains the text, because the page renders asynchronously. */
-export const shows = (page: Page, selector: string, text: RegExp): Promise<void> =>
+export const waitForText = (page: Page, selector: string, text: RegExp): Promise<void> =>
   page.locator(selector).filter({ hasText: text }).first().waitFor();

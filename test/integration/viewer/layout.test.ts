@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
+import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { check } from "../../../checker/api.ts";
 import type { ScenarioFile } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { closeBrowser, opened } from "./browser.ts";
-import { once } from "../../traces/viewer/once.ts";
+import { closeBrowser, openPage } from "./browser.ts";
 import { generateIncidentReport } from "../../traces/viewer/report.ts";
 
 const report = once(async () => generateIncidentReport());
@@ -17,7 +17,7 @@ const report = once(async () => generateIncidentReport());
 async function openReport(name: string, width: number): Promise<Page> {
   const html = (await report())[name];
   assert.ok(html !== undefined, `the report has no ${name}`);
-  const { page, errors } = await opened(html, { width });
+  const { page, errors } = await openPage(html, { width });
   assert.deepEqual(errors, []);
   return page;
 }
@@ -135,9 +135,9 @@ describe("HTML report layout", () => {
 
     test(`the overview of a livelock marks every step-down and the cycle at ${width} px`, async () => {
       const page = await openReport("livelock.html", width);
-      const stepDowns = await page.locator('.drawing [data-sign="deposed"]').count();
+      const stepDowns = await page.locator('.drawing [data-icon="deposed"]').count();
       assert.ok(stepDowns > 0);
-      assert.equal(await page.locator('.chart [data-sign="deposed"]').count(), stepDowns);
+      assert.equal(await page.locator('.chart [data-icon="deposed"]').count(), stepDowns);
       assert.equal(await page.locator(".chart .iteration").count(), 2);
       await page.close();
     });
@@ -159,10 +159,10 @@ describe("HTML report layout", () => {
     );
     const trace = traces["StableLeaderReachable"];
     assert.ok(trace !== undefined);
-    const { page } = await opened(await renderTracePage(trace));
+    const { page } = await openPage(await renderTracePage(trace));
     assert.match(await page.innerText(".topology p"), /mn-0 ↔ mn-1, mn-0 ↔ sn-2, mn-1 → sn-2/);
     assert.equal(await page.locator(".drawing .cycle").count(), 2);
-    assert.ok((await page.locator('.drawing [data-sign="preCampaign"]').count()) > 0);
+    assert.ok((await page.locator('.drawing [data-icon="preCampaign"]').count()) > 0);
     await page.close();
   });
 

@@ -2,37 +2,37 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import test from "node:test";
+import { after, describe, test } from "node:test";
 import { gzipSync } from "node:zlib";
 
+import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import { buildLogPageData, buildPageHeader } from "../../../traces/viewer/page-data.ts";
 import { renderFileDropPage } from "../../../traces/viewer/page.tsx";
 import { lassoTrace } from "../../traces/toy-traces.ts";
-import { closeBrowser, opened, shows } from "./browser.ts";
-import { incident, incidentFile } from "../../traces/viewer/incident.ts";
-import { once } from "../../traces/viewer/once.ts";
+import { closeBrowser, openPage, waitForText } from "./browser.ts";
+import { loadIncidentHistory, incidentLogPath } from "../../traces/viewer/incident.ts";
 
-const text = readFileSync(incidentFile, "utf8");
+const text = readFileSync(incidentLogPath, "utf8");
 const html = once(() => renderFileDropPage({ name: "incident.txt", text }));
-const one = once(async () => opened(await html()));
+const getSharedPage = once(async () => openPage(await html()));
 
-interface Dropped {
+interface DroppedFile {
   readonly name: string;
   readonly base64: string;
   /** How many times the content is repeated. */
   readonly times?: number;
 }
 
-const packed = (name: string, content: string | Buffer, times = 1): Dropped => ({
+const encodeFile = (name: string, content: string | Buffer, times = 1): DroppedFile => ({
   name,
   base64: Buffer.from(content).toString("base64"),
   times,
 });
 
-async function drop(page: Page, ...files: readonly Dropped[]): Promise<void> {
+async function drop(page: Page, ...files: readonly DroppedFile[]): Promise<void> {
   const dataTransfer = await page.evaluateHandle((given) => {
     const transfer = new DataTransfer();
     for (const { name, base64, times = 1 } of given) {
@@ -44,67 +44,79 @@ async function drop(page: Page, ...files: readonly Dropped[]): Promise<void> {
   await page.dispatchEvent("body", "drop", { dataTransfer });
 }
 
-test("shows the diagnosis, chart and evidence for a dropped log", async () => {
-  const { page } = await one();
-  const history = await incident();
-  const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
-  await drop(page, packed("incident.txt.gz", gzipSync(text)));
-  await page.waitForSelector(".chart");
-  assert.equal(await page.textContent("h1"), title);
-  await shows(page, ".row", /mn-1 restarts/);
-  await shows(page, ".panel", /deposed the leader on its return/);
-});
+describe("file drop page", () => {
+  after(closeBrowser);
 
-test("saves a standalone report that opens at the main finding", async () => {
-  const { page } = await one();
-  const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
-  const saved = await opened(readFileSync(await download.path(), "utf8"));
-  assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
-  assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
-  await shows(saved.page, "[aria-current]", /steps down as leader/);
-  assert.deepEqual([saved.errors, saved.requests], [[], []]);
-  await saved.page.close();
-});
+  test("shows the diagnosis, chart and evidence for a dropped log", async () => {
+    const { page } = await getSharedPage();
+    const history = await loadIncidentHistory();
+    const { title } = buildPageHeader(buildLogPageData(history, explain(history, { ask: null })));
+    await drop(page, encodeFile("incident.txt.gz", gzipSync(text)));
+    await page.waitForSelector(".chart");
+    assert.equal(await page.textContent("h1"), title);
+    await waitForText(page, ".row", /mn-1 restarts/);
+    await waitForText(page, ".panel", /deposed the leader on its return/);
+  });
 
-test("shows one error for a file that is not a log, and still opens the next file", async () => {
-  const { page } = await one();
-  await drop(page, packed("notes.txt", "dear diary\nnothing happened today\n"));
-  await page.waitForSelector("[role=alert]");
-  assert.equal(await page.locator("[role=alert]").count(), 1);
-  assert.match((await page.textContent("[role=alert]")) ?? "", /notes\.txt: .*Give a log of etcd/);
-  await page.click("text=Show an example");
-  await page.waitForSelector(".chart");
-});
+  test("saves a standalone report that opens at the main finding", async () => {
+    const { page } = await getSharedPage();
+    const [download] = await Promise.all([page.waitForEvent("download"), page.click("text=Save")]);
+    const saved = await openPage(readFileSync(await download.path(), "utf8"));
+    assert.equal(await saved.page.textContent("h1"), await page.textContent("h1"));
+    assert.equal(await saved.page.textContent(".leaders .longest"), "13.0 s");
+    await waitForText(saved.page, "[aria-current]", /steps down as leader/);
+    assert.deepEqual([saved.errors, saved.requests], [[], []]);
+    await saved.page.close();
+  });
 
-test("opens a trace and rejects a truncated one", async () => {
-  const { page } = await one();
-  const trace = JSON.stringify(lassoTrace);
-  await drop(page, packed("toy.trace.json", trace));
-  await shows(page, "h1", /Counterexample: .* in toy/);
-  await drop(page, packed("torn.trace.json", trace.slice(0, trace.length / 2)));
-  await shows(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
-});
+  test("shows one error for a file that is not a log, and still opens the next file", async () => {
+    const { page } = await getSharedPage();
+    await drop(page, encodeFile("notes.txt", "dear diary\nnothing happened today\n"));
+    await page.waitForSelector("[role=alert]");
+    assert.equal(await page.locator("[role=alert]").count(), 1);
+    assert.match(
+      (await page.textContent("[role=alert]")) ?? "",
+      /notes\.txt: .*Give a log of etcd/,
+    );
+    await page.click("text=Show an example");
+    await page.waitForSelector(".chart");
+  });
 
-test("stays responsive while reading 100 MB", async () => {
-  const { page } = await one();
-  const slow = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
-  const many = packed("mn-0.log", slow.repeat(1000), Math.ceil(1e8 / (slow.length * 1000)));
-  await drop(page, many, packed("incident.txt", text));
-  await page.waitForSelector("progress");
-  // A blocked page could not update its progress bar.
-  await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
-  await page.waitForSelector(".chart", { timeout: 120_000 });
-  await shows(page, ".row", /mn-1 restarts/);
-});
+  test("opens a trace and rejects a truncated one", async () => {
+    const { page } = await getSharedPage();
+    const trace = JSON.stringify(lassoTrace);
+    await drop(page, encodeFile("toy.trace.json", trace));
+    await waitForText(page, "h1", /Counterexample: .* in toy/);
+    await drop(page, encodeFile("torn.trace.json", trace.slice(0, trace.length / 2)));
+    await waitForText(page, "[role=alert]", /torn\.trace\.json: invalid or truncated trace/);
+  });
 
-test("raises no script errors and makes no network requests", async () => {
-  const { errors, requests } = await one();
-  assert.deepEqual([errors, requests.filter((address) => !address.startsWith("blob:"))], [[], []]);
-});
+  test("stays responsive while reading 100 MB", async () => {
+    const { page } = await getSharedPage();
+    const slow = `2017-03-13 05:50:00.1 W | etcdserver: apply entries took too long [${"1".repeat(900)}]\n`;
+    const largeLog = encodeFile(
+      "mn-0.log",
+      slow.repeat(1000),
+      Math.ceil(1e8 / (slow.length * 1000)),
+    );
+    await drop(page, largeLog, encodeFile("incident.txt", text));
+    await page.waitForSelector("progress");
+    // A blocked page could not update its progress bar.
+    await page.waitForFunction(() => Number(document.querySelector("progress")?.value) > 0.1);
+    await page.waitForSelector(".chart", { timeout: 120_000 });
+    await waitForText(page, ".row", /mn-1 restarts/);
+  });
 
-test("the page is at most 1.5 MB", async () => {
-  const { length } = await html();
-  assert.ok(length <= 1_500_000, `${length} bytes`);
-});
+  test("raises no script errors and makes no network requests", async () => {
+    const { errors, requests } = await getSharedPage();
+    assert.deepEqual(
+      [errors, requests.filter((address) => !address.startsWith("blob:"))],
+      [[], []],
+    );
+  });
 
-test("the browser ends", closeBrowser);
+  test("the page is at most 1.5 MB", async () => {
+    const { length } = await html();
+    assert.ok(length <= 1_500_000, `${length} bytes`);
+  });
+});

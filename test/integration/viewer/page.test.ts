@@ -3,25 +3,25 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import test from "node:test";
+import { after, describe, test } from "node:test";
 
+import { once } from "es-toolkit";
 import type { Page } from "playwright-core";
 
 import { renderTracePage } from "../../../traces/viewer/page.tsx";
-import { arrivesAt, closeBrowser, opened, shows, stepOf } from "./browser.ts";
-import type { Looks, Opened } from "./browser.ts";
-import { hostile, marker } from "../../traces/viewer/hostile.ts";
-import { once } from "../../traces/viewer/once.ts";
-import { incidentPage } from "../../traces/viewer/incident.ts";
-import { foundFrom, lengthened } from "../../traces/viewer/traces.ts";
+import { waitForStep, closeBrowser, openPage, waitForText, readSelectedStep } from "./browser.ts";
+import type { PageOptions, OpenedPage } from "./browser.ts";
+import { injectMarkup, scriptInjectionPayload } from "../../traces/viewer/inject-markup.ts";
+import { renderIncidentLogPage } from "../../traces/viewer/incident.ts";
+import { findCounterexample, repeatTraceSteps } from "../../traces/viewer/traces.ts";
 
-const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
-const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
-const page = deposed.then(renderTracePage);
-const historyPage = once(incidentPage);
+const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
+const lasso = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
+const tracePage = deposed.then(renderTracePage);
+const historyPage = once(renderIncidentLogPage);
 
 /** Returns the number of the step in which sn-2 steps down and follows mn-1. */
-async function depositionAt(): Promise<number> {
+async function findStepDownNumber(): Promise<number> {
   const { steps } = await deposed;
   return (
     steps.findIndex(({ log }) => log.some((line) => line.includes(" changed leader from "))) + 1
@@ -31,19 +31,19 @@ async function depositionAt(): Promise<number> {
 /**
  * Runs a callback on a new page, then asserts that there were no errors and no network requests.
  */
-async function on(
+async function withPage(
   html: string,
-  looks: Looks,
-  act: (opened: Opened) => Promise<void>,
+  options: PageOptions,
+  act: (opened: OpenedPage) => Promise<void>,
 ): Promise<void> {
-  const one = await opened(html, looks);
-  await act(one);
-  assert.deepEqual(one.errors, []);
+  const opened = await openPage(html, options);
+  await act(opened);
+  assert.deepEqual(opened.errors, []);
   assert.deepEqual(
-    one.requests.filter((address) => !/^(blob|data):/.test(address)),
+    opened.requests.filter((address) => !/^(blob|data):/.test(address)),
     [],
   );
-  await one.page.close();
+  await opened.page.close();
 }
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -53,9 +53,11 @@ const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
  * checked there.
  */
 async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"): Promise<void> {
-  const asked = scheme === "light" ? "{}" : '{ runOnly: ["color-contrast"] }';
+  const axeOptions = scheme === "light" ? "{}" : '{ runOnly: ["color-contrast"] }';
   // The page's security policy blocks injected scripts, but not evaluation through the debugger.
-  const found = await page.evaluate(`(() => { ${axe}; return axe.run(document, ${asked}); })()`);
+  const found = await page.evaluate(
+    `(() => { ${axe}; return axe.run(document, ${axeOptions}); })()`,
+  );
   const { violations } = found as { violations: { id: string; nodes: { html: string }[] }[] };
   assert.deepEqual(
     violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`),
@@ -63,173 +65,182 @@ async function assertAccessible(page: Page, scheme: "light" | "dark" = "light"):
   );
 }
 
-test("the keyboard navigates between events and between steps", async () => {
-  await on(await page, {}, async ({ page }) => {
-    await page.keyboard.press("j");
-    await shows(page, ".step-panel", /sn-2 steps down as leader/);
-    const event = await stepOf(page);
-    await page.keyboard.press("e");
-    await page.keyboard.press("j");
-    assert.equal(await stepOf(page), event + 1);
-    await page.keyboard.press("ArrowLeft");
-    assert.equal(await stepOf(page), event);
-    await page.keyboard.press("End");
-    assert.equal(await stepOf(page), (await deposed).steps.length);
-  });
-});
+describe("interactive HTML report", () => {
+  after(closeBrowser);
 
-test("the URL selects a step, and rows and messages link to steps", async () => {
-  const at = await depositionAt();
-  const there = new RegExp(`Step ${at} `);
-  await on(await page, { hash: `#step=${at}` }, async ({ page }) => {
-    await page.keyboard.press("e");
-    await shows(page, "h2", there);
-    await page.waitForSelector(`[aria-current=step][href="#step=${at}"]`);
-    await page.click(".messages a");
-    const sender = await stepOf(page);
-    assert.ok(sender < at);
-    await shows(page, "h2", new RegExp(`Step ${sender} `));
-    await page.click(`.rows a[href="#step=${at}"]`);
-    await shows(page, "h2", there);
+  test("the keyboard navigates between events and between steps", async () => {
+    await withPage(await tracePage, {}, async ({ page }) => {
+      await page.keyboard.press("j");
+      await waitForText(page, ".step-panel", /sn-2 steps down as leader/);
+      const event = await readSelectedStep(page);
+      await page.keyboard.press("e");
+      await page.keyboard.press("j");
+      assert.equal(await readSelectedStep(page), event + 1);
+      await page.keyboard.press("ArrowLeft");
+      assert.equal(await readSelectedStep(page), event);
+      await page.keyboard.press("End");
+      assert.equal(await readSelectedStep(page), (await deposed).steps.length);
+    });
   });
-});
 
-test("highlights changed fields with their previous values", async () => {
-  await on(await page, { hash: `#step=${await depositionAt()}` }, async ({ page }) => {
-    const changed = await page.$$eval("td.changed", (cells) =>
-      cells.map((cell) => [
-        cell.querySelector("del")?.textContent,
-        cell.querySelector("ins")?.textContent,
-      ]),
+  test("the URL selects a step, and rows and messages link to steps", async () => {
+    const stepNumber = await findStepDownNumber();
+    const heading = new RegExp(`Step ${stepNumber} `);
+    await withPage(await tracePage, { hash: `#step=${stepNumber}` }, async ({ page }) => {
+      await page.keyboard.press("e");
+      await waitForText(page, "h2", heading);
+      await page.waitForSelector(`[aria-current=step][href="#step=${stepNumber}"]`);
+      await page.click(".messages a");
+      const sender = await readSelectedStep(page);
+      assert.ok(sender < stepNumber);
+      await waitForText(page, "h2", new RegExp(`Step ${sender} `));
+      await page.click(`.rows a[href="#step=${stepNumber}"]`);
+      await waitForText(page, "h2", heading);
+    });
+  });
+
+  test("highlights changed fields with their previous values", async () => {
+    await withPage(
+      await tracePage,
+      { hash: `#step=${await findStepDownNumber()}` },
+      async ({ page }) => {
+        const changed = await page.$$eval("td.changed", (cells) =>
+          cells.map((cell) => [
+            cell.querySelector("del")?.textContent,
+            cell.querySelector("ins")?.textContent,
+          ]),
+        );
+        assert.ok(changed.some(([before, after]) => before === "leader" && after === "follower"));
+        assert.ok(changed.some(([before, after]) => before === "151" && after === "152"));
+        assert.ok(changed.some(([before, after]) => before === "sn-2" && after === "mn-1"));
+      },
     );
-    assert.ok(changed.some(([was, is]) => was === "leader" && is === "follower"));
-    assert.ok(changed.some(([was, is]) => was === "151" && is === "152"));
-    assert.ok(changed.some(([was, is]) => was === "sn-2" && is === "mn-1"));
   });
-});
 
-test("Enter selects the next search match", async () => {
-  await on(await page, {}, async ({ page }) => {
-    await page.keyboard.press("/");
-    await page.keyboard.type("lease is not expired");
-    await page.keyboard.press("Enter");
-    const first = await stepOf(page);
-    await page.keyboard.press("Enter");
-    assert.ok((await stepOf(page)) > first);
-    await shows(page, "output", /^2 of \d+$/);
-    await page.waitForSelector(".row.found");
-  });
-});
-
-test("the sequence diagram shows the bands, icons and arrows of the trace", async () => {
-  await on(await page, { hash: "#step=5" }, async ({ page }) => {
-    assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
-    assert.equal(await page.locator('.drawing [data-sign="deposed"]').first().count(), 1);
-    assert.equal(await page.locator('.row [data-sign="falseLead"]').first().count(), 1);
-    assert.ok((await page.locator(".drawing .lead.false").count()) > 0);
-    assert.ok((await page.locator(".drawing .lead.lease").count()) > 0);
-    assert.ok((await page.locator(".drawing .arrow.ignored").count()) > 0);
-    assert.match((await page.locator(".drawing text.term").first().textContent()) ?? "", /^15\d$/);
-  });
-  await on(await renderTracePage(await lasso), {}, async ({ page }) => {
-    const { loop = 0 } = await lasso;
-    await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
-    await page.waitForSelector('.cycle[data-lap="1"]', { state: "attached" });
-  });
-});
-
-test("branches off a trace, takes a step and undoes it", async () => {
-  await on(await page, { hash: "#step=5" }, async ({ page }) => {
-    await page.click("#tab-Explore");
-    await page.click("text=Branch after step 5");
-    await page.waitForSelector(".choice");
-    const first = await page.textContent(".choices");
-    await page.click(".choice");
-    await page.waitForSelector("text=1 step taken since step 5");
-    await arrivesAt(page, 6);
-    await page.click("text=Undo");
-    await page.waitForSelector("text=0 steps taken");
-    await page.waitForSelector(".choices");
-    assert.equal(await page.textContent(".choices"), first);
-  });
-});
-
-test("renders only part of a long trace and navigates through it", async () => {
-  const long = lengthened(await deposed, 3000);
-  await on(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
-    await page.keyboard.press("e");
-    assert.ok((await page.locator(".row").count()) <= 200);
-    await page.waitForSelector('[aria-current=step][href="#step=2000"]');
-    for (let pressed = 0; pressed < 20; pressed += 1) await page.keyboard.press("j");
-    assert.equal(await stepOf(page), 2020);
-    assert.ok((await page.locator("*").count()) < 5000);
-  });
-});
-
-test("does not interpret text from a trace as markup or script", async () => {
-  const html = await renderTracePage(hostile(await deposed));
-  assert.ok(!html.includes("<img") && !html.includes(marker));
-  await on(html, { hash: "#step=5" }, async ({ page }) => {
-    assert.equal(await page.evaluate("window.wasRun"), undefined);
-    assert.equal(await page.locator("#page img, #page script").count(), 0);
-    const text = (await page.textContent("#page")) ?? "";
-    assert.ok(text.includes("</script><script>") && text.includes("⟨U+202E⟩"));
-    // eslint-disable-next-line no-control-regex -- what must not be shown as it is
-    assert.doesNotMatch(text, /[\u0000-\u0008\u202a-\u202e]/);
-  });
-});
-
-test("blocks injected scripts and network requests", async () => {
-  const html = (await page).replace("</body>", "<script>window.wasRun = 1</script></body>");
-  const one = await opened(html);
-  assert.equal(await one.page.evaluate("window.wasRun"), undefined);
-  assert.ok(one.errors.some((error) => error.includes("Content Security Policy")));
-  const asked = `fetch("https://example.org/").then(() => "asked", () => "refused")`;
-  assert.equal(await one.page.evaluate(asked), "refused");
-  await one.page.close();
-});
-
-test("the page is readable without JavaScript", async () => {
-  const drawn = (await page)
-    .replace(/<script[^]*?<\/script>/g, "")
-    .replace(/<style[^]*?<\/style>/g, "");
-  assert.match(drawn, /StepDowns:1/);
-  assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
-});
-
-test("does not overflow horizontally on a phone", async () => {
-  const pages = [await page, await historyPage()];
-  for (const html of pages) {
-    await on(html, { width: 360, height: 740 }, async ({ page }) => {
-      const wide = await page.evaluate("document.documentElement.scrollWidth");
-      assert.ok(Number(wide) <= 360, `${wide} px`);
+  test("Enter selects the next search match", async () => {
+    await withPage(await tracePage, {}, async ({ page }) => {
+      await page.keyboard.press("/");
+      await page.keyboard.type("lease is not expired");
+      await page.keyboard.press("Enter");
+      const first = await readSelectedStep(page);
+      await page.keyboard.press("Enter");
+      assert.ok((await readSelectedStep(page)) > first);
+      await waitForText(page, "output", /^2 of \d+$/);
+      await page.waitForSelector(".row.found");
     });
-  }
-});
-
-test("links evidence to the step that contains its log line", async () => {
-  await on(await historyPage(), {}, async ({ page }) => {
-    await page.locator(".cause a.place").first().click();
-    const place = await page.locator(".cause a.place").first().textContent();
-    await page.click("#tab-Step");
-    const shown = (await page.textContent("#page")) ?? "";
-    assert.ok(place !== null && shown.includes(place));
-    assert.ok((await page.locator(".row .place").count()) > 0);
   });
-});
 
-const schemes = ["light", "dark"] as const;
+  test("the sequence diagram shows the bands, icons and arrows of the trace", async () => {
+    await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
+      assert.ok((await page.locator(".drawing .band.leader").count()) > 0);
+      assert.equal(await page.locator('.drawing [data-icon="deposed"]').first().count(), 1);
+      assert.equal(await page.locator('.row [data-icon="falseLead"]').first().count(), 1);
+      assert.ok((await page.locator(".drawing .lead.false").count()) > 0);
+      assert.ok((await page.locator(".drawing .lead.lease").count()) > 0);
+      assert.ok((await page.locator(".drawing .arrow.ignored").count()) > 0);
+      assert.match(
+        (await page.locator(".drawing text.term").first().textContent()) ?? "",
+        /^15\d$/,
+      );
+    });
+    await withPage(await renderTracePage(await lasso), {}, async ({ page }) => {
+      const { loop = 0 } = await lasso;
+      await page.goto(`${page.url().replace(/#.*/, "")}#step=${loop + 1}`);
+      await page.waitForSelector('.cycle[data-iteration="1"]', { state: "attached" });
+    });
+  });
 
-test(`axe finds no accessibility violations in ${schemes.join(" or ")} mode`, async () => {
-  const trace = await page;
-  for (const scheme of schemes) {
-    await on(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
-      await assertAccessible(page, scheme);
+  test("branches off a trace, takes a step and undoes it", async () => {
+    await withPage(await tracePage, { hash: "#step=5" }, async ({ page }) => {
       await page.click("#tab-Explore");
-      await assertAccessible(page, scheme);
+      await page.click("text=Branch after step 5");
+      await page.waitForSelector(".choice");
+      const first = await page.textContent(".choices");
+      await page.click(".choice");
+      await page.waitForSelector("text=1 step taken since step 5");
+      await waitForStep(page, 6);
+      await page.click("text=Undo");
+      await page.waitForSelector("text=0 steps taken");
+      await page.waitForSelector(".choices");
+      assert.equal(await page.textContent(".choices"), first);
     });
-  }
-  await on(await historyPage(), { width: 400 }, async ({ page }) => assertAccessible(page));
-});
+  });
 
-test("the browser ends", closeBrowser);
+  test("renders only part of a long trace and navigates through it", async () => {
+    const long = repeatTraceSteps(await deposed, 3000);
+    await withPage(await renderTracePage(long), { hash: "#step=2000" }, async ({ page }) => {
+      await page.keyboard.press("e");
+      assert.ok((await page.locator(".row").count()) <= 200);
+      await page.waitForSelector('[aria-current=step][href="#step=2000"]');
+      for (let pressed = 0; pressed < 20; pressed += 1) await page.keyboard.press("j");
+      assert.equal(await readSelectedStep(page), 2020);
+      assert.ok((await page.locator("*").count()) < 5000);
+    });
+  });
+
+  test("does not interpret text from a trace as markup or script", async () => {
+    const html = await renderTracePage(injectMarkup(await deposed));
+    assert.ok(!html.includes("<img") && !html.includes(scriptInjectionPayload));
+    await withPage(html, { hash: "#step=5" }, async ({ page }) => {
+      assert.equal(await page.evaluate("window.wasRun"), undefined);
+      assert.equal(await page.locator("#page img, #page script").count(), 0);
+      const text = (await page.textContent("#page")) ?? "";
+      assert.ok(text.includes("</script><script>") && text.includes("⟨U+202E⟩"));
+      // eslint-disable-next-line no-control-regex -- the test looks for control characters
+      assert.doesNotMatch(text, /[\u0000-\u0008\u202a-\u202e]/);
+    });
+  });
+
+  test("blocks injected scripts and network requests", async () => {
+    const html = (await tracePage).replace("</body>", "<script>window.wasRun = 1</script></body>");
+    const opened = await openPage(html);
+    assert.equal(await opened.page.evaluate("window.wasRun"), undefined);
+    assert.ok(opened.errors.some((error) => error.includes("Content Security Policy")));
+    const fetchScript = `fetch("https://example.org/").then(() => "asked", () => "refused")`;
+    assert.equal(await opened.page.evaluate(fetchScript), "refused");
+    await opened.page.close();
+  });
+
+  test("the page is readable without JavaScript", async () => {
+    const drawn = (await tracePage)
+      .replace(/<script[^]*?<\/script>/g, "")
+      .replace(/<style[^]*?<\/style>/g, "");
+    assert.match(drawn, /StepDowns:1/);
+    assert.match(drawn, /steps down as leader of term 151, because of mn-1/);
+  });
+
+  test("does not overflow horizontally on a phone", async () => {
+    const pages = [await tracePage, await historyPage()];
+    for (const html of pages) {
+      await withPage(html, { width: 360, height: 740 }, async ({ page }) => {
+        const wide = await page.evaluate("document.documentElement.scrollWidth");
+        assert.ok(Number(wide) <= 360, `${wide} px`);
+      });
+    }
+  });
+
+  test("links evidence to the step that contains its log line", async () => {
+    await withPage(await historyPage(), {}, async ({ page }) => {
+      await page.locator(".cause a.place").first().click();
+      const place = await page.locator(".cause a.place").first().textContent();
+      await page.click("#tab-Step");
+      const shown = (await page.textContent("#page")) ?? "";
+      assert.ok(place !== null && shown.includes(place));
+      assert.ok((await page.locator(".row .place").count()) > 0);
+    });
+  });
+
+  const schemes = ["light", "dark"] as const;
+
+  test(`axe finds no accessibility violations in ${schemes.join(" or ")} mode`, async () => {
+    const trace = await tracePage;
+    for (const scheme of schemes) {
+      await withPage(trace, { scheme, hash: "#step=5" }, async ({ page }) => {
+        await assertAccessible(page, scheme);
+        await page.click("#tab-Explore");
+        await assertAccessible(page, scheme);
+      });
+    }
+    await withPage(await historyPage(), { width: 400 }, async ({ page }) => assertAccessible(page));
+  });
+});

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
-import type { Answer } from "../../../traces/schema/explanation.ts";
+import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 
 const [a, b, c, d] = [
@@ -121,7 +121,7 @@ interface Case {
   readonly leader: string;
   /** Kind, culprits and reason. */
   readonly cause: string;
-  readonly advises: Answer["actions"][number]["kind"];
+  readonly advises: Diagnosis["actions"][number]["kind"];
 }
 
 const cases: readonly Case[] = [
@@ -535,7 +535,7 @@ test("a single server that adds a member which never comes up has no quorum", as
   assert.match(actions[0]?.message ?? "", /--initial-cluster that etcdctl member add/);
 });
 
-const answered = async (logs: Readonly<Record<string, string>>): Promise<Answer> => {
+const answered = async (logs: Readonly<Record<string, string>>): Promise<Diagnosis> => {
   const read = await readHistory(Object.entries(logs).map(([name, text]) => ({ name, text })));
   assert.ok(read.ok, read.ok ? "" : read.error);
   return explain(read.value, { ask: null }).answer;

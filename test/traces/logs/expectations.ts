@@ -3,11 +3,11 @@
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
 
-import type { Answer } from "../../../traces/schema/explanation.ts";
+import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 
 /** An absent field is not checked. In a string, `a|b` accepts either value. */
 interface Expectation {
-  readonly leader?: Partial<Record<keyof Answer["leader"], string | number | null>>;
+  readonly leader?: Partial<Record<keyof Diagnosis["leader"], string | number | null>>;
   readonly causeKind?: readonly string[];
   readonly causeMembers?: readonly string[];
   readonly reason?: string;
@@ -35,7 +35,7 @@ const accepts = (wanted: unknown, actual: unknown): boolean =>
 
 /** Lists how an answer departs from the expectation. */
 export function findMismatches(
-  { leader, cause, actions, summary }: Answer,
+  { leader, cause, actions, summary }: Diagnosis,
   expected: Expectation,
 ): string[] {
   const mismatches: string[] = [];

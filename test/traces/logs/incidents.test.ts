@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import type { Answer } from "../../../traces/schema/explanation.ts";
+import type { Diagnosis } from "../../../traces/schema/explanation.ts";
 import { checkExcerpt, generateExcerpts } from "../../integration/incidents/excerpts.ts";
 import { formatIncidentName, readCorpus } from "../../integration/incidents/recording.ts";
 import { generateSchedule } from "../../integration/incidents/schedule.ts";
@@ -46,9 +46,9 @@ test("the scorer detects each kind of wrong or incomplete answer", async () => {
   const { truth, logs } = corpus.find((recording) => recording.truth.schedule.seed === 1050)!;
   const explanation = await explainLogs(logs);
   const { answer } = explanation;
-  const score = (change: Partial<Answer>) =>
+  const score = (change: Partial<Diagnosis>) =>
     scoreExplanation({ ...explanation, answer: { ...answer, ...change } }, truth);
-  const scoreCause = (change: Partial<Answer["cause"]>) =>
+  const scoreCause = (change: Partial<Diagnosis["cause"]>) =>
     score({ cause: { ...answer.cause, ...change } });
   const scoreOutage = (durationMs: number | null, minMs: number, ongoing: boolean) =>
     score({ outage: { durationMs, minMs, maxMs: null, ongoing } }).duration;

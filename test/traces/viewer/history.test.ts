@@ -11,50 +11,50 @@ import { buildLoggedRun } from "../../../traces/timeline/from-logs.ts";
 import type { TimelineEventKind, Timeline } from "../../../traces/timeline/timeline.ts";
 import { buildLogTimeline } from "../../../traces/timeline/build.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/viewer/time-scale.ts";
-import { incident } from "./incident.ts";
+import { loadIncidentHistory } from "./incident.ts";
 
-function told(history: History): Timeline {
-  const story = analyzeHistory(history);
-  return buildLogTimeline(buildLoggedRun(story, story.order.all));
+function toTimeline(history: History): Timeline {
+  const analysis = analyzeHistory(history);
+  return buildLogTimeline(buildLoggedRun(analysis, analysis.order.all));
 }
 
 /** Returns the first step whose description matches. */
-function momentOf(story: Timeline, says: RegExp): Timeline["moments"][number] {
-  const found = story.moments.find((moment) => says.test(moment.says));
-  assert.ok(found, `${says}`);
+function findStep(timeline: Timeline, pattern: RegExp): Timeline["steps"][number] {
+  const found = timeline.steps.find((step) => pattern.test(step.description));
+  assert.ok(found, `${pattern}`);
   return found;
 }
 
 test("orders mn-1's restart before the step-down that its response causes", async () => {
-  const story = told(await incident());
-  const back = momentOf(story, /^mn-1 restarts at term 152/);
-  const deposed = momentOf(
-    story,
+  const timeline = toTimeline(await loadIncidentHistory());
+  const restart = findStep(timeline, /^mn-1 restarts at term 152/);
+  const deposed = findStep(
+    timeline,
     /^sn-2 steps down as leader of term 151, because of mn-1's MsgAppResp/,
   );
-  const answer = story.arrows.find(({ endsAt }) => endsAt === deposed.at);
-  assert.ok(answer !== undefined && answer.sentAt > back.at);
-  assert.deepEqual([answer.from, answer.isSendInferred], ["mn-1", true]);
+  const response = timeline.arrows.find(({ endsAt }) => endsAt === deposed.index);
+  assert.ok(response !== undefined && response.sentAt > restart.index);
+  assert.deepEqual([response.from, response.isSendInferred], ["mn-1", true]);
 });
 
 test("no message arrives before it is sent, and the time axis is monotonic", async () => {
-  const story = told(await incident());
-  for (const { sentAt, endsAt } of story.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
-  const { positions, breaks } = createTimeScale(story, 10);
+  const timeline = toTimeline(await loadIncidentHistory());
+  for (const { sentAt, endsAt } of timeline.arrows) assert.ok(endsAt !== null && sentAt <= endsAt);
+  const { positions, breaks } = createTimeScale(timeline, 10);
   assert.deepEqual(
     positions,
     positions.toSorted((a, b) => a - b),
   );
-  assert.equal(breaks.length, 1, "mn-1 is away for 16 s in which nothing happens");
+  assert.equal(breaks.length, 1, "the logs are idle for 16 s while mn-1 is down");
 });
 
 test("includes every Raft line once, in its member's order", async () => {
-  const history = await incident();
-  const story = told(history);
+  const history = await loadIncidentHistory();
+  const timeline = toTimeline(history);
   for (const { name, raft } of history.members) {
-    const lines = story.moments
+    const lines = timeline.steps
       .filter(({ member }) => member === name)
-      .flatMap((moment) => moment.lines.map(({ place }) => place?.line));
+      .flatMap((step) => step.lines.map(({ place }) => place?.line));
     const own = new Set(raft.map(({ place }) => place.line));
     assert.deepEqual(
       lines.filter((line) => own.has(line ?? 0)),
@@ -64,27 +64,27 @@ test("includes every Raft line once, in its member's order", async () => {
 });
 
 test("the timeline and the diagnosis agree on event counts", async () => {
-  const history = await incident();
+  const history = await loadIncidentHistory();
   const { episodes } = explain(history, { ask: null });
-  const { moments } = told(history);
-  const signed = (kind: TimelineEventKind): number =>
-    moments.filter(({ facts }) => facts.some((fact) => fact.kind === kind)).length;
-  const count = (of: (one: (typeof episodes)[number]) => readonly unknown[]): number =>
-    episodes.reduce((sum, episode) => sum + of(episode).length, 0);
+  const { steps } = toTimeline(history);
+  const countEvents = (kind: TimelineEventKind): number =>
+    steps.filter(({ events }) => events.some((event) => event.kind === kind)).length;
+  const count = (select: (episode: (typeof episodes)[number]) => readonly unknown[]): number =>
+    episodes.reduce((sum, episode) => sum + select(episode).length, 0);
   assert.equal(
-    signed("elected"),
+    countEvents("elected"),
     count(({ elections }) => elections),
   );
   assert.equal(
-    signed("deposed"),
+    countEvents("deposed"),
     count(({ stepDowns }) => stepDowns),
   );
   assert.equal(
-    signed("falseLead"),
+    countEvents("falseLead"),
     count(({ falseLeads }) => falseLeads),
   );
   assert.equal(
-    signed("campaign"),
+    countEvents("campaign"),
     count(({ campaigns }) => campaigns),
   );
 });
@@ -99,12 +99,12 @@ test("infers a leader without a log from the lines of its followers", async () =
   ].join("\n");
   const read = await readHistory([{ name: "one.log", text }]);
   assert.ok(read.ok);
-  const leader = told(read.value).moments.at(-1)?.after.get("2a2b3c4d5e6f7081");
+  const leader = toTimeline(read.value).steps.at(-1)?.after.get("2a2b3c4d5e6f7081");
   assert.deepEqual([leader?.role, leader?.term], ["leader", 6]);
 });
 
 test("the time axis is linear, and time labels are the log's own timestamps in ascending order", async () => {
-  const timeline = told(await incident());
+  const timeline = toTimeline(await loadIncidentHistory());
   const { marks, breaks } = createTimeScale(timeline, 10);
   const positions = marks
     .map(({ position }) => position)
@@ -114,9 +114,9 @@ test("the time axis is linear, and time labels are the log's own timestamps in a
     .map((position, i) => (position - (positions[i] ?? 0)).toFixed(6));
   assert.ok(distances.length > 3);
   assert.equal(new Set(distances).size, 1);
-  const labels = timeline.moments.map(({ at }) => formatStepTime(timeline, at));
+  const labels = timeline.steps.map(({ index }) => formatStepTime(timeline, index));
   for (const [i, label] of labels.entries())
-    assert.ok(timeline.moments[i]?.lines[0]?.place?.timestamp?.includes(label));
+    assert.ok(timeline.steps[i]?.lines[0]?.place?.timestamp?.includes(label));
   const shown = labels.filter((label) => label !== "");
   assert.deepEqual(shown, shown.toSorted());
   assert.deepEqual([shown[0], shown.at(-1)], ["05:50:52", "05:51:22"]);
@@ -141,12 +141,12 @@ test("a pre-vote response follows its request when all timestamps are equal", as
   ]) {
     const history = await readHistory(texts.map((text, i) => ({ name: `m${i}.log`, text })));
     assert.ok(history.ok);
-    const timeline = told(history.value);
+    const timeline = toTimeline(history.value);
     const arrows = timeline.arrows.map(({ type, sentAt, endsAt }) => [type, sentAt, endsAt]);
     assert.deepEqual(arrows, [
       ["MsgPreVote", 0, 1],
       ["MsgPreVoteResp", 1, 2],
     ]);
-    assert.equal(momentOf(timeline, /grants .* pre-vote request/).at, 1);
+    assert.equal(findStep(timeline, /grants .* pre-vote request/).index, 1);
   }
 });

@@ -6,16 +6,16 @@ import { fileURLToPath } from "node:url";
 import { explain } from "../../../traces/logs/diagnosis/explain.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { renderExplanationPage } from "../../../traces/viewer/page.tsx";
-import { historyIn } from "../../checker/validate/asking.ts";
+import { loadHistory } from "../../checker/validate/helpers.ts";
 
-export const incidentFile = join(
+export const incidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),
   "../logs/samples/incident.txt",
 );
 
-export const incident = (): Promise<History> => historyIn(incidentFile);
+export const loadIncidentHistory = (): Promise<History> => loadHistory(incidentLogPath);
 
-export async function incidentPage(): Promise<string> {
-  const history = await incident();
+export async function renderIncidentLogPage(): Promise<string> {
+  const history = await loadIncidentHistory();
   return await renderExplanationPage(history, explain(history, { ask: null }));
 }

@@ -7,9 +7,9 @@ import { listNextSteps } from "../../../checker/browser/live.ts";
 import { createClusterForTrace, createStateMachine } from "../../../checker/check/concretize.ts";
 import { replaySteps } from "../../../traces/trace/replay.ts";
 import { extendTraceWithLiveSteps } from "../../../traces/viewer/live-panel.tsx";
-import { foundFrom } from "./traces.ts";
+import { findCounterexample } from "./traces.ts";
 
-const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
+const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
 
 test("the trace's next step is always among the choices", async () => {
   const trace = await deposed;
@@ -25,10 +25,10 @@ test("the trace's next step is always among the choices", async () => {
 test("a branch off a trace can be replayed", async () => {
   const trace = await deposed;
   const request = { trace, after: 5, mayFail: false, chosen: [0, 0, 0] };
-  const here = listNextSteps(request);
-  assert.equal(here.taken.length, 3);
-  const lived = extendTraceWithLiveSteps(trace, { ...here, request });
-  assert.ok(replaySteps(lived, createStateMachine(createClusterForTrace(lived))).ok);
+  const response = listNextSteps(request);
+  assert.equal(response.taken.length, 3);
+  const branch = extendTraceWithLiveSteps(trace, { ...response, request });
+  assert.ok(replaySteps(branch, createStateMachine(createClusterForTrace(branch))).ok);
 });
 
 test("offers faults and client writes only when they are enabled", async () => {

@@ -11,7 +11,7 @@ import { escapeInvisibleCharacters } from "../../../traces/viewer/page-data.ts";
 import { searchSteps } from "../../../traces/viewer/run-view.tsx";
 import { followerBandOpacityPercent, termColours } from "../../../traces/viewer/icons.tsx";
 import { buildTimelineRows } from "../../../traces/viewer/timeline.tsx";
-import { foundFrom, lengthened } from "./traces.ts";
+import { findCounterexample, repeatTraceSteps } from "./traces.ts";
 
 /** Returns the smallest CIE76 distance under normal vision and the three kinds of colour blindness. */
 function minPerceivedDistance(a: string, b: string): number {
@@ -27,62 +27,66 @@ function minPerceivedDistance(a: string, b: string): number {
   );
 }
 
-const deposed = foundFrom("etcd-3.1.4", "StepDowns:1");
-const lasso = foundFrom("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
+const deposed = findCounterexample("etcd-3.1.4", "StepDowns:1");
+const lasso = findCounterexample("etcd-3.1.4+no-check-quorum", "EventuallyStableLeader");
 
 test("each delivered message has an arrow from the step that sent it", async () => {
   const trace = await deposed;
-  const { arrows, moments } = buildTraceTimeline(trace);
+  const { arrows, steps } = buildTraceTimeline(trace);
   const delivered = trace.steps.filter(({ action }) => action.kind === "deliver");
-  const ended = arrows.filter(({ fate }) => fate === "delivered" || fate === "ignored");
+  const ended = arrows.filter(({ outcome }) => outcome === "delivered" || outcome === "ignored");
   assert.equal(ended.length, delivered.length);
   for (const { from, to, type, term, sentAt, endsAt } of ended) {
     assert.ok(endsAt !== null && sentAt < endsAt);
-    const sent = moments[sentAt]?.step?.sent ?? [];
-    assert.ok(sent.some((one) => one.to === to && one.type === type && (one.term ?? 0) === term));
-    assert.equal(moments[sentAt]?.member, from);
-    assert.equal(moments[endsAt]?.member, to);
+    const sent = steps[sentAt]?.traceStep?.sent ?? [];
+    assert.ok(
+      sent.some(
+        (message) => message.to === to && message.type === type && (message.term ?? 0) === term,
+      ),
+    );
+    assert.equal(steps[sentAt]?.member, from);
+    assert.equal(steps[endsAt]?.member, to);
   }
 });
 
 test("a vote request is shown as ignored if and only if it gets no response", async () => {
-  const { arrows, moments } = buildTraceTimeline(await deposed);
+  const { arrows, steps } = buildTraceTimeline(await deposed);
   const requests = arrows.filter(({ type, endsAt }) => type === "MsgVote" && endsAt !== null);
-  assert.ok(requests.some(({ fate }) => fate === "ignored"));
-  for (const { fate, endsAt, from } of requests) {
-    const sent = moments[endsAt ?? -1]?.step?.sent ?? [];
+  assert.ok(requests.some(({ outcome }) => outcome === "ignored"));
+  for (const { outcome, endsAt, from } of requests) {
+    const sent = steps[endsAt ?? -1]?.traceStep?.sent ?? [];
     assert.equal(
-      fate === "delivered",
+      outcome === "delivered",
       sent.some(({ to }) => to === from),
     );
   }
 });
 
 test("in etcd 3.1.4 the deposed leader treats the rejoined member as a false leader", async () => {
-  const story = buildTraceTimeline(await deposed);
-  const moment = story.moments.find(({ facts }) => facts.length > 0);
-  const at = moment?.at;
+  const timeline = buildTraceTimeline(await deposed);
+  const step = timeline.steps.find(({ events }) => events.length > 0);
+  const index = step?.index;
   assert.deepEqual(
-    moment?.facts.map(({ kind, member }) => [kind, member]),
+    step?.events.map(({ kind, member }) => [kind, member]),
     [
       ["deposed", "sn-2"],
       ["falseLead", "sn-2"],
     ],
   );
-  const lane = buildMemberLanes(story).find(({ name }) => name === "sn-2");
-  const lead = lane?.leads.find(({ from }) => from === at)?.value;
+  const lane = buildMemberLanes(timeline).find(({ name }) => name === "sn-2");
+  const lead = lane?.leads.find(({ from }) => from === index)?.value;
   assert.deepEqual(lead, { lead: "mn-1", isFalse: true, hasLease: true });
   assert.equal(lane?.leads[0]?.value.isFalse, false);
 });
 
 test("the bands of a lane are contiguous and match the member's states", async () => {
-  const story = buildTraceTimeline(await deposed);
-  for (const { name, bands } of buildMemberLanes(story)) {
+  const timeline = buildTraceTimeline(await deposed);
+  for (const { name, bands } of buildMemberLanes(timeline)) {
     assert.equal(bands[0]?.from, -1);
-    assert.equal(bands.at(-1)?.to, story.moments.length);
+    assert.equal(bands.at(-1)?.to, timeline.steps.length);
     for (const [i, { from, value }] of bands.entries()) {
       if (i > 0) assert.equal(from, bands[i - 1]?.to);
-      const fields = from < 0 ? story.initial.get(name) : story.moments[from]?.after.get(name);
+      const fields = from < 0 ? timeline.initial.get(name) : timeline.steps[from]?.after.get(name);
       assert.equal(value.term, fields?.term);
       assert.equal(value.role, fields?.role);
     }
@@ -91,42 +95,42 @@ test("the bands of a lane are contiguous and match the member's states", async (
 
 test("a lasso ends with exactly two iterations of its cycle", async () => {
   const trace = await lasso;
-  const { loop, moments } = buildTraceTimeline(trace);
+  const { loop, steps } = buildTraceTimeline(trace);
   assert.ok(loop !== null && trace.loop !== undefined);
   assert.equal(loop.from, trace.loop);
-  assert.equal(loop.from + 2 * loop.lap, moments.length);
+  assert.equal(loop.from + 2 * loop.length, steps.length);
 });
 
 test("every step belongs to exactly one row", async () => {
-  for (const story of [
-    buildTraceTimeline(lengthened(await deposed, 500)),
+  for (const timeline of [
+    buildTraceTimeline(repeatTraceSteps(await deposed, 500)),
     buildTraceTimeline(await lasso),
   ]) {
-    const count = story.moments.length;
-    assert.equal(buildTimelineRows(story, true).length, count);
-    const rows = buildTimelineRows(story, false);
-    const held = rows.flatMap(({ at, to }) =>
-      Array.from({ length: to - at + 1 }, (_, one) => at + one),
+    const count = timeline.steps.length;
+    assert.equal(buildTimelineRows(timeline, true).length, count);
+    const rows = buildTimelineRows(timeline, false);
+    const covered = rows.flatMap(({ firstStep, lastStep }) =>
+      Array.from({ length: lastStep - firstStep + 1 }, (_, i) => firstStep + i),
     );
     assert.deepEqual(
-      held,
-      story.moments.map(({ at }) => at),
+      covered,
+      timeline.steps.map(({ index }) => index),
     );
     assert.ok(rows.length < count / 2);
   }
 });
 
 test("searches log lines case-insensitively", async () => {
-  const story = buildTraceTimeline(await deposed);
-  const found = searchSteps(story, "LEASE IS NOT EXPIRED");
+  const timeline = buildTraceTimeline(await deposed);
+  const found = searchSteps(timeline, "LEASE IS NOT EXPIRED");
   assert.ok(found.length > 0);
-  for (const at of found) {
-    assert.match(JSON.stringify(story.moments[at]?.lines), /lease is not expired/);
+  for (const index of found) {
+    assert.match(JSON.stringify(timeline.steps[index]?.lines), /lease is not expired/);
   }
 });
 
 test("the colours of neighbouring terms differ for every kind of colour vision", () => {
-  const after = (at: number): string => termColours[at % termColours.length] ?? "#000000";
+  const after = (index: number): string => termColours[index % termColours.length] ?? "#000000";
   for (const ground of ["#ffffff", "#14171c"]) {
     for (const [i, colour] of termColours.entries()) {
       for (const ahead of [1, 2]) {
@@ -134,8 +138,8 @@ test("the colours of neighbouring terms differ for every kind of colour vision",
           minPerceivedDistance(colour, after(i + ahead)) > 15,
           `${colour} ${after(i + ahead)}`,
         );
-        const band = (one: string): string =>
-          culori.formatHex(culori.interpolate([ground, one])(followerBandOpacityPercent / 100));
+        const band = (fill: string): string =>
+          culori.formatHex(culori.interpolate([ground, fill])(followerBandOpacityPercent / 100));
         assert.ok(
           minPerceivedDistance(band(colour), band(after(i + ahead))) > 7,
           `${colour} on ${ground}`,

@@ -2,10 +2,10 @@
 
 import { check } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
-import { withoutLoop } from "../../../traces/viewer/live-panel.tsx";
+import { toWalkTrace } from "../../../traces/viewer/live-panel.tsx";
 
 /** Finds a violation of a property from the post-reboot state, on a synchronous network. */
-export async function foundFrom(variant: string, property: string): Promise<Trace> {
+export async function findCounterexample(variant: string, property: string): Promise<Trace> {
   const { traces } = await check({ variant, delay: "sync" }, { properties: [property] });
   const trace = traces[property];
   if (trace === undefined) throw new Error(`${variant} does not violate ${property}`);
@@ -15,11 +15,11 @@ export async function foundFrom(variant: string, property: string): Promise<Trac
 /**
  * Repeats a trace's steps up to a length of `count`. The result can be displayed but not replayed.
  */
-export function lengthened(trace: Trace, count: number): Trace {
+export function repeatTraceSteps(trace: Trace, count: number): Trace {
   const steps = Array.from({ length: count }, (_, i) => {
     const step = trace.steps[i % trace.steps.length];
     if (step === undefined) throw new Error("a trace without steps cannot be made longer");
     return step;
   });
-  return { ...withoutLoop(trace), steps };
+  return { ...toWalkTrace(trace), steps };
 }

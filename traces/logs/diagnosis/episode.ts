@@ -203,14 +203,14 @@ export function explainEpisode(
         ? null
         : estimateUncertaintyMs(first, tenure?.first ?? first, analysis) + (first.timeMs - startMs),
     timeline: buildLoggedRun(analysis, lines).steps.flatMap(
-      ({ member: name, atMs, facts, lines: [line] }) => {
-        if (facts.length === 0 || line === undefined) return [];
+      ({ member: name, atMs, events, lines: [line] }) => {
+        if (events.length === 0 || line === undefined) return [];
         return [
           {
             atMs: sinceStart(atMs),
             member: name,
             ...line.place,
-            message: summarizeEvents(facts).slice(name.length + 1, -1),
+            message: summarizeEvents(events).slice(name.length + 1, -1),
           },
         ];
       },

@@ -1,6 +1,6 @@
 /** Builds the short answer: whether there is a leader, what went wrong, and what to do. */
 
-import type { Answer, ExplainedCause } from "../../schema/explanation.ts";
+import type { Diagnosis, ExplainedCause } from "../../schema/explanation.ts";
 import { formatDuration, formatList } from "../../util/format.ts";
 import { findEventAt, formatClock, toSingleLine } from "../history/analysis.ts";
 import type { LogAnalysis } from "../history/analysis.ts";
@@ -16,7 +16,7 @@ import { describeDataSafety } from "./data-safety.ts";
 import { findWorstOutage } from "./ranking.ts";
 
 /** @param findings - The result of `rankFindings`. */
-export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFinding[]): Answer {
+export function buildAnswer(analysis: LogAnalysis, findings: readonly CauseFinding[]): Diagnosis {
   const { history, leader, profile, formatNames } = analysis;
   const cause = findings[0]!;
   const others = findings.slice(1).filter(({ severity }) => severity !== "routine");
@@ -175,7 +175,7 @@ function listDecisiveLogs(
 export function measureOutage(
   outage: Outage | null,
   { lastMs, electionMs }: LogAnalysis,
-): Answer["outage"] {
+): Diagnosis["outage"] {
   if (!outage?.isClusterWide) return null;
   const endMs = Math.min(outage.endMs, lastMs);
   const minMs = Math.round(endMs - outage.startMs);

@@ -2,7 +2,7 @@
 
 import type {
   ActionKind,
-  Answer,
+  Diagnosis,
   CauseKind,
   ExpectedEffect,
   ExplainedSettings,
@@ -96,7 +96,7 @@ export function listRemedies(
 
 /** Returns what PreVote would change, or null if it is not recommended or the model has no answer. */
 export function predictEffect(
-  { cause, actions }: Answer,
+  { cause, actions }: Diagnosis,
   history: History,
   settings: ExplainedSettings,
   askModel: RejoinModel | null,

@@ -47,7 +47,7 @@ export type ElectionEvent = { readonly member: string } &
         readonly learners: readonly string[];
       }
     /** `says` continues after the member's name. */
-    | { readonly kind: "note"; readonly says: string }
+    | { readonly kind: "note"; readonly text: string }
   );
 
 export interface LineInterpretation {
@@ -316,14 +316,14 @@ function answerOf(line: ParsedRaftLine, member: string): ElectionEvent | null {
       return {
         kind: "note",
         member,
-        says: `takes a snapshot up to index ${line.fields.index} for its log`,
+        text: `takes a snapshot up to index ${line.fields.index} for its log`,
       };
     case "commitOutOfRange": {
       const { commit, lastIndex } = line.fields;
       return {
         kind: "note",
         member,
-        says: `is told to commit ${commit}, but its log ends at ${lastIndex}`,
+        text: `is told to commit ${commit}, but its log ends at ${lastIndex}`,
       };
     }
     default:

@@ -3,15 +3,15 @@
 import type { Trace } from "../../../traces/schema/documents.ts";
 
 /** This text must never appear unescaped in a page. */
-export const marker = "</script><script>window.wasRun = 1</script>";
+export const scriptInjectionPayload = "</script><script>window.wasRun = 1</script>";
 
 const lines = [
-  `${marker}<img src=x onerror="window.wasRun = 1">`,
+  `${scriptInjectionPayload}<img src=x onerror="window.wasRun = 1">`,
   "&lt;b&gt; \u0000\u0007\u001b[31m \u202edesrever\u202c \u2066x\u2069 ]]> --> {{x}} ${x}",
   `" onmouseover="window.wasRun = 1`,
 ];
 
-export const hostile = (trace: Trace): Trace => ({
+export const injectMarkup = (trace: Trace): Trace => ({
   ...trace,
   reason: `${lines[0]} ${lines[1]}`,
   property: `<b onclick="window.wasRun = 1">${trace.property}</b>`,

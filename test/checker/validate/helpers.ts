@@ -8,21 +8,21 @@ import { readHistory } from "../../../traces/logs/ingest/read-files.ts";
 import { validateHistory } from "../../../checker/validate/validate.ts";
 import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
 
-export function variantOf(name: string): Variant {
+export function getVariant(name: string): Variant {
   const found = variantsAndMutants.find((variant) => variant.name === name);
   if (found === undefined) throw new Error(`no variant ${name}`);
   return found;
 }
 
-export async function historyIn(...paths: readonly LogSource[]): Promise<History> {
+export async function loadHistory(...paths: readonly LogSource[]): Promise<History> {
   const read = await readHistory(paths);
   if (!read.ok) throw new Error(read.error);
   return read.value;
 }
 
-export const asked = (
+export const validateAgainst = (
   history: History,
   variant: string,
   electionTick: number,
 ): Omit<Validation, "explainedBy"> =>
-  validateHistory(history, { variant: variantOf(variant), electionTick }, () => false);
+  validateHistory(history, { variant: getVariant(variant), electionTick }, () => false);
