@@ -75,7 +75,7 @@ test("an edited trace is refused at its step, in words", async () => {
   assert.ok(!replayed.ok);
   assert.equal(replayed.step, last);
   assert.match(replayed.why, /^steps\[\d+\]\.log/);
-  assert.throws(() => quorate.parseTrace("{}"), /a quorate-trace has "format"/);
+  assert.throws(() => quorate.parseTrace("{}"), /format: expected "quorate-trace"/);
 });
 
 test("a trace is exported in each format that the library lists for texts", async () => {
