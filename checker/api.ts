@@ -476,7 +476,10 @@ export function replay(
   return { ok: true, states: found.states.map((state) => toStateView(state, trace.members)) };
 }
 
-const toStateView = ({ parts, shared }: MachineState, members: Trace["members"]): StateView => ({
-  members: parts.map((part) => toMemberView(part, members)),
+const toStateView = (
+  { localStates, shared }: MachineState,
+  members: Trace["members"],
+): StateView => ({
+  members: localStates.map((localState) => toMemberView(localState, members)),
   environment: toEnvironmentView(shared),
 });

@@ -81,22 +81,22 @@ export async function verifyAbsentMember(
   context: SearchContext,
 ): Promise<AbsentMemberProof | null> {
   if (!hasOneFaultyMember(setup)) return null;
-  const { variant, scenario, regime } = setup;
+  const { variant, scenario, searchConfig } = setup;
   const absent = asNodeId(scenario.targets[0]!);
   const exact = createUnreducedCluster(
     variant.name,
     { ...variant.rules, ...clusterSettingsOf(scenario) },
     scenario,
-    regime,
+    searchConfig,
   );
-  if (!startsHealthy(exact.initial[0].parts, absent - 1)) return null;
+  if (!startsHealthy(exact.initial[0].localStates, absent - 1)) return null;
 
   // A forwarded write that the network duplicates is appended twice.
   const { proposals } = scenario.budgets;
   const automaton = new TimingAutomaton(
     exact,
     absent,
-    proposals > 0 ? proposals + regime.network.dup : 0,
+    proposals > 0 ? proposals + searchConfig.network.dup : 0,
   );
   const run = startSearchClock(context);
   const label = `${variant.name}, absent member`;
@@ -129,7 +129,7 @@ export async function verifyAbsentMember(
 }
 
 /** Tells whether all faults hit one member, and the others run on a timed network with only writes. */
-function hasOneFaultyMember({ scenario, regime: { network } }: ModelSetup): boolean {
+function hasOneFaultyMember({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { targets, members, broken, flappingLinks, budgets } = scenario;
   const isTimed =
     network.delay !== "async" && network.delay !== "lockstep" && network.skew !== "async";
@@ -156,7 +156,10 @@ function startsHealthy(members: readonly Member[], absent: number): boolean {
 }
 
 /** Builds a cluster in which the absent member is down and the others follow the automaton. */
-function buildTimedCluster({ scenario, regime }: ModelSetup, automaton: TimingAutomaton): Cluster {
+function buildTimedCluster(
+  { scenario, searchConfig }: ModelSetup,
+  automaton: TimingAutomaton,
+): Cluster {
   const { cluster: exact, absent } = automaton;
   const outcomes: StepCache["outcomes"] = (node, input) =>
     automaton.edgesFrom(node, input).map(({ target, sent }) => {
@@ -169,14 +172,21 @@ function buildTimedCluster({ scenario, regime }: ModelSetup, automaton: TimingAu
       };
     });
   const faultless = { ...scenario, budgets: noFaults, targets: [] };
-  const timed = createUnreducedCluster(exact.name, exact.rules, faultless, regime, undefined, {
-    ...exact.steps,
-    // Any value between 0 and 1 offers both kinds of tick.
-    expiryProbability: () => 0.5,
-    outcomes,
-  });
-  const [{ parts, shared }] = timed.initial;
-  const members = parts.map((member) =>
+  const timed = createUnreducedCluster(
+    exact.name,
+    exact.rules,
+    faultless,
+    searchConfig,
+    undefined,
+    {
+      ...exact.steps,
+      // Any value between 0 and 1 offers both kinds of tick.
+      expiryProbability: () => 0.5,
+      outcomes,
+    },
+  );
+  const [{ localStates, shared }] = timed.initial;
+  const members = localStates.map((member) =>
     member.node.id === absent
       ? crashMember(member)
       : { ...member, node: toTimingState(member.node) },
@@ -184,16 +194,16 @@ function buildTimedCluster({ scenario, regime }: ModelSetup, automaton: TimingAu
   return {
     ...timed,
     initial: [
-      { parts: members, shared: { ...shared, clocks: shared.clocks.with(absent - 1, -1) } },
+      { localStates: members, shared: { ...shared, clocks: shared.clocks.with(absent - 1, -1) } },
     ],
-    moves: (slot, member) => {
-      const own = timed.moves(slot, member);
+    transitions: (processIndex, member) => {
+      const own = timed.transitions(processIndex, member);
       // A proposal stands for every input that is not timed.
       const action = { kind: "propose", member: member.node.id, draws: "open" } as const;
       const untimed = outcomes(member.node, action).map((outcome) =>
-        createMemberTransition(action, slot, member, outcome, noSideEffects),
+        createMemberTransition(action, processIndex, member, outcome, noSideEffects),
       );
-      return { ...own, moves: [...own.moves, ...untimed] };
+      return { ...own, transitions: [...own.transitions, ...untimed] };
     },
   };
 }

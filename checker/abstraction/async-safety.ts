@@ -134,7 +134,7 @@ function findTrace(
   const goals = planTerms(local, boundary, property);
   for (const oneEntryPerAppend of [false, true]) {
     const setup = { ...request.setup, scenario: { ...request.setup.scenario, oneEntryPerAppend } };
-    const nodes = createCluster(setup).initial[0].parts.map(({ node }) => node);
+    const nodes = createCluster(setup).initial[0].localStates.map(({ node }) => node);
     const schedule = new CounterexampleSearch(
       local,
       createProtocol(request, setup),

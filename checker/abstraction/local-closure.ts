@@ -90,9 +90,10 @@ export function violatesInvariant(
   others: readonly NodeState[] = [],
 ): boolean {
   const after = { ...observe(node), panic };
-  const parts = [after, ...others.map(observe)];
+  const localStates = [after, ...others.map(observe)];
   return Boolean(
-    property.checkTransition?.(observe(before), after) ?? property.checkState?.({ parts, shared }),
+    property.checkTransition?.(observe(before), after) ??
+    property.checkState?.({ localStates, shared }),
   );
 }
 
@@ -226,8 +227,8 @@ export class LocalClosures {
   });
 
   readonly #checkPair = memoizeByIds((a, b) => {
-    const parts = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
-    return selectInvariants((property) => Boolean(property.checkState?.({ parts, shared })));
+    const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
+    return selectInvariants((property) => Boolean(property.checkState?.({ localStates, shared })));
   });
 
   readonly #deliver = memoizeByIds((message, node) =>

@@ -38,9 +38,9 @@ export function recordSchedule(
   const setup: ModelSetup = {
     variant: base.variant,
     scenario: { ...base.scenario, budgets },
-    regime: overrideConfig(base.regime, {
+    searchConfig: overrideConfig(base.searchConfig, {
       dup: schedule.filter((_, i) => isDeliveredAgain(schedule, i)).length,
-      capacity: base.regime.bounds.capacity + schedule.length,
+      capacity: base.searchConfig.bounds.capacity + schedule.length,
     }),
   };
   const cluster = createCluster(setup);
@@ -95,12 +95,13 @@ function expandSchedule(
         (action) => action.kind === kind && messageKey(action.message) === messageKey(step.message),
       );
     } else if (step.kind === "timeout") {
-      const { role } = state.parts[step.member - 1]!.node;
+      const { role } = state.localStates[step.member - 1]!.node;
       for (let ticks = 0; ticks < maxTicks; ticks += 1) {
         const tick =
           take((action) => action.kind === "tick" && action.fires) ??
           take(({ kind }) => kind === "tick");
-        if (tick?.sent.length !== 0 || state.parts[step.member - 1]!.node.role !== role) break;
+        if (tick?.sent.length !== 0 || state.localStates[step.member - 1]!.node.role !== role)
+          break;
       }
     } else {
       if (step.kind === "restart") take(({ kind }) => kind === "crash");

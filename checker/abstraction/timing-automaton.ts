@@ -71,7 +71,7 @@ export class TimingAutomaton {
     readonly absent: NodeId,
     readonly maxWrites: number,
   ) {
-    const nodes = cluster.initial[0].parts.map(({ node }) => node);
+    const nodes = cluster.initial[0].localStates.map(({ node }) => node);
     this.#merge({
       writes: 0,
       logs: nodes.map(({ log }) => entriesKey(log)),
@@ -167,7 +167,7 @@ export class TimingAutomaton {
     ];
     if (this.maxWrites > 0) inputs.push({ kind: "propose" });
     if (id === this.absent) {
-      const { electionTick, restartTicks } = this.cluster.bySlot[id - 1]!;
+      const { electionTick, restartTicks } = this.cluster.memberRules[id - 1]!;
       inputs.push({
         kind: "restart",
         advance: restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0,

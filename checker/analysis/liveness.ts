@@ -87,7 +87,7 @@ function lassoInTime(
   { time, faults, isTelling }: EventuallyOptions,
 ): Lasso | null {
   if (!hasEdgeInside(graph, componentOf, time, faults)) return null;
-  const isWanted = (edge: number): boolean => ((graph.marks[edge] as number) & time) !== 0;
+  const isWanted = (edge: number): boolean => ((graph.edgeLabels[edge] as number) & time) !== 0;
   const lasso = findShortLasso(graph, componentOf, { without: faults, isWanted, isTelling });
   if (lasso === null) throw new Error("a state of the graph is not reachable from state 0");
   return lasso;
@@ -95,7 +95,7 @@ function lassoInTime(
 
 /** Does an edge with a wanted bit, and none of `without`, have both ends in one component? */
 function hasEdgeInside(
-  { states, starts, targets, marks }: StateGraph,
+  { states, starts, targets, edgeLabels }: StateGraph,
   componentOf: Int32Array,
   wanted: number,
   without: number,
@@ -105,7 +105,7 @@ function hasEdgeInside(
     if (component === -1) continue;
     const end = starts[state + 1] as number;
     for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const bits = marks[edge] as number;
+      const bits = edgeLabels[edge] as number;
       if ((bits & wanted) === 0 || (bits & without) !== 0) continue;
       const target = targets[edge] as number;
       if (target < states && componentOf[target] === component) return true;

@@ -168,7 +168,8 @@ export function findShortLasso(
   }
   const walker = new BfsPathFinder(graph);
   const isInside = (edge: number, source: number, target: number): boolean => {
-    if (target >= graph.states || ((graph.marks[edge] as number) & without) !== 0) return false;
+    if (target >= graph.states || ((graph.edgeLabels[edge] as number) & without) !== 0)
+      return false;
     return componentOf[source] !== -1 && componentOf[source] === componentOf[target];
   };
   const candidates: { readonly edge: number; readonly length: number }[] = [];

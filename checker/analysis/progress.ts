@@ -148,7 +148,7 @@ export function canKeepInitialLeader(
   const stable = stableIn(graph, statesWithLeader(explored));
   const isKept = (state: number): boolean => stable[state] === 1 && isOver(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
-    if (((graph.marks[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
+    if (((graph.edgeLabels[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
     return target < graph.states && isKept(target) ? "arrive" : "follow";
   });
   return path !== null || (isFullyExplored(graph) ? false : null);
@@ -165,12 +165,14 @@ const restless = edgeLabelBits.election | edgeLabelBits.deposition;
  * elected it, and a member that leaves its term deposes it.
  */
 function statesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
-  const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
-  const isUnwell = flagStates((_slot, { up, cut, broken }) => !up || cut || broken !== undefined);
+  const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
+  const isUnwell = flagStates(
+    (_processIndex, { up, cut, broken }) => !up || cut || broken !== undefined,
+  );
   for (let state = 0; state < hasLeader.length; state += 1) {
     if ((state & 0xffff) === 0) graph?.throwIfAborted?.();
     if (hasLeader[state] === 0 || isUnwell[state] === 0) continue;
-    if (!hasLeaderWithQuorum(stateAt(state).parts)) hasLeader[state] = 0;
+    if (!hasLeaderWithQuorum(stateAt(state).localStates)) hasLeader[state] = 0;
   }
   return hasLeader;
 }
@@ -216,9 +218,9 @@ function worstOf(
 /** Counts depositions by a member that could not be elected, of a leader that had its quorum. */
 function disruptions(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
-    const own = graph.marks[edge] ?? 0;
+    const own = graph.edgeLabels[edge] ?? 0;
     if ((own & edgeLabelBits.deposition) === 0 || decodeSenderLabel(own) === 0) return 0;
-    return isDisruptiveServer(explored.stateAt(source).parts, decodeSenderLabel(own)) ? 1 : 0;
+    return isDisruptiveServer(explored.stateAt(source).localStates, decodeSenderLabel(own)) ? 1 : 0;
   };
 }
 
@@ -259,7 +261,7 @@ function afOfEveryone(
 ): LivenessFinding {
   const good = Uint8Array.from({ length: graph.states }, (_, at) => {
     if ((at & 0xffff) === 0) graph.throwIfAborted?.();
-    return isTrue(stateAt(at).parts) ? 1 : 0;
+    return isTrue(stateAt(at).localStates) ? 1 : 0;
   });
   return afOf(name, graph, good, { isWhole });
 }
@@ -290,7 +292,7 @@ function afOf(
       const keepsLeader =
         isTelling !== undefined &&
         !lasso.cycle.states.some(isTelling) &&
-        lasso.cycle.edges.every((edge) => ((graph.marks[edge] as number) & restless) === 0);
+        lasso.cycle.edges.every((edge) => ((graph.edgeLabels[edge] as number) & restless) === 0);
       const reason = keepsLeader ? threatenedLeaderReason : livenessReasons[name];
       return { name, verdict: "violated", reason, shown: { kind: "lasso", lasso, keepsLeader } };
     }

@@ -29,8 +29,8 @@ export interface SccDecomposition {
  * components", 2016), with explicit stacks. Targets outside the graph are skipped: states at the frontier
  * have no known successors, so they close no cycle.
  */
-export function findSccs(graph: StateGraph, part: Subgraph = entireGraph): SccDecomposition {
-  const tarjan = new Tarjan(graph, part);
+export function findSccs(graph: StateGraph, subgraph: Subgraph = entireGraph): SccDecomposition {
+  const tarjan = new Tarjan(graph, subgraph);
   for (let root = 0; root < graph.states; root += 1) tarjan.visitFrom(root);
   return tarjan.components();
 }
@@ -53,9 +53,9 @@ export function findSccsCached(graph: StateGraph, without: number): SccDecomposi
 }
 
 /** Returns the label bits that occur on at least one edge. */
-export function unionOfEdgeLabels({ marks }: StateGraph): number {
+export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
   let union = 0;
-  for (let edge = 0; edge < marks.length; edge += 1) union |= marks[edge] as number;
+  for (let edge = 0; edge < edgeLabels.length; edge += 1) union |= edgeLabels[edge] as number;
   return union;
 }
 
@@ -109,7 +109,7 @@ class Tarjan {
   /** Depth first from `root`; `from` is the end of the path, `depth` its position there. */
   visitFrom(root: number): void {
     if (this.#found[root] !== unvisited) return;
-    const { states, starts, targets, marks } = this.#graph;
+    const { states, starts, targets, edgeLabels } = this.#graph;
     const without = this.#without;
     const found = this.#found;
     const path = this.#path;
@@ -121,7 +121,7 @@ class Tarjan {
       const end = starts[from + 1] as number;
       let target = -1;
       for (; edge < end; edge += 1) {
-        if (((marks[edge] as number) & without) !== 0) continue;
+        if (((edgeLabels[edge] as number) & without) !== 0) continue;
         target = targets[edge] as number;
         if (target >= states) continue;
         const reached = found[target] as number;
@@ -214,7 +214,7 @@ export function flagBackwardReachable(
 
 /** Is the state flagged, or does one of its edges lead to a flagged one? */
 function leadsToFlag(
-  { states, starts, targets, marks }: StateGraph,
+  { states, starts, targets, edgeLabels }: StateGraph,
   state: number,
   without: number,
   flags: Uint8Array,
@@ -223,7 +223,7 @@ function leadsToFlag(
   const end = starts[state + 1] as number;
   for (let edge = starts[state] as number; edge < end; edge += 1) {
     const target = targets[edge] as number;
-    const isLeftOut = ((marks[edge] as number) & without) !== 0 || target >= states;
+    const isLeftOut = ((edgeLabels[edge] as number) & without) !== 0 || target >= states;
     if (!isLeftOut && flags[target] !== 0) return true;
   }
   return false;
@@ -234,15 +234,15 @@ function leadsToFlag(
  * frontier states are unknown; `isWanted` decides what an edge to one means.
  */
 export function flagStatesWithEdge(
-  { states, starts, targets, marks }: StateGraph,
+  { states, starts, targets, edgeLabels }: StateGraph,
   without: number,
-  isWanted: (marks: number, target: number) => boolean,
+  isWanted: (edgeLabels: number, target: number) => boolean,
 ): Uint8Array {
   const flags = new Uint8Array(states);
   for (let state = 0; state < states; state += 1) {
     const end = starts[state + 1] as number;
     for (let edge = starts[state] as number; edge < end; edge += 1) {
-      const bits = marks[edge] as number;
+      const bits = edgeLabels[edge] as number;
       if ((bits & without) !== 0 || !isWanted(bits, targets[edge] as number)) continue;
       flags[state] = 1;
       break;

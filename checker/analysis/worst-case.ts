@@ -37,7 +37,7 @@ export type WorstCasePath =
 
 /** A table of weights: 1 for edges with any of these mark bits. */
 export const weightsForEdgeLabels = (bits: number): Uint8Array =>
-  Uint8Array.from({ length: 256 }, (_none, marks) => ((marks & bits) === 0 ? 0 : 1));
+  Uint8Array.from({ length: 256 }, (_none, edgeLabels) => ((edgeLabels & bits) === 0 ? 0 : 1));
 
 /**
  * The most counted along any execution from state 0, finite or infinite.
@@ -79,9 +79,14 @@ interface Counting {
   readonly endsWith: number;
 }
 
-function weighing({ marks }: StateGraph, { weights, until }: WorstCaseOptions): Counting["weigh"] {
+function weighing(
+  { edgeLabels }: StateGraph,
+  { weights, until }: WorstCaseOptions,
+): Counting["weigh"] {
   const weigh: Counting["weigh"] =
-    typeof weights === "function" ? weights : (edge) => weights[marks[edge] as number] as number;
+    typeof weights === "function"
+      ? weights
+      : (edge) => weights[edgeLabels[edge] as number] as number;
   if (until === null) return weigh;
   return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
 }
@@ -117,7 +122,7 @@ function fillLongest(
 
 /** The most counted from a state, given the values of its targets; Infinity: unbounded. */
 function mostFrom(
-  { states, starts, targets, marks }: StateGraph,
+  { states, starts, targets, edgeLabels }: StateGraph,
   source: number,
   componentOf: Int32Array,
   longest: Int32Array,
@@ -136,7 +141,7 @@ function mostFrom(
       if (into === component && weight > 0) return Infinity;
       rest = longest[into] as number;
     }
-    if (rest === noEnd && ((marks[edge] as number) & endsWith) !== 0) rest = 0;
+    if (rest === noEnd && ((edgeLabels[edge] as number) & endsWith) !== 0) rest = 0;
     if (rest !== noEnd && rest + weight > most) most = rest + weight;
   }
   return most;
@@ -147,7 +152,7 @@ function mostFrom(
  * value make up the value of their source. The path ends as soon as nothing is left to count.
  */
 function shortestWorst(
-  { states, marks }: StateGraph,
+  { states, edgeLabels }: StateGraph,
   componentOf: Int32Array,
   longest: Int32Array,
   { weigh, endsWith }: Counting,
@@ -155,7 +160,7 @@ function shortestWorst(
 ): GraphPath {
   const path = walker.find(0, (edge, source, target) => {
     const left = (longest[componentOf[source] as number] as number) - weigh(edge, source);
-    const mayEnd = endsWith === 0 || ((marks[edge] as number) & endsWith) !== 0;
+    const mayEnd = endsWith === 0 || ((edgeLabels[edge] as number) & endsWith) !== 0;
     if (left === 0 && mayEnd) return "arrive";
     if (left < 0 || target >= states) return "ignore";
     return longest[componentOf[target] as number] === left ? "follow" : "ignore";

@@ -59,7 +59,7 @@ const withFaults = (trace: Trace): TraceSetup => ({
   scenarioSettings: {
     ...trace.scenarioSettings,
     budgets: faults,
-    targets: trace.members.map((_, slot) => slot + 1),
+    targets: trace.members.map((_, processIndex) => processIndex + 1),
   },
   ...overrideConfig(trace, { loss: losses }),
 });

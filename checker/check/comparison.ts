@@ -51,16 +51,17 @@ export async function computeProgressRow(
   run: SearchContext,
   write: TraceWriter | null = null,
 ): Promise<ComparisonRow> {
-  const { scenario, variant, regime } = setup;
+  const { scenario, variant, searchConfig } = setup;
   const note = (phase: string): void => run.progress.note(`${variant.name}: ${phase}`);
   const analyses = await runProgressAnalyses(
-    { ...setup, regime: withProgressReductions(regime) },
+    { ...setup, searchConfig: withProgressReductions(searchConfig) },
     run,
   );
   const [{ progress, explored: one }] = analyses;
   note("odds");
   // The Markov chain needs term normalization, which a module may have ruled out.
-  const canNormalize = variant.rules.module === undefined || regime.reductions.termNormalization;
+  const canNormalize =
+    variant.rules.module === undefined || searchConfig.reductions.termNormalization;
   const odds = (canNormalize ? computeExactOdds(setup) : null) ?? noOdds;
   run.progress.done();
   const worstFinding = (name: WorstCaseMetric) =>
@@ -88,7 +89,7 @@ export async function computeProgressRow(
     transitions: 0,
     depth: 0,
     scenario: scenario.name,
-    ...regime,
+    ...searchConfig,
     electionTick: scenario.electionTick,
     tickMs: scenario.tickMs,
     ...(scenario.steps && { steps: scenario.steps.join(", ") }),

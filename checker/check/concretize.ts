@@ -40,26 +40,34 @@ export function createStateMachine(cluster: Cluster): StateMachine {
  * Terms and logs leave those of a member behind that never comes back. Nobody reads them, so they are as
  * those of a member that is up: otherwise an endless election would return to no earlier state.
  */
-function withoutDead(cluster: Cluster, { parts, shared }: MachineState): MachineState {
-  const alive = parts.find(({ up }) => up);
-  const isDead = (part: Member, slot: number): boolean =>
-    !part.up && cluster.moves(slot, part).moves.length === 0;
-  if (alive === undefined || !parts.some(isDead)) return { parts, shared };
+function withoutDead(cluster: Cluster, { localStates, shared }: MachineState): MachineState {
+  const alive = localStates.find(({ up }) => up);
+  const isDead = (localState: Member, processIndex: number): boolean =>
+    !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
+  if (alive === undefined || !localStates.some(isDead)) return { localStates, shared };
   const { term, commit, log } = alive.node;
-  const buried = (part: Member): Member => ({ ...part, node: { ...part.node, term, commit, log } });
-  return { parts: parts.map((part, slot) => (isDead(part, slot) ? buried(part) : part)), shared };
+  const buried = (localState: Member): Member => ({
+    ...localState,
+    node: { ...localState.node, term, commit, log },
+  });
+  return {
+    localStates: localStates.map((localState, processIndex) =>
+      isDead(localState, processIndex) ? buried(localState) : localState,
+    ),
+    shared,
+  };
 }
 
 interface MarkedStep {
   readonly step: MachineStep;
-  readonly marks: number;
+  readonly edgeLabels: number;
 }
 
 export const listEnabledSteps = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
-  computeSuccessors(cluster, state).steps.map(({ move, marks, after }) => {
+  computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
     // A cluster's moves are its members' moves, which carry what the rules did besides.
-    const { action, events, sent } = move as MemberTransition;
-    return { step: { action, events, sent, after }, marks };
+    const { action, events, sent } = transition as MemberTransition;
+    return { step: { action, events, sent, after }, edgeLabels };
   });
 
 /** Why a step, or the state after it, violates a property; null: it does not. */
@@ -69,13 +77,16 @@ export function checkStepViolation(
   before: MachineState,
   after: MachineState,
 ): string | null {
-  const parts = after.parts.map((part, slot) => cluster.observe(slot, part));
-  const byState = checkState?.({ parts, shared: cluster.observeShared(after.shared) }) ?? null;
+  const localStates = after.localStates.map((localState, processIndex) =>
+    cluster.observe(processIndex, localState),
+  );
+  const byState =
+    checkState?.({ localStates, shared: cluster.observeShared(after.shared) }) ?? null;
   if (byState !== null || checkTransition === null) return byState;
-  for (const [slot, seen] of parts.entries()) {
-    const earlier = before.parts[slot];
-    if (earlier === undefined || earlier === after.parts[slot]) continue;
-    const reason = checkTransition(cluster.observe(slot, earlier), seen);
+  for (const [processIndex, seen] of localStates.entries()) {
+    const earlier = before.localStates[processIndex];
+    if (earlier === undefined || earlier === after.localStates[processIndex]) continue;
+    const reason = checkTransition(cluster.observe(processIndex, earlier), seen);
     if (reason !== null) return reason;
   }
   return null;
@@ -120,7 +131,7 @@ export function concretizePath(
 /** An edge of a graph: its target and marks. */
 export interface PathEdge {
   readonly to: MachineState;
-  readonly marks: number;
+  readonly edgeLabels: number;
 }
 
 /**
@@ -137,13 +148,13 @@ export function concretizeGraphPath(
   let state: MachineState = cluster.initial[0];
   let kept = canonicalize(cluster, state);
   const walked: MachineStep[][] = [];
-  for (const { to, marks } of edges) {
+  for (const { to, edgeLabels } of edges) {
     const target = stateKey(cluster, to);
     const isArrival = ({ after }: MachineStep): boolean =>
       stateKey(cluster, canonicalize(cluster, after)) === target;
     const taken: MachineStep[] = [];
     let at = listEnabledSteps(cluster, kept).findIndex(
-      (one) => one.marks === marks && isArrival(one.step),
+      (one) => one.edgeLabels === edgeLabels && isArrival(one.step),
     );
     while (at !== -1) {
       const [found, alike] = [listEnabledSteps(real, state)[at], listEnabledSteps(real, kept)[at]];
@@ -161,11 +172,13 @@ export function concretizeGraphPath(
 
 /** The position among all steps of an ample one that sends nothing and needs no guard; -1: none. */
 function freeDelivery(cluster: Cluster, state: MachineState): number {
-  const free = state.parts.flatMap((part, slot) => {
-    const { moves, ample } = cluster.moves(slot, part);
-    const move = ample === null ? undefined : moves[ample];
-    return move !== undefined && move.demand === null && move.messages.length === 0
-      ? [move.action]
+  const free = state.localStates.flatMap((localState, processIndex) => {
+    const { transitions, ample } = cluster.transitions(processIndex, localState);
+    const transition = ample === null ? undefined : transitions[ample];
+    return transition !== undefined &&
+      transition.sharedEffect === null &&
+      transition.messages.length === 0
+      ? [transition.action]
       : [];
   });
   return listEnabledSteps(cluster, state).findIndex(({ step }) =>
@@ -196,8 +209,10 @@ function isRepresentativeOf(
   };
 }
 
-function sortedSignatures({ canonical }: Cluster, { parts }: MachineState): string {
-  const signatures = parts.map((part, slot) => canonical?.signature(slot, part) ?? "");
+function sortedSignatures({ canonical }: Cluster, { localStates }: MachineState): string {
+  const signatures = localStates.map(
+    (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",
+  );
   return JSON.stringify(signatures.sort());
 }
 

@@ -74,7 +74,7 @@ export function rejectIneffectiveOptions(
 export function findUnusableBudgets({
   variant,
   scenario,
-  regime,
+  searchConfig,
 }: ModelSetup): Map<keyof Budgets, string> {
   const {
     budgets,
@@ -84,7 +84,7 @@ export function findUnusableBudgets({
     unlimitedFaults = false,
   } = scenario;
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const members = createInitialState(rules, scenario, regime).parts;
+  const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
   // A member that is about to be added starts without spending a restart.
   const mayStart =
@@ -124,7 +124,7 @@ export function findUnusableBudgets({
   ) {
     unusable.set("readRetries", `${variant.name} never retries a read`);
   }
-  if (regime.network.timers !== "free") {
+  if (searchConfig.network.timers !== "free") {
     unusable.set(
       "expiries",
       "clocks decide when timers expire, except with --network async and unbounded skew",
@@ -136,7 +136,7 @@ export function findUnusableBudgets({
 
 /** Throws `UsageError` if the model lacks what a property is about: client reads, or the passing of time. */
 export function rejectUndecidableProperties(
-  { scenario, regime }: ModelSetup,
+  { scenario, searchConfig }: ModelSetup,
   asked: RequestedProperties,
 ): void {
   const aboutReads = asked.properties.find(({ kind }) => kind === "reads");
@@ -144,7 +144,7 @@ export function rejectUndecidableProperties(
     throw new UsageError(`${aboutReads.name}: no client reads in this scenario. Add --reads 2.`);
   }
   const [aboutProgress] = asked.progress;
-  if (aboutProgress !== undefined && regime.network.skew === "async") {
+  if (aboutProgress !== undefined && searchConfig.network.skew === "async") {
     throw new UsageError(
       `${aboutProgress.name} cannot be checked with unbounded clock skew, because time is not counted. ` +
         "Use --network sync or --delay N, without --skew async.",

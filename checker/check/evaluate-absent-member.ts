@@ -34,15 +34,15 @@ export async function evaluateAbsentMember(
 ): Promise<CheckSection | null> {
   const consequences = listConsequences(asked);
   const isDisabled =
-    requested.regime.reductions.abstraction === "none" || omitsRealExecutions(requested);
+    requested.searchConfig.reductions.abstraction === "none" || omitsRealExecutions(requested);
   if (consequences.length === 0 || isDisabled) return null;
-  const regime = overrideConfig(requested.regime, {
+  const searchConfig = overrideConfig(requested.searchConfig, {
     termNormalization: false,
     por: false,
     symmetry: false,
     abstraction: "none",
   });
-  const setup = { ...requested, regime };
+  const setup = { ...requested, searchConfig };
   const proof = await verifyAbsentMember(setup, context);
   if (proof === null) return null;
 
@@ -73,7 +73,7 @@ export async function evaluateAbsentMember(
     summary: { ...buildCheckSummary(setup, asked, explorations), method, assumptions },
     results: consequences.map((result) => ({
       ...subject,
-      ...regime,
+      ...searchConfig,
       method,
       ...result,
       verdict: "holds",

@@ -29,7 +29,7 @@ export function createAsyncSetup(
   return resolveSetup(variant, {
     ...options,
     scenario: "bootstrap",
-    regime: {
+    searchConfig: {
       delay: "async",
       skew: "async",
       order: "any",
@@ -66,7 +66,7 @@ export async function evaluateAsyncSafety(
   const results = (obstacle === null ? properties : []).map((property) => {
     const result: PropertyResult = {
       ...subject,
-      ...setup.regime,
+      ...setup.searchConfig,
       method,
       property: property.name,
       ...decide(property, outcome),

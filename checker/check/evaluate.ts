@@ -89,7 +89,7 @@ async function runPlan(
   write: TraceWriter | null,
   pool?: SearchRunner,
 ): Promise<Pick<CheckReport, "results" | "explorations">> {
-  const searches = planSearches(asked, setup.regime);
+  const searches = planSearches(asked, setup.searchConfig);
   const runSearch = pool ?? runPlannedSearch;
   const reports = await mapWithTimeShares(
     searches,
@@ -97,7 +97,7 @@ async function runPlan(
     given,
     async (search, context) => {
       const { evaluated, explorations } = await runSearch(
-        { ...setup, regime: search.regime },
+        { ...setup, searchConfig: search.searchConfig },
         search,
         context,
       );
@@ -133,7 +133,7 @@ export async function runPlannedSearch(
   return {
     evaluated: progress.map((property) => {
       const analysis = pickDecidingAnalysis(property.finding, analyses);
-      return evaluateProgress(property, analysis.progress, analysis, setup.regime);
+      return evaluateProgress(property, analysis.progress, analysis, setup.searchConfig);
     }),
     explorations: analyses.map((analysis) => explorationOf(analysis.setup, analysis.explored)),
   };
@@ -170,8 +170,8 @@ export async function evaluateInvariants(
     explored.violations.some((violation) => violation !== null)
   ) {
     // The violation is searched for again among whole states, which its trace needs.
-    const regime = overrideConfig(setup.regime, { abstraction: "none" });
-    return await evaluateInvariants({ ...setup, regime }, properties, keepsGraph, run);
+    const searchConfig = overrideConfig(setup.searchConfig, { abstraction: "none" });
+    return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
   const traces = shortest.map((found, at) => {
@@ -180,7 +180,7 @@ export async function evaluateInvariants(
   });
   if (traces.some((trace, at) => trace === null && shortest[at] !== null)) {
     return await evaluateInvariants(
-      { ...setup, regime: withConcreteTerms(setup.regime) },
+      { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) },
       properties,
       keepsGraph,
       run,
@@ -227,7 +227,7 @@ async function shortestViolations(
   run: SearchContext,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = searched;
-  const isInterleaved = !setup.regime.reductions.por;
+  const isInterleaved = !setup.searchConfig.reductions.por;
   const first = explored.violations.map((violation): Counterexample | null =>
     violation === null
       ? null
@@ -235,7 +235,10 @@ async function shortestViolations(
   );
   const unsure = properties.filter((_, at) => first[at]?.isShortest === false);
   if (unsure.length === 0) return first;
-  const plain: ModelSetup = { ...setup, regime: overrideConfig(setup.regime, { por: false }) };
+  const plain: ModelSetup = {
+    ...setup,
+    searchConfig: overrideConfig(setup.searchConfig, { por: false }),
+  };
   const cluster = clusterFor(plain, properties);
   const again = await explore(cluster, {
     properties: unsure,
@@ -298,24 +301,26 @@ function resultOf(
     trace === null && property.kind === "counter" && omitsRealExecutions(setup);
   const isComplete =
     explored.stopReason === null && limitingBounds.length === 0 && !isBoundWithheld;
-  const { variant, scenario, regime } = setup;
+  const { variant, scenario, searchConfig } = setup;
   const vacuity =
     trace === null && isComplete ? findInvariantVacuity(property, explored, relevant) : null;
   let verdict: Verdict = isComplete ? "holds" : "unknown";
   if (vacuity !== null) verdict = "vacuous";
   // Reads are checked for a stated number of timeouts. For other properties that number truncates the search.
-  if (regime.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
+  if (searchConfig.network.timers === "free" && property.kind !== "reads") verdict = "unknown";
   if (trace !== null) verdict = "violated";
   const notes = [
     ...furtherNotes,
     ...(isBoundWithheld ? [omittedExecutionsNote] : []),
     ...(verdict !== "violated" ? describeTimerBounds(setup) : []),
-    ...limitingBounds.map((bound) => hidingNote(bound, explored.boundHits[bound] ?? 0, regime)),
+    ...limitingBounds.map((bound) =>
+      hidingNote(bound, explored.boundHits[bound] ?? 0, searchConfig),
+    ),
   ];
   return {
     variant: variant.name,
     scenario: scenario.name,
-    ...regime,
+    ...searchConfig,
     reductions: resolveEffectiveReductions(setup),
     property: property.name,
     verdict,

@@ -29,7 +29,7 @@ export async function withModuleSafeguards<T>(
     return await search(setup, context);
   } catch (error) {
     if (!(error instanceof NormalizationError)) throw error;
-    const concrete = { ...setup, regime: withConcreteTerms(setup.regime) };
+    const concrete = { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) };
     return await search(concrete, context, `term normalization is off, because ${error.reason}`);
   }
 }

@@ -135,7 +135,7 @@ const maxSingleEntries = 50;
 
 function sendsSingleEntries(setup: ModelSetup): boolean {
   if (!setup.scenario.oneEntryPerAppend) return false;
-  const ends = createCluster(setup).initial[0].parts.map(({ node }) => lastIndex(node.log));
+  const ends = createCluster(setup).initial[0].localStates.map(({ node }) => lastIndex(node.log));
   return Math.max(...ends) - Math.min(...ends) <= maxSingleEntries;
 }
 
@@ -155,7 +155,7 @@ const scaledFrom = 12;
  */
 function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
-  const orders = permutations(Array.from({ length: members }, (_, slot) => slot));
+  const orders = permutations(Array.from({ length: members }, (_, processIndex) => processIndex));
   const roundsWith = (ticks: number): MarkovChainBuilder => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
     return createMarkovChainBuilder(
@@ -225,7 +225,7 @@ function createChainCluster(setup: ModelSetup): Cluster {
   return createCluster({
     variant: setup.variant,
     scenario: { ...setup.scenario, budgets: noFaults, oneEntryPerAppend },
-    regime: overrideConfig(defaultSearchConfig, {
+    searchConfig: overrideConfig(defaultSearchConfig, {
       skew: "async",
       por: false,
       termNormalization: !oneEntryPerAppend,

@@ -16,94 +16,109 @@ import { toFlagName } from "./flags.ts";
 import { UsageError } from "../usage-error.ts";
 
 export interface PlannedSearch extends RequestedProperties {
-  readonly regime: SearchConfig;
+  readonly searchConfig: SearchConfig;
 }
 
 /** Safety compares members only with each other, or with their own earlier state. */
-export const withSafetyReductions = (regime: SearchConfig): SearchConfig =>
-  enableReductions(regime, { symmetry: true, abstraction: "safety" });
+export const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
+  enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
 /** A count names no member. No other reduction is known to be sound for it. */
-const withCounterReductions = (regime: SearchConfig): SearchConfig =>
-  enableReductions(regime, { symmetry: true });
+const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>
+  enableReductions(searchConfig, { symmetry: true });
 /** The read property compares log indexes and names no member. */
-const withReadReductions = (regime: SearchConfig): SearchConfig =>
-  enableReductions(regime, { symmetry: true, abstraction: "reads" });
+const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
+  enableReductions(searchConfig, { symmetry: true, abstraction: "reads" });
 /** A cycle of representatives may return with its members exchanged, so members keep their names. */
-export const withProgressReductions = (regime: SearchConfig): SearchConfig =>
-  enableReductions(regime, { symmetry: false, abstraction: "progress" });
+export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
+  enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
 
 /** A reduction that the user has switched off stays off. */
-const enableReductions = (regime: SearchConfig, reductions: ConfigOverrides): SearchConfig =>
-  overrideConfig(regime, {
+const enableReductions = (searchConfig: SearchConfig, reductions: ConfigOverrides): SearchConfig =>
+  overrideConfig(searchConfig, {
     ...reductions,
-    ...(regime.reductions.symmetry === false && { symmetry: false }),
-    ...(regime.reductions.abstraction === "none" && { abstraction: "none" }),
+    ...(searchConfig.reductions.symmetry === false && { symmetry: false }),
+    ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
 /** With concrete terms an endless election has infinitely many states, so its campaigns are bounded. */
-export const withConcreteTerms = (regime: SearchConfig): SearchConfig =>
-  overrideConfig(regime, {
+export const withConcreteTerms = (searchConfig: SearchConfig): SearchConfig =>
+  overrideConfig(searchConfig, {
     termNormalization: false,
-    maxCampaigns: regime.bounds.maxCampaigns ?? maxCampaignsWithConcreteTerms,
+    maxCampaigns: searchConfig.bounds.maxCampaigns ?? maxCampaignsWithConcreteTerms,
   });
 
 /** Counts one event more than the property allows. A lower `--max-campaigns` stays in force. */
 function withCounter(
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
   { counter, max }: NonNullable<ClusterProperty["bound"]>,
 ): SearchConfig {
-  if (counter === "stepDowns") return overrideConfig(regime, { countedStepDowns: max + 1 });
-  return overrideConfig(regime, {
-    maxCampaigns: Math.min(max + 1, regime.bounds.maxCampaigns ?? Infinity),
+  if (counter === "stepDowns") return overrideConfig(searchConfig, { countedStepDowns: max + 1 });
+  return overrideConfig(searchConfig, {
+    maxCampaigns: Math.min(max + 1, searchConfig.bounds.maxCampaigns ?? Infinity),
   });
 }
 
 /** Groups the properties into searches, and chooses the reductions of each. */
 export function planSearches(
   { properties, progress }: RequestedProperties,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): readonly PlannedSearch[] {
   const searches: PlannedSearch[] = [];
   const add = (asked: Partial<RequestedProperties>, config: SearchConfig): void => {
-    const search = { properties: [], progress: [], ...asked, regime: config };
+    const search = { properties: [], progress: [], ...asked, searchConfig: config };
     if (search.properties.length + search.progress.length > 0) searches.push(search);
   };
   const ofKind = (kind: InvariantKind) => properties.filter((property) => property.kind === kind);
   const aboutLogs = progress.filter(({ finding }) => finding === "EventuallyCaughtUp");
 
-  add({ properties: ofKind("safety") }, withSafetyReductions(regime));
-  add({ properties: ofKind("reads") }, withReadReductions(regime));
+  add({ properties: ofKind("safety") }, withSafetyReductions(searchConfig));
+  add({ properties: ofKind("reads") }, withReadReductions(searchConfig));
   add(
     { progress: progress.filter((property) => !aboutLogs.includes(property)) },
-    withProgressReductions(regime),
+    withProgressReductions(searchConfig),
   );
   // The progress abstraction would merge stable clusters whose logs differ.
   add(
     { progress: aboutLogs },
-    overrideConfig(withProgressReductions(regime), { abstraction: "none" }),
+    overrideConfig(withProgressReductions(searchConfig), { abstraction: "none" }),
   );
   // A counter multiplies the number of states, so each gets its own search.
   for (const property of properties) {
     if (property.bound !== undefined)
-      add({ properties: [property] }, withCounter(withCounterReductions(regime), property.bound));
+      add(
+        { properties: [property] },
+        withCounter(withCounterReductions(searchConfig), property.bound),
+      );
   }
-  add({ properties: ofKind("user") }, withoutReductions(regime));
+  add({ properties: ofKind("user") }, withoutReductions(searchConfig));
   return searches;
 }
 
 /** The regime without any reduction that could hide something from a user's property. */
-export const withoutReductions = (regime: SearchConfig): SearchConfig =>
-  overrideConfig(withConcreteTerms(regime), { por: false, symmetry: false, abstraction: "none" });
+export const withoutReductions = (searchConfig: SearchConfig): SearchConfig =>
+  overrideConfig(withConcreteTerms(searchConfig), {
+    por: false,
+    symmetry: false,
+    abstraction: "none",
+  });
 
 /** Returns the reductions that a search of this setup applies. */
-export function listAppliedReductions({ variant, scenario, regime }: ModelSetup): ReductionName[] {
-  return selectReductions({ ...variant.rules, ...clusterSettingsOf(scenario) }, scenario, regime);
+export function listAppliedReductions({
+  variant,
+  scenario,
+  searchConfig,
+}: ModelSetup): ReductionName[] {
+  return selectReductions(
+    { ...variant.rules, ...clusterSettingsOf(scenario) },
+    scenario,
+    searchConfig,
+  );
 }
 
 /** Returns the reduction options of a setup, with those that have no effect on it switched off. */
 export function resolveEffectiveReductions(setup: ModelSetup): Required<Reductions> {
   const used = new Set(listAppliedReductions(setup).map((name) => reductionRegistry[name].option));
-  const { timeouts, abstraction = "safety" } = setup.regime.reductions;
+  const { timeouts, abstraction = "safety" } = setup.searchConfig.reductions;
   return {
     timeouts,
     termNormalization: used.has("termNormalization"),
@@ -121,9 +136,9 @@ export function rejectUnsoundReductions(
 ): void {
   for (const name of ["termNormalization", "por", "symmetry", "abstraction"] as const) {
     if (given[name] !== true) continue;
-    for (const { properties, progress, regime } of planSearches(asked, setup.regime)) {
+    for (const { properties, progress, searchConfig } of planSearches(asked, setup.searchConfig)) {
       if (
-        listAppliedReductions({ ...setup, regime }).some(
+        listAppliedReductions({ ...setup, searchConfig }).some(
           (used) => reductionRegistry[used].option === name,
         )
       )

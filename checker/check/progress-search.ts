@@ -40,7 +40,7 @@ export async function runProgressAnalyses(
   findings: readonly FindingName[] = standardFindings,
 ): Promise<readonly [ProgressAnalysis, ...ProgressAnalysis[]]> {
   const context = startSearchClock(given);
-  const { network } = setup.regime;
+  const { network } = setup.searchConfig;
   const isUnreliable = network.order === "any" || network.loss > 0 || network.dup > 0;
   const hasStricter =
     network.delay !== "lockstep" && (isUnreliable || (maxDelayTicks(network) ?? 0) > 0);
@@ -57,8 +57,13 @@ export async function runProgressAnalyses(
   );
   if (open.length === 0 || context.isInterrupted()) return [requested];
   const delay = network.delay === "sync" ? "sync" : 0;
-  const regime = overrideConfig(setup.regime, { delay, order: "fifo", loss: 0, dup: 0 });
-  return [requested, await searchAndAnalyze({ ...setup, regime }, context, open)];
+  const searchConfig = overrideConfig(setup.searchConfig, {
+    delay,
+    order: "fifo",
+    loss: 0,
+    dup: 0,
+  });
+  return [requested, await searchAndAnalyze({ ...setup, searchConfig }, context, open)];
 }
 
 /** Returns the analysis of the requested network, unless only the stricter one refutes the finding. */

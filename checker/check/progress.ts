@@ -34,7 +34,7 @@ export function evaluateProgress(
   property: ProgressProperty,
   progress: ProgressFindings,
   searched: FinishedSearch,
-  regime: SearchConfig = searched.setup.regime,
+  searchConfig: SearchConfig = searched.setup.searchConfig,
 ): ResultWithTrace {
   const { variant, scenario } = searched.setup;
   const { verdict, worst, reason, shown } = findingFor(property, progress);
@@ -52,7 +52,7 @@ export function evaluateProgress(
     result: {
       variant: variant.name,
       scenario: scenario.name,
-      ...regime,
+      ...searchConfig,
       reductions: resolveEffectiveReductions(searched.setup),
       property: property.name,
       verdict,
@@ -148,12 +148,12 @@ function traceOf(
   const edgesOf = ({ edges, states }: GraphPath): readonly PathEdge[] =>
     edges.map((edge, at) => ({
       to: explored.stateAt(states[at + 1] ?? 0),
-      marks: explored.graph?.marks[edge] ?? 0,
+      edgeLabels: explored.graph?.edgeLabels[edge] ?? 0,
     }));
   // Whoever replays the trace sees whole states.
   const whole: ModelSetup = {
     ...setup,
-    regime: overrideConfig(setup.regime, { abstraction: "none" }),
+    searchConfig: overrideConfig(setup.searchConfig, { abstraction: "none" }),
   };
   const header = { ...whole, kind: shown.kind, property, reason };
   const machine = createStateMachine(createCluster(whole));

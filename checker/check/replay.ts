@@ -141,11 +141,11 @@ function keepsTicking(cluster: Cluster, from: MachineState): boolean {
   let lastTick = 0;
   for (let i = 0; i < maxSteps; i += 1) {
     const steps = listEnabledSteps(cluster, state).filter(
-      ({ marks }) => (marks & edgeLabelBits.fault) === 0,
+      ({ edgeLabels }) => (edgeLabels & edgeLabelBits.fault) === 0,
     );
     const next = steps.find(({ step }) => step.action.kind === "deliver") ?? steps[0];
     if (next === undefined) return false;
-    if ((next.marks & edgeLabelBits.time) !== 0) lastTick = i;
+    if ((next.edgeLabels & edgeLabelBits.time) !== 0) lastTick = i;
     state = next.step.after;
   }
   return lastTick > maxSteps / 2;
@@ -159,7 +159,7 @@ const withoutCalm = (
 ): readonly number[] =>
   taken.map((own, at) => {
     const state = states[at] ?? cluster.initial[0];
-    return hasLeaderWithQuorum(state.parts) && !mayEnd(cluster, state)
+    return hasLeaderWithQuorum(state.localStates) && !mayEnd(cluster, state)
       ? own & ~edgeLabelBits.time
       : own;
   });
@@ -175,7 +175,7 @@ function marksAlong(
     const ways = listEnabledSteps(cluster, states[at] ?? cluster.initial[0]);
     return (
       ways.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
-        ?.marks ?? 0
+        ?.edgeLabels ?? 0
     );
   });
 }
@@ -188,13 +188,15 @@ const has =
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, at) => {
     const isDeposition = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
-    return isDeposition && isDisruptiveServer(states[at]?.parts ?? [], decodeSenderLabel(own));
+    return (
+      isDeposition && isDisruptiveServer(states[at]?.localStates ?? [], decodeSenderLabel(own))
+    );
   }).length;
 
 /** Somebody is elected or deposed in the cycle, or nobody leads a quorum at some time. */
 const isRestless: Repeats = (cycle, states) =>
   has(edgeLabelBits.election | edgeLabelBits.deposition)(cycle) ||
-  states.some(({ parts }) => !hasLeaderWithQuorum(parts));
+  states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
 const aboutStability: readonly ProgressProperty["finding"][] = [
   "TimeToStableLeader",
@@ -210,7 +212,7 @@ function mayEnd(cluster: Cluster, from: MachineState): boolean {
   const found = new Set<string>();
   const open = [canonicalize(cluster, from)];
   for (let at = 0; at < open.length && at < maxStates; at += 1) {
-    for (const { step, marks: taken } of listEnabledSteps(cluster, open[at] ?? from)) {
+    for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[at] ?? from)) {
       if ((taken & edgeLabelBits.fault) !== 0) continue;
       if ((taken & (edgeLabelBits.election | edgeLabelBits.deposition)) !== 0) return true;
       const next = canonicalize(cluster, step.after);
@@ -228,7 +230,7 @@ const neverShared =
   (name: LivenessName): Repeats =>
   (_cycle, states) => {
     const property = allMemberLivenessGoals.find((one) => one.name === name);
-    return states.every(({ parts }) => property?.isTrue(parts) === false);
+    return states.every(({ localStates }) => property?.isTrue(localStates) === false);
   };
 
 /** Would a cycle, repeated for ever, refute this? */

@@ -62,14 +62,14 @@ export function resolveModel(
   }
   const merged = { ...defaults, ...given };
   const delay = given.delay ?? given.network ?? defaults.delay ?? defaults.network;
-  const regime: ConfigOverrides = {
+  const searchConfig: ConfigOverrides = {
     ...pickDefined(merged, ["order", "loss", "dup", "skew", "capacity", "maxCampaigns"]),
     ...pickDefined(merged, ["timeouts", "termNormalization", "por", "symmetry"]),
     ...(delay !== undefined && { delay }),
     ...(merged.abstraction === false && { abstraction: "none" }),
   };
   const budgets = pickDefined(merged, Object.keys(budgetFieldSchemas));
-  const setup = resolveSetup(variant, { ...merged, budgets, regime }, "sync");
+  const setup = resolveSetup(variant, { ...merged, budgets, searchConfig }, "sync");
   rejectIneffectiveOptions(setup, given, defaults);
   return setup;
 }
@@ -91,7 +91,7 @@ export function resolveCheck(
     defaults: ModelOptions = {},
   ): CheckRequest => {
     const setup = resolveModel(variant, options, defaults);
-    asked ??= resolveProperties(defaultProperties(setup.regime.network));
+    asked ??= resolveProperties(defaultProperties(setup.searchConfig.network));
     rejectUndecidableProperties(setup, asked);
     rejectUnsoundReductions(asked, setup, options);
     return { setup, asked };

@@ -64,7 +64,7 @@ export function planCheck(
       setup: createAsyncSetup(setup.variant, { members, ...timing }),
       maxEntries: maxEntries ?? defaultMaxEntries,
       replacesExact:
-        setup.regime.network.delay === "async" &&
+        setup.searchConfig.network.delay === "async" &&
         given.every((name) => asyncSafetyOptions.includes(name)),
       stopsOnViolation: properties === null,
     };

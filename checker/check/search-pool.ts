@@ -33,7 +33,7 @@ export type SearchMessage =
 
 /** Creates a runner for up to `size` searches at once. All stop when `signal` is aborted or one of them fails. */
 export function createSearchPool(size: number, signal: AbortSignal): SearchRunner {
-  const slots = new Semaphore(size);
+  const processIndexes = new Semaphore(size);
   const interrupted = new Int32Array(new SharedArrayBuffer(4));
   const interrupt = (): void => void Atomics.store(interrupted, 0, 1);
   signal.addEventListener("abort", interrupt, { once: true });
@@ -41,7 +41,7 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
 
   return async (setup, asked, given) => {
     unfinished += 1;
-    await slots.acquire();
+    await processIndexes.acquire();
     try {
       const context = {
         ...allocateTimeShare(Math.ceil(unfinished / size), given),
@@ -63,7 +63,7 @@ export function createSearchPool(size: number, signal: AbortSignal): SearchRunne
       throw error;
     } finally {
       unfinished -= 1;
-      slots.release();
+      processIndexes.release();
     }
   };
 }
@@ -102,7 +102,7 @@ async function runInWorker(
 }
 
 /** Estimates whether a model's searches take only a second or two, about as long as starting a worker. */
-export function isSmallModel({ scenario, regime: { network } }: ModelSetup): boolean {
+export function isSmallModel({ scenario, searchConfig: { network } }: ModelSetup): boolean {
   const { members, electionTick, budgets, broken, flappingLinks } = scenario;
   const hasFaults =
     [network.loss, network.dup, broken?.length, flappingLinks?.length].some(Boolean) ||

@@ -45,7 +45,7 @@ import { isCodeVariantName, loadCodeVariant, requireModule } from "../modules/lo
 export interface ModelSetup {
   readonly variant: Variant;
   readonly scenario: Scenario;
-  readonly regime: SearchConfig;
+  readonly searchConfig: SearchConfig;
 }
 
 /** Model options with the budgets and the search configuration grouped. Omitted values come from the scenario. */
@@ -54,7 +54,7 @@ export interface SetupOptions
     InitialStateOptions,
     Pick<ModelOptions, "targets" | "broken" | "flapping" | "pauseTicks" | "changes"> {
   readonly budgets?: Partial<Budgets>;
-  readonly regime?: ConfigOverrides;
+  readonly searchConfig?: ConfigOverrides;
 }
 
 export const variantsAndMutants: readonly Variant[] = [...variants, ...nonEtcdVariants, ...mutants];
@@ -88,11 +88,11 @@ export function resolveSetup(
   }
   const budgets = { ...scenario.budgets, ...options.budgets };
   const delay = scenario.defaultNetwork ?? defaultDelay;
-  const regime = buildSearchConfig({ delay, ...options.regime }, budgets);
+  const searchConfig = buildSearchConfig({ delay, ...options.searchConfig }, budgets);
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const targets =
     options.targets?.map((name) => parseMember(name, names, "--targets")) ?? scenario.targets;
-  if (variant.rules.module !== undefined && regime.network.timers === "free") {
+  if (variant.rules.module !== undefined && searchConfig.network.timers === "free") {
     throw new UsageError(
       `${variant.name}: reads on the async network abstract from timers, which is not checked for a variant module; use --network sync or --delay N.`,
     );
@@ -117,7 +117,7 @@ export function resolveSetup(
       ...(options.changes && { steps: options.changes }),
       ...parseFaultOptions(options, members),
     },
-    regime,
+    searchConfig,
   };
 }
 
@@ -135,13 +135,13 @@ function parseFaultOptions(
   };
 }
 
-export function createCluster({ variant, scenario, regime }: ModelSetup): Cluster {
+export function createCluster({ variant, scenario, searchConfig }: ModelSetup): Cluster {
   requireModule(variant);
   return createReducedCluster(
     variant.name,
     { ...variant.rules, ...clusterSettingsOf(scenario) },
     scenario,
-    regime,
+    searchConfig,
   );
 }
 

@@ -56,10 +56,15 @@ function findObstacle(
 ): WithheldVerdict | null {
   if (explored.transitions === 0) return { verdict: "vacuous", reason: noSteps };
   if (name === "StepDowns" || name === "Disruptions") {
-    const hasLeader = explored.flagStates((_slot, { up, node }) => up && node.role === "leader");
+    const hasLeader = explored.flagStates(
+      (_processIndex, { up, node }) => up && node.role === "leader",
+    );
     if (!hasLeader.includes(1)) return { verdict: "vacuous", reason: "no member is ever leader" };
   }
-  if (name === "TimeToStableLeader" && explored.flagStates((_slot, { up }) => up).includes(0)) {
+  if (
+    name === "TimeToStableLeader" &&
+    explored.flagStates((_processIndex, { up }) => up).includes(0)
+  ) {
     return { verdict: "unknown", reason: "all members can be down, and time is not counted then" };
   }
   // A partitioned member that may not campaign cannot tick, and bounded skew then stops every clock.
@@ -79,8 +84,8 @@ function findObstacle(
 }
 
 /** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */
-export function describeTimerBounds({ scenario: { budgets }, regime }: ModelSetup): string[] {
-  if (regime.network.timers !== "free") return [];
+export function describeTimerBounds({ scenario: { budgets }, searchConfig }: ModelSetup): string[] {
+  if (searchConfig.network.timers !== "free") return [];
   return [
     `covers only executions within --expiries ${budgets.expiries} and --heartbeats ${budgets.heartbeats ?? 0}`,
   ];

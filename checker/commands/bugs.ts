@@ -110,7 +110,10 @@ export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly Variant[
   }));
 }
 
-function setupFor({ name, description, start, regime }: KnownBug, variant: Variant): ModelSetup {
+function setupFor(
+  { name, description, start, searchConfig }: KnownBug,
+  variant: Variant,
+): ModelSetup {
   const header = {
     format: "quorate-scenario",
     version: 2,
@@ -121,7 +124,7 @@ function setupFor({ name, description, start, regime }: KnownBug, variant: Varia
   return resolveSetup(variant, {
     scenario: typeof start === "string" ? start : { ...header, ...start },
     electionTick: (typeof start === "string" ? null : start.electionTick) ?? 3,
-    regime: { delay: "sync", ...regime },
+    searchConfig: { delay: "sync", ...searchConfig },
   });
 }
 

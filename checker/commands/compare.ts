@@ -223,12 +223,15 @@ const isLimit = (cut: string | null): boolean =>
 
 /** Do they differ only in the network, and is the first one's at least as strict? */
 function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
-  const [a, b] = [strict.regime.network, loose.regime.network];
+  const [a, b] = [strict.searchConfig.network, loose.searchConfig.network];
   const { delay, order, loss, dup } = b;
   const hasLessDelay =
     delay !== "sync" && (maxDelayTicks(a) ?? Infinity) <= (maxDelayTicks(b) ?? Infinity);
   const hasNoMore = (a.delay === delay || hasLessDelay) && a.loss <= loss && a.dup <= dup;
-  const onLoose = { ...strict, regime: overrideConfig(strict.regime, { delay, order, loss, dup }) };
+  const onLoose = {
+    ...strict,
+    searchConfig: overrideConfig(strict.searchConfig, { delay, order, loss, dup }),
+  };
   return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(onLoose, loose);
 }
 
@@ -239,7 +242,7 @@ function cutToo(answer: JobResult, { setup }: Job): JobResult {
   const rows = answer.rows.map((row): ComparisonRow => {
     return {
       ...row,
-      ...setup.regime,
+      ...setup.searchConfig,
       assumptions: describeAssumptions(setup, true),
       safety: row.safety === "violated" ? "violated" : "unknown",
       stableLeaderReachable: "unknown",
@@ -265,7 +268,7 @@ function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
 function byRegime(jobs: readonly Job[]): (readonly Job[])[] {
   const groups = new Map<string, Job[]>();
   for (const job of jobs) {
-    const key = JSON.stringify(job.setup.regime);
+    const key = JSON.stringify(job.setup.searchConfig);
     groups.set(key, [...(groups.get(key) ?? []), job]);
   }
   return [...groups.values()];
@@ -334,7 +337,7 @@ function summaryOf(
       ]),
     "Counts are worst cases. A disruption is a step-down caused by a stale member.",
     ...found.flatMap(({ job, row }) =>
-      job.setup.regime.reductions.termNormalization && !row.reductions.termNormalization
+      job.setup.searchConfig.reductions.termNormalization && !row.reductions.termNormalization
         ? [`${row.variant}: term normalization is unsound for this module and was not used.`]
         : [],
     ),

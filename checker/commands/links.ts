@@ -159,7 +159,7 @@ const byText = (a: Pattern, b: Pattern): number => (a.join() < b.join() ? -1 : 1
 
 /* The result for one pattern. */
 
-const healthy = { scenario: "leader-crash", budgets: noFaults, regime: {} } as const;
+const healthy = { scenario: "leader-crash", budgets: noFaults, searchConfig: {} } as const;
 
 function rowOf(
   variant: Variant,
@@ -168,7 +168,7 @@ function rowOf(
 ): LinksRow {
   const sized = (ticks: number, symmetry: "none" | "members"): ModelSetup => ({
     ...resolveSetup(variant, { ...healthy, members, electionTick: ticks, broken }),
-    regime: overrideConfig(defaultSearchConfig, {
+    searchConfig: overrideConfig(defaultSearchConfig, {
       skew: "async",
       capacity: 1000,
       por: false,
@@ -176,9 +176,10 @@ function rowOf(
     }),
   });
   const setup = sized(electionTick, "none");
-  const { parts } = createCluster(setup).initial[0];
-  const nameOf = (slot: number): string => defaultMemberIdentities(members)[slot]?.name ?? "";
-  const able = findQuorumConnectedMembers(parts);
+  const { localStates } = createCluster(setup).initial[0];
+  const nameOf = (processIndex: number): string =>
+    defaultMemberIdentities(members)[processIndex]?.name ?? "";
+  const able = findQuorumConnectedMembers(localStates);
   // A member that wins an election, and a leader that stays, needs answers from a majority.
   const found =
     able.length === 0

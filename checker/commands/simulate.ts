@@ -49,7 +49,7 @@ export async function runSimulateCommand(
   out: (text: string) => void,
 ): Promise<number> {
   const setup = setupBeyondBounds(name, options);
-  const { variant, scenario, regime } = setup;
+  const { variant, scenario, searchConfig } = setup;
   const properties = propertiesAsked(options.property);
   const expectations = parseExpectations(
     options.expect,
@@ -89,7 +89,7 @@ export async function runSimulateCommand(
         const common = {
           variant: variant.name,
           scenario: scenario.name,
-          ...regime,
+          ...searchConfig,
           property: property.name,
         };
         if (found === null) {
@@ -121,7 +121,7 @@ export async function runSimulateCommand(
     version: 2,
     variant: variant.name,
     scenario: scenario.name,
-    ...overrideConfig(regime),
+    ...overrideConfig(searchConfig),
     assumptions: describeAssumptions(setup, false),
     seed,
     walksAsked: walks,

@@ -53,9 +53,9 @@ export async function predictDrillOutcome(
 ): Promise<DrillPrediction> {
   const { variant, preVote, heartbeatMs } = setting;
   const scenario = fault.start(preVote, electionTickOf(setting));
-  const setupUnder = (regime: SetupOptions["regime"] & object): ModelSetup => {
+  const setupUnder = (searchConfig: SetupOptions["searchConfig"] & object): ModelSetup => {
     const times = { electionTick: electionTickOf(setting), tickMs: heartbeatMs };
-    return resolveSetup(variant, { scenario, ...times, regime });
+    return resolveSetup(variant, { scenario, ...times, searchConfig });
   };
   const isPartition = scenario === "partition";
   const limits = resolveLimits({
@@ -65,7 +65,7 @@ export async function predictDrillOutcome(
   const explored = async (setup: ModelSetup): Promise<ClusterSearchResult> =>
     (
       await evaluateInvariants(
-        { ...setup, regime: withProgressReductions(setup.regime) },
+        { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
         [],
         true,
         { ...run, limits },
@@ -75,8 +75,8 @@ export async function predictDrillOutcome(
   const prompt = await explored(setupUnder({ delay: "sync" }));
   const mayStay = canKeepInitialLeader(
     prompt,
-    ({ parts, shared }) =>
-      shared.left.partitions === 0 && parts.every(({ paused }) => paused === undefined),
+    ({ localStates, shared }) =>
+      shared.left.partitions === 0 && localStates.every(({ paused }) => paused === undefined),
   );
   return {
     scenario: typeof scenario === "string" ? scenario : scenario.name,

@@ -70,8 +70,9 @@ export class BreadthFirstSearch<
     keepsGraph: boolean,
     maxCacheSlots?: number,
   ) {
-    const layout = chooseStateBitLayout(system.slots);
-    if (layout === null) throw new Error(`more slots than a search has room for: ${system.slots}`);
+    const layout = chooseStateBitLayout(system.processCount);
+    if (layout === null)
+      throw new Error(`more slots than a search has room for: ${system.processCount}`);
     this.#system = system;
     this.#maxCacheSlots = maxCacheSlots;
     this.host = new KernelHost(system, properties, layout);
@@ -154,11 +155,14 @@ export class BreadthFirstSearch<
   }
 
   /** Returns 1 for each state in which at least one process satisfies `isFlagged`. */
-  flagStates(isFlagged: (slot: number, part: LocalState) => boolean): Uint8Array {
+  flagStates(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
     const localFlags = this.host.flagged(isFlagged);
     const flags = new Uint8Array(this.count);
     if (!localFlags.includes(1)) return flags;
-    const ids = this.host.words.subarray(at.draftAt >>> 2, (at.draftAt >>> 2) + this.#system.slots);
+    const ids = this.host.words.subarray(
+      at.draftAt >>> 2,
+      (at.draftAt >>> 2) + this.#system.processCount,
+    );
     this.#unpackEach((state) => {
       for (const id of ids) if (localFlags[id] === 1) flags[state] = 1;
     });
@@ -182,7 +186,7 @@ export class BreadthFirstSearch<
     const partBits = Math.min(this.#layout.partBits, maxIdBits) + Number(of === "part");
     const sharedBits = this.#layout.sharedBits + Number(of === "shared");
     const wider =
-      of === "rules" ? null : chooseStateBitLayout(this.#system.slots, partBits, sharedBits);
+      of === "rules" ? null : chooseStateBitLayout(this.#system.processCount, partBits, sharedBits);
     if (wider === null) {
       this.isFull = true;
       return;
@@ -254,10 +258,10 @@ export class BreadthFirstSearch<
       },
       violation: (properties, source, to) => this.#recordViolation(properties, source, to),
     });
-    const { slots, canonical } = this.#system;
+    const { processCount, canonical } = this.#system;
     if (this.#maxCacheSlots !== undefined) kernel.maxMemoPlaces.value = this.#maxCacheSlots;
     kernel.packAs(partBits, sharedShift, sharedBits);
-    kernel.start(slots, canonical !== null, this.violations.length, this.edges !== null);
+    kernel.start(processCount, canonical !== null, this.violations.length, this.edges !== null);
     return kernel;
   }
 

@@ -7,7 +7,7 @@ export interface StateGraph {
   readonly states: number;
   readonly starts: Int32Array;
   readonly targets: Int32Array;
-  readonly marks: Uint8Array;
+  readonly edgeLabels: Uint8Array;
   /** Long analyses call this regularly, so that the caller can cancel them by throwing. */
   readonly throwIfAborted?: () => void;
 }
@@ -43,7 +43,7 @@ export class GraphBuilder {
       states: this.#sources,
       starts: this.#starts.subarray(0, this.#sources + 1),
       targets: this.#targets.subarray(0, this.#count),
-      marks: this.#marks.subarray(0, this.#count),
+      edgeLabels: this.#marks.subarray(0, this.#count),
     };
   }
 

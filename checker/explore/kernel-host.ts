@@ -24,7 +24,7 @@ const propertiesMax = 30;
 
 interface Counted {
   /** The address of the moves of a part. */
-  readonly moves: number;
+  readonly transitions: number;
   readonly taken: readonly string[];
   readonly refused: readonly string[];
 }
@@ -47,7 +47,7 @@ export class KernelHost<
   /** A view of all regions but the visited set. It survives growth, because the memory is shared. */
   readonly words = new Int32Array(this.memory.buffer);
   /** Per slot; all slots number into one list, from 1 on. */
-  readonly parts: readonly Interner<LocalState>[];
+  readonly localStates: readonly Interner<LocalState>[];
   readonly shareds: Interner<Shared>;
   /** Per property: how many distinct observations exercised it. */
   readonly relevant: number[];
@@ -89,7 +89,7 @@ export class KernelHost<
     properties: readonly Property<Observation, SharedObservation>[],
     layout: StateBitLayout,
   ) {
-    if (system.slots > at.slotsMax) throw new Error(`more than ${at.slotsMax} slots`);
+    if (system.processCount > at.slotsMax) throw new Error(`more than ${at.slotsMax} slots`);
     if (system.bounds.length > at.boundsMax) throw new Error("more bounds than can be counted");
     if (properties.length > propertiesMax) throw new Error("too many properties for one search");
     this.#system = system;
@@ -97,14 +97,14 @@ export class KernelHost<
     this.relevant = properties.map(() => 0);
     this.layout = layout;
     const numbered: (LocalState | undefined)[] = [undefined];
-    this.parts = Array.from({ length: system.slots }, (_, slot) => {
-      const onNew = (id: number, part: LocalState): void => {
+    this.localStates = Array.from({ length: system.processCount }, (_, processIndex) => {
+      const onNew = (id: number, localState: LocalState): void => {
         if (id >= Math.min(2 ** this.layout.partBits, at.partsMax))
           throw new IdOverflowError("part");
-        this.#slotOf.push(slot);
-        this.#describe(slot, id, part);
+        this.#slotOf.push(processIndex);
+        this.#describe(processIndex, id, localState);
       };
-      return new Interner(system.partName ?? system.partKey, onNew, numbered);
+      return new Interner(system.compactLocalStateKey ?? system.localStateKey, onNew, numbered);
     });
     const onShared = (id: number, shared: Shared): void => {
       if (id >= Math.min(2 ** this.layout.sharedBits, at.sharedsMax))
@@ -113,31 +113,40 @@ export class KernelHost<
     };
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
-    this.#demands = new Interner(system.demandKey, undefined, [undefined]);
+    this.#demands = new Interner(system.sharedEffectKey, undefined, [undefined]);
     const onRelabelling = (id: number, one: Relabelling<LocalState, Shared>): void =>
       this.#record(id, one);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
 
   /** Writes a state's components where the kernel builds successors. */
-  draft({ parts, shared }: GlobalState<LocalState, Shared>): void {
-    const numbers = parts.map((part, slot) => this.#interner(slot).idOf(part));
+  draft({ localStates, shared }: GlobalState<LocalState, Shared>): void {
+    const numbers = localStates.map((localState, processIndex) =>
+      this.#interner(processIndex).idOf(localState),
+    );
     this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAt >>> 2);
   }
 
   /** The state whose components the kernel has at `address`. */
   stateAt(address: number): GlobalState<LocalState, Shared> {
-    const state = this.words.subarray(address >>> 2, (address >>> 2) + this.#system.slots + 1);
+    const state = this.words.subarray(
+      address >>> 2,
+      (address >>> 2) + this.#system.processCount + 1,
+    );
     return {
-      parts: this.parts.map((interner, slot) => interner.valueOf(state[slot] ?? 0)),
-      shared: this.shareds.valueOf(state[this.#system.slots] ?? 0),
+      localStates: this.localStates.map((interner, processIndex) =>
+        interner.valueOf(state[processIndex] ?? 0),
+      ),
+      shared: this.shareds.valueOf(state[this.#system.processCount] ?? 0),
     };
   }
 
   /** Per number of a part: 1 if it is flagged. */
-  flagged(isFlagged: (slot: number, part: LocalState) => boolean): Uint8Array {
-    return Uint8Array.from(this.#slotOf, (slot, id) =>
-      slot >= 0 && isFlagged(slot, this.#interner(slot).valueOf(id)) ? 1 : 0,
+  flagged(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
+    return Uint8Array.from(this.#slotOf, (processIndex, id) =>
+      processIndex >= 0 && isFlagged(processIndex, this.#interner(processIndex).valueOf(id))
+        ? 1
+        : 0,
     );
   }
 
@@ -167,15 +176,15 @@ export class KernelHost<
     }
   }
 
-  #describe(slot: number, id: number, part: LocalState): void {
+  #describe(processIndex: number, id: number, localState: LocalState): void {
     const record = (at.partsAt + id * at.partBytes) >>> 2;
     const { canonical, observe } = this.#system;
     if (canonical !== null) {
-      const signature = this.#signatures.idOf(canonical.signature(slot, part));
+      const signature = this.#signatures.idOf(canonical.signature(processIndex, localState));
       this.words[record + at.partSignature / 4] = signature;
     }
     if (this.#properties.length === 0) return;
-    this.words[record + at.partSeen / 4] = this.#seen.idOf(observe(slot, part));
+    this.words[record + at.partSeen / 4] = this.#seen.idOf(observe(processIndex, localState));
   }
 
   #describeShared(id: number, shared: Shared): void {
@@ -197,44 +206,54 @@ export class KernelHost<
   }
 
   #movesOf(id: number): number {
-    const slot = this.#slotOf[id] ?? 0;
-    const part = this.#interner(slot).valueOf(id);
-    const { moves, ample, refused } = this.#system.moves(slot, part);
-    const record: number[] = [moves.length, 0, 0];
+    const processIndex = this.#slotOf[id] ?? 0;
+    const localState = this.#interner(processIndex).valueOf(id);
+    const { transitions, ample, refused } = this.#system.transitions(processIndex, localState);
+    const record: number[] = [transitions.length, 0, 0];
     let ampleAt = 0;
-    moves.forEach((move, position) => {
+    transitions.forEach((transition, position) => {
       if (position === ample) ampleAt = 4 * record.length;
-      const after = move.part === part ? id : this.#interner(slot).idOf(move.part);
-      const bytes = at.moveSent + move.messages.length * at.sentBytes;
+      const after =
+        transition.localState === localState
+          ? id
+          : this.#interner(processIndex).idOf(transition.localState);
+      const bytes = at.moveSent + transition.messages.length * at.sentBytes;
       record.push(
         bytes,
         after,
-        this.#demandId(move.demand),
-        move.marks,
+        this.#demandId(transition.sharedEffect),
+        transition.edgeLabels,
         this.#violated(id, after),
         0,
       );
-      for (const { to, message } of move.messages)
+      for (const { to, message } of transition.messages)
         record.push(to, this.#messages.idOf(message) << 8);
     });
     const address = this.#write(record);
     if (ampleAt > 0) this.words[(address + at.movesAmple) >>> 2] = address + ampleAt;
     this.words[(at.partsAt + id * at.partBytes + at.partMoves) >>> 2] = address;
-    this.#counted.push({ moves: address, taken: moves.map(({ kind }) => kind), refused });
+    this.#counted.push({
+      transitions: address,
+      taken: transitions.map(({ kind }) => kind),
+      refused,
+    });
     return address;
   }
 
   /** `shared * 256 + marks`; below 0: the bound that refuses. */
-  #passed(demand: number, shared: number): number {
-    const passed = this.#system.guard(this.shareds.valueOf(shared), this.#demands.valueOf(demand));
+  #passed(sharedEffect: number, shared: number): number {
+    const passed = this.#system.guard(
+      this.shareds.valueOf(shared),
+      this.#demands.valueOf(sharedEffect),
+    );
     if (passed.refusedBy !== null) return ~this.#boundOf(passed.refusedBy);
-    return (this.shareds.idOf(passed.shared) << 8) | passed.marks;
+    return (this.shareds.idOf(passed.shared) << 8) | passed.edgeLabels;
   }
 
   #received(id: number, message: Message, view: number): number {
-    const slot = this.#slotOf[id] ?? 0;
-    const part = this.#interner(slot).valueOf(id);
-    const { outcomes, refusedBy } = this.#system.receive(slot, part, message, view);
+    const processIndex = this.#slotOf[id] ?? 0;
+    const localState = this.#interner(processIndex).valueOf(id);
+    const { outcomes, refusedBy } = this.#system.receive(processIndex, localState, message, view);
     if (outcomes.length === 0) {
       if (refusedBy === null)
         throw new Error("a message without outcome must name the bound that refused it");
@@ -242,14 +261,17 @@ export class KernelHost<
     }
     const record = [outcomes.length];
     for (const outcome of outcomes) {
-      const after = outcome.part === part ? id : this.#interner(slot).idOf(outcome.part);
-      record.push(after, this.#demandId(outcome.demand), this.#violated(id, after));
+      const after =
+        outcome.localState === localState
+          ? id
+          : this.#interner(processIndex).idOf(outcome.localState);
+      record.push(after, this.#demandId(outcome.sharedEffect), this.#violated(id, after));
     }
     return this.#write(record);
   }
 
-  #demandId(demand: SharedEffect | null): number {
-    return demand === null ? 0 : this.#demands.idOf(demand);
+  #demandId(sharedEffect: SharedEffect | null): number {
+    return sharedEffect === null ? 0 : this.#demands.idOf(sharedEffect);
   }
 
   /** 0: the state is canonical as it is. */
@@ -261,9 +283,11 @@ export class KernelHost<
     return this.#relabellings.idOf(relabelling);
   }
 
-  #record(id: number, { hit, slots, other }: Relabelling<LocalState, Shared>): void {
+  #record(id: number, { hit, processIndexes, other }: Relabelling<LocalState, Shared>): void {
     if (id >= at.relabellingsMax) throw new IdOverflowError("rules");
-    const places = this.parts.map((_, slot) => slots?.[slot] ?? slot);
+    const places = this.localStates.map(
+      (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
+    );
     const bound = hit === null ? 0 : this.#boundOf(hit) + 1;
     const record = (at.relabellingsAt + id * at.relabellingBytes) >>> 2;
     this.words.set([bound, ...places], record);
@@ -271,15 +295,15 @@ export class KernelHost<
       this.words[record + at.relabellingOther / 4] = this.#relabellings.idOf(other);
   }
 
-  #relabelled(id: number, { apply, slots }: Relabelling<LocalState, Shared>): number {
-    const slot = this.#slotOf[id] ?? 0;
-    return this.#interner(slots?.[slot] ?? slot).idOf(
-      apply(slot, this.#interner(slot).valueOf(id)),
+  #relabelled(id: number, { apply, processIndexes }: Relabelling<LocalState, Shared>): number {
+    const processIndex = this.#slotOf[id] ?? 0;
+    return this.#interner(processIndexes?.[processIndex] ?? processIndex).idOf(
+      apply(processIndex, this.#interner(processIndex).valueOf(id)),
     );
   }
 
-  #verdict(parts: readonly Observation[], shared: SharedObservation): number {
-    const state = { parts, shared };
+  #verdict(localStates: readonly Observation[], shared: SharedObservation): number {
+    const state = { localStates, shared };
     this.#properties.forEach((property, index) => {
       if (property.relevant(state)) this.relevant[index] = (this.relevant[index] ?? 0) + 1;
     });
@@ -330,21 +354,21 @@ export class KernelHost<
       const low = (at.refusalsAt >>> 2) + 2 * bound;
       add(counts.refusals, name, ((words[low] ?? 0) >>> 0) + (words[low + 1] ?? 0) * 2 ** 32);
     });
-    for (const { moves, taken, refused } of this.#counted) {
-      const times = words[(moves + at.movesTimes) >>> 2] ?? 0;
+    for (const { transitions, taken, refused } of this.#counted) {
+      const times = words[(transitions + at.movesTimes) >>> 2] ?? 0;
       for (const bound of refused) add(counts.refusals, bound, times);
-      let move = (moves + at.movesFirst) >>> 2;
+      let transition = (transitions + at.movesFirst) >>> 2;
       for (const kind of taken) {
-        add(counts.actions, kind, (words[move + at.moveTimes / 4] ?? 0) >>> 0);
-        move += (words[move] ?? 0) >>> 2;
+        add(counts.actions, kind, (words[transition + at.moveTimes / 4] ?? 0) >>> 0);
+        transition += (words[transition] ?? 0) >>> 2;
       }
     }
     return counts;
   }
 
-  #interner(slot: number): Interner<LocalState> {
-    const interner = this.parts[slot];
-    if (interner === undefined) throw new Error(`there is no slot ${slot}`);
+  #interner(processIndex: number): Interner<LocalState> {
+    const interner = this.localStates[processIndex];
+    if (interner === undefined) throw new Error(`there is no slot ${processIndex}`);
     return interner;
   }
 

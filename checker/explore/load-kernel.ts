@@ -6,7 +6,12 @@ import { compressedModules } from "./kernel/wasm.generated.ts";
 
 export interface Kernel {
   readonly packAs: (partBits: number, sharedShift: number, sharedBits: number) => void;
-  readonly start: (slots: number, canonical: boolean, properties: number, graph: boolean) => void;
+  readonly start: (
+    processCount: number,
+    canonical: boolean,
+    properties: number,
+    graph: boolean,
+  ) => void;
   readonly emit: (state: number, source: number, label: number, violated: number) => void;
   readonly settle: () => void;
   readonly expand: (sources: number) => number;

@@ -17,13 +17,13 @@ export const maxIdBits = 22;
 
 /** The fewest words in which numbers have at least so many bits; null: the kernel has no room for them. */
 export function chooseStateBitLayout(
-  slots: number,
+  processCount: number,
   partBits = 13,
   sharedBits = 10,
 ): StateBitLayout | null {
-  for (let perWord = Math.min(slots, maxIdsPerWord); perWord > 0; perWord -= 1) {
-    const words = Math.ceil(slots / perWord);
-    const last = slots - (words - 1) * perWord;
+  for (let perWord = Math.min(processCount, maxIdsPerWord); perWord > 0; perWord -= 1) {
+    const words = Math.ceil(processCount / perWord);
+    const last = processCount - (words - 1) * perWord;
     const room = last === perWord ? 64 - sharedBits : 64;
     const bits = Math.floor(room / perWord);
     const left = Math.min(64 - last * bits, maxIdBits);

@@ -3,9 +3,9 @@
 import type { Transition, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
 
 export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect> {
-  readonly slot: number;
-  readonly move: Transition<LocalState, Action, Message, SharedEffect>;
-  readonly marks: number;
+  readonly processIndex: number;
+  readonly transition: Transition<LocalState, Action, Message, SharedEffect>;
+  readonly edgeLabels: number;
   /** Not in canonical form. */
   readonly after: GlobalState<LocalState, Shared>;
 }
@@ -38,10 +38,12 @@ export function computeSuccessors<
   state: GlobalState<LocalState, Shared>,
 ): Successors<LocalState, Shared, Action, Message, SharedEffect> {
   const refused: string[] = [];
-  const steps = state.parts.flatMap((part, slot) => {
-    const offered = system.moves(slot, part);
+  const steps = state.localStates.flatMap((localState, processIndex) => {
+    const offered = system.transitions(processIndex, localState);
     refused.push(...offered.refused);
-    return offered.moves.flatMap((move) => applyTransition(system, state, slot, move, refused));
+    return offered.transitions.flatMap((transition) =>
+      applyTransition(system, state, processIndex, transition, refused),
+    );
   });
   return { steps, refused };
 }
@@ -66,23 +68,26 @@ export function applyTransition<
     SharedObservation
   >,
   state: GlobalState<LocalState, Shared>,
-  slot: number,
-  move: Transition<LocalState, Action, Message, SharedEffect>,
+  processIndex: number,
+  transition: Transition<LocalState, Action, Message, SharedEffect>,
   refused: string[],
 ): readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[] {
-  const moved = { ...state, parts: state.parts.with(slot, move.part) };
-  return move.messages
+  const moved = {
+    ...state,
+    localStates: state.localStates.with(processIndex, transition.localState),
+  };
+  return transition.messages
     .reduce<readonly MarkedState<LocalState, Shared>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => afterMessage(system, from, to, message, refused)),
-      guarded(system, moved, move.demand, move.marks, refused),
+      guarded(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
     )
-    .map(({ whole, marks }) => ({ slot, move, marks, after: whole }));
+    .map(({ whole, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: whole }));
 }
 
 interface MarkedState<LocalState, Shared> {
   readonly whole: GlobalState<LocalState, Shared>;
-  readonly marks: number;
+  readonly edgeLabels: number;
 }
 
 function guarded<LocalState, Shared, Action, Message, SharedEffect, Observation, SharedObservation>(
@@ -96,17 +101,19 @@ function guarded<LocalState, Shared, Action, Message, SharedEffect, Observation,
     SharedObservation
   >,
   whole: GlobalState<LocalState, Shared>,
-  demand: SharedEffect | null,
-  marks: number,
+  sharedEffect: SharedEffect | null,
+  edgeLabels: number,
   refused: string[],
 ): readonly MarkedState<LocalState, Shared>[] {
-  if (demand === null) return [{ whole, marks }];
-  const passed = system.guard(whole.shared, demand);
+  if (sharedEffect === null) return [{ whole, edgeLabels }];
+  const passed = system.guard(whole.shared, sharedEffect);
   if (passed.refusedBy !== null) {
     refused.push(passed.refusedBy);
     return [];
   }
-  return [{ whole: { ...whole, shared: passed.shared }, marks: marks | passed.marks }];
+  return [
+    { whole: { ...whole, shared: passed.shared }, edgeLabels: edgeLabels | passed.edgeLabels },
+  ];
 }
 
 function afterMessage<
@@ -127,19 +134,19 @@ function afterMessage<
     Observation,
     SharedObservation
   >,
-  { whole, marks }: MarkedState<LocalState, Shared>,
+  { whole, edgeLabels }: MarkedState<LocalState, Shared>,
   to: number,
   message: Message,
   refused: string[],
 ): readonly MarkedState<LocalState, Shared>[] {
-  const part = whole.parts[to];
-  if (part === undefined) throw new Error(`a message to slot ${to}, which does not exist`);
-  const received = system.receive(to, part, message, system.view(whole.shared));
+  const localState = whole.localStates[to];
+  if (localState === undefined) throw new Error(`a message to slot ${to}, which does not exist`);
+  const received = system.receive(to, localState, message, system.view(whole.shared));
   const { outcomes, refusedBy } = received;
   if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
   return received.outcomes.flatMap((outcome) => {
-    const next = { ...whole, parts: whole.parts.with(to, outcome.part) };
-    return guarded(system, next, outcome.demand, marks, refused);
+    const next = { ...whole, localStates: whole.localStates.with(to, outcome.localState) };
+    return guarded(system, next, outcome.sharedEffect, edgeLabels, refused);
   });
 }
 
@@ -188,7 +195,9 @@ export function listCanonicalForms<
 ): readonly GlobalState<LocalState, Shared>[] {
   const { canonical } = system;
   if (canonical === null) return [state];
-  const signatures = state.parts.map((part, slot) => canonical.signature(slot, part));
+  const signatures = state.localStates.map((localState, processIndex) =>
+    canonical.signature(processIndex, localState),
+  );
   const relabelling = canonical.relabelling(signatures);
   if (relabelling === null) return [state];
   const { other } = relabelling;
@@ -198,15 +207,15 @@ export function listCanonicalForms<
 }
 
 export function applyRelabelling<LocalState, Shared>(
-  { parts, shared }: GlobalState<LocalState, Shared>,
-  { apply, slots, applyShared }: Relabelling<LocalState, Shared>,
+  { localStates, shared }: GlobalState<LocalState, Shared>,
+  { apply, processIndexes, applyShared }: Relabelling<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> {
-  const applied = parts.map((part, slot) => apply(slot, part));
+  const applied = localStates.map((localState, processIndex) => apply(processIndex, localState));
   const placed = applied.slice();
-  slots?.forEach((to, slot) => {
-    placed[to] = applied[slot] as LocalState;
+  processIndexes?.forEach((to, processIndex) => {
+    placed[to] = applied[processIndex] as LocalState;
   });
-  return { parts: placed, shared: applyShared === undefined ? shared : applyShared(shared) };
+  return { localStates: placed, shared: applyShared === undefined ? shared : applyShared(shared) };
 }
 
 /** Two states are equal exactly when their keys are. */
@@ -228,7 +237,7 @@ export function stateKey<
     Observation,
     SharedObservation
   >,
-  { parts, shared }: GlobalState<LocalState, Shared>,
+  { localStates, shared }: GlobalState<LocalState, Shared>,
 ): string {
-  return JSON.stringify([...parts.map(system.partKey), system.sharedKey(shared)]);
+  return JSON.stringify([...localStates.map(system.localStateKey), system.sharedKey(shared)]);
 }

@@ -14,35 +14,35 @@ export interface TransitionSystem<
   SharedObservation,
 > {
   readonly name: string;
-  readonly slots: number;
+  readonly processCount: number;
   readonly initial: readonly GlobalState<LocalState, Shared>[];
   /** Injective: two parts of a slot are equal exactly when their keys are. */
-  readonly partKey: (part: LocalState) => string;
+  readonly localStateKey: (localState: LocalState) => string;
   /** A shorter text with the same use, valid for this system object only; absent: the key. */
-  readonly partName?: (part: LocalState) => string;
+  readonly compactLocalStateKey?: (localState: LocalState) => string;
   readonly sharedKey: (shared: Shared) => string;
   readonly messageKey: (message: Message) => string;
-  readonly demandKey: (demand: SharedEffect) => string;
+  readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
   /** The moves that a process can make, by its part alone. */
-  readonly moves: (
-    slot: number,
-    part: LocalState,
+  readonly transitions: (
+    processIndex: number,
+    localState: LocalState,
   ) => EnabledTransitions<LocalState, Action, Message, SharedEffect>;
   /** The shared state after a move with this demand, or the name of the bound that refuses it. */
-  readonly guard: (shared: Shared, demand: SharedEffect) => GuardResult<Shared>;
+  readonly guard: (shared: Shared, sharedEffect: SharedEffect) => GuardResult<Shared>;
   /** What `receive` may know of the shared state: an integer from 0 to 255, often 0. */
   readonly view: (shared: Shared) => number;
   /** What a message does to the slot that it reaches: one outcome or several; none if a bound refuses. */
   readonly receive: (
-    slot: number,
-    part: LocalState,
+    processIndex: number,
+    localState: LocalState,
     message: Message,
     view: number,
   ) => ReceiveResult<LocalState, SharedEffect>;
   /** Maps states that behave alike to one of them; null: no such reduction. */
   readonly canonical: Canonicalizer<LocalState, Shared> | null;
   /** What properties may see of a part; they are evaluated once per distinct observation. */
-  readonly observe: (slot: number, part: LocalState) => Observation;
+  readonly observe: (processIndex: number, localState: LocalState) => Observation;
   readonly observeShared: (shared: Shared) => SharedObservation;
   /** All names that may occur, so that a report can list those that never did. */
   readonly actionKinds: readonly string[];
@@ -51,12 +51,12 @@ export interface TransitionSystem<
 
 /** One part per slot, and the shared state. */
 export interface GlobalState<LocalState, Shared> {
-  readonly parts: readonly LocalState[];
+  readonly localStates: readonly LocalState[];
   readonly shared: Shared;
 }
 
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
-  readonly moves: readonly Transition<LocalState, Action, Message, SharedEffect>[];
+  readonly transitions: readonly Transition<LocalState, Action, Message, SharedEffect>[];
   /**
    * The position of a move that is an ample set by itself (partial-order reduction): it commutes with all
    * that may happen before it, in any slot, and no property sees it. A search takes only that move; null:
@@ -72,13 +72,13 @@ export interface Transition<LocalState, Action, Message, SharedEffect> {
   /** One of `actionKinds`. */
   readonly kind: string;
   /** The part after the move, before messages arrive (one may go to the slot itself). */
-  readonly part: LocalState;
+  readonly localState: LocalState;
   /** What it needs of the shared state; null: nothing. */
-  readonly demand: SharedEffect | null;
+  readonly sharedEffect: SharedEffect | null;
   /** In this order. */
   readonly messages: readonly AddressedMessage<Message>[];
   /** The edge's label: bits (0 to 255) that analyses of the graph read. Their meaning is the system's. */
-  readonly marks: number;
+  readonly edgeLabels: number;
 }
 
 export interface AddressedMessage<Message> {
@@ -88,12 +88,15 @@ export interface AddressedMessage<Message> {
 
 /** `marks` are added to those of the move. */
 export type GuardResult<Shared> =
-  | { readonly shared: Shared; readonly marks: number; readonly refusedBy: null }
+  | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 
 export interface ReceiveResult<LocalState, SharedEffect> {
   /** Each outcome is one successor; its demand (null: none) goes to `guard` next. */
-  readonly outcomes: readonly { readonly part: LocalState; readonly demand: SharedEffect | null }[];
+  readonly outcomes: readonly {
+    readonly localState: LocalState;
+    readonly sharedEffect: SharedEffect | null;
+  }[];
   /** The bound that refused, if there is no outcome. It refuses the whole step. */
   readonly refusedBy: string | null;
 }
@@ -104,7 +107,7 @@ export interface ReceiveResult<LocalState, SharedEffect> {
  */
 export interface Canonicalizer<LocalState, Shared = unknown> {
   /** All that the relabelling depends on in one part, as text. */
-  readonly signature: (slot: number, part: LocalState) => string;
+  readonly signature: (processIndex: number, localState: LocalState) => string;
   /** null: the state is canonical as it is. */
   readonly relabelling: (signatures: readonly string[]) => Relabelling<LocalState, Shared> | null;
   /**
@@ -117,11 +120,11 @@ export interface Canonicalizer<LocalState, Shared = unknown> {
 export interface Relabelling<LocalState, Shared = unknown> {
   /** Two relabellings are equal exactly when their keys are. */
   readonly key: string;
-  readonly apply: (slot: number, part: LocalState) => LocalState;
+  readonly apply: (processIndex: number, localState: LocalState) => LocalState;
   /** The bound that this relabelling hits, if it may make two different states equal; otherwise null. */
   readonly hit: string | null;
   /** The slot to which the part of slot `i` moves; absent: all stay. */
-  readonly slots?: readonly number[];
+  readonly processIndexes?: readonly number[];
   /** If it is not known which of two states this is, this leads to the other, and both are kept. */
   readonly other?: Relabelling<LocalState, Shared>;
   /** Absent: the shared state names no slots, and stays. */
@@ -143,6 +146,6 @@ export interface Property<Observation, SharedObservation> {
 }
 
 export interface ObservedState<Observation, SharedObservation> {
-  readonly parts: readonly Observation[];
+  readonly localStates: readonly Observation[];
   readonly shared: SharedObservation;
 }

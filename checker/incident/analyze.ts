@@ -53,9 +53,9 @@ export async function analyzeIncident(
   run: SearchContext,
   signal: AbortSignal,
 ): Promise<IncidentAnalysis> {
-  const regime = { delay: "sync" } as const;
+  const searchConfig = { delay: "sync" } as const;
   // The timer settings of the scenario are those in the members' startup lines (etcd#9464).
-  const original = resolveSetup("etcd-3.1.4", { regime });
+  const original = resolveSetup("etcd-3.1.4", { searchConfig });
   const [episode] = splitIntoEpisodes(history);
   if (episode === undefined) throw new Error("the incident's log contains no rejoin");
 
@@ -71,7 +71,7 @@ export async function analyzeIncident(
     const { match, trace } = reproduceEpisode(episode, original.variant, original.scenario, limits);
     const progress = await checkRejoin(original, progressProperties, run);
     const withPreVote = await checkRejoin(
-      resolveSetup("etcd-3.1.4+prevote", { regime }),
+      resolveSetup("etcd-3.1.4+prevote", { searchConfig }),
       ["safety", ...progressProperties],
       run,
     );
@@ -100,7 +100,7 @@ async function checkPrevention(run: SearchContext): Promise<CheckedSetup> {
   const setup = resolveSetup("etcd-3.4+prevote", {
     scenario: "partition",
     budgets: { proposals: 1 },
-    regime: { delay: 1 },
+    searchConfig: { delay: 1 },
   });
   const properties = ["EventuallyStableLeader", "ElectionRounds", "StepDowns"];
   const section = await evaluateAbsentMember(setup, resolveProperties(properties), run);

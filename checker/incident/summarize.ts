@@ -212,7 +212,7 @@ function describePrevention(prevention: CheckedSetup): string {
   const faults = prevention.results.every(({ method }) => method === "absent-member")
     ? "any number of partitions and reboots of that member"
     : `${partitions} partition, ${restarts} reboot`;
-  const { delay } = prevention.setup.regime.network;
+  const { delay } = prevention.setup.searchConfig.network;
   const bounds = `${faults}, ${proposals} write, delays up to ${delay} tick; ${formatStates(prevention)} states`;
   if (isPrevented(prevention)) {
     return (

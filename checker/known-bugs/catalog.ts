@@ -213,7 +213,7 @@ export const knownBugs: readonly KnownBug[] = [
     fixDescription:
       "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
     start: leaderHasDied,
-    regime: { delay: "lockstep" },
+    searchConfig: { delay: "lockstep" },
     property: "StableLeaderReachable",
   },
   {
@@ -430,7 +430,7 @@ export const knownBugs: readonly KnownBug[] = [
         },
       ],
     },
-    regime: { delay: "lockstep" },
+    searchConfig: { delay: "lockstep" },
     property: "StepDowns:0",
   },
   {

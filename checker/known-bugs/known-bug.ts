@@ -19,7 +19,7 @@ export interface KnownBug {
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
   readonly start: Start;
-  readonly regime?: ConfigOverrides;
+  readonly searchConfig?: ConfigOverrides;
   /** Violated with the bug; holds with the fix. */
   readonly property: string;
 }

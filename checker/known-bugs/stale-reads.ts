@@ -24,7 +24,7 @@ export const staleReadBugs: readonly KnownBug[] = [
     fixDescription:
       "Before a leader answers, a quorum confirms that it still leads (Raft dissertation §6.4).",
     start: oneRead,
-    regime: anyTime,
+    searchConfig: anyTime,
     property: "LinearizableReads",
   },
   {
@@ -40,7 +40,7 @@ export const staleReadBugs: readonly KnownBug[] = [
     fixDescription:
       "A leader answers only once it has committed an entry of its own term (etcd 3.1.2).",
     start: oneRead,
-    regime: anyTime,
+    searchConfig: anyTime,
     property: "LinearizableReads",
   },
   {
@@ -55,7 +55,7 @@ export const staleReadBugs: readonly KnownBug[] = [
     fix: {},
     fixDescription: "Each request has an id of its own (etcd 3.4.42, 3.5.28 and 3.6.9).",
     start: "reads",
-    regime: anyTime,
+    searchConfig: anyTime,
     property: "LinearizableReads",
   },
 ];

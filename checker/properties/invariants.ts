@@ -43,14 +43,14 @@ export const electionSafety: ClusterProperty = {
   name: "ElectionSafety",
   description: "At most one member leads in any one term.",
   source: "Raft §5.2, Figure 3",
-  checkState: ({ parts }) =>
-    firstOfPairs(parts, (one, other) =>
+  checkState: ({ localStates }) =>
+    firstOfPairs(localStates, (one, other) =>
       isLeader(one) && isLeader(other) && one.term === other.term
         ? `member ${one.id} and member ${other.id} both lead in term ${one.term}`
         : null,
     ),
   checkTransition: null,
-  relevant: ({ parts }) => parts.some(isLeader),
+  relevant: ({ localStates }) => localStates.some(isLeader),
 };
 
 export const leaderAppendOnly: ClusterProperty = {
@@ -65,8 +65,10 @@ export const leaderAppendOnly: ClusterProperty = {
     const lost = leadsOn ? lostUpTo(before, after, lastIndexOf(before.log)) : null;
     return lost === null ? null : `member ${before.id} leads term ${before.term}, but ${lost}`;
   },
-  relevant: ({ parts }) =>
-    parts.some((member) => isLeader(member) && lastIndexOf(member.log) > baseIndexOf(member.log)),
+  relevant: ({ localStates }) =>
+    localStates.some(
+      (member) => isLeader(member) && lastIndexOf(member.log) > baseIndexOf(member.log),
+    ),
 };
 
 /** What happened to a member's entries up to an index, if not all are still there; null: nothing. */
@@ -90,8 +92,8 @@ export const logMatching: ClusterProperty = {
   name: "LogMatching",
   description: "Logs that hold an entry of the same index and term are the same up to there.",
   source: "Raft §5.3, Figure 3",
-  checkState: ({ parts }) =>
-    firstOfPairs(parts, (one, other) => {
+  checkState: ({ localStates }) =>
+    firstOfPairs(localStates, (one, other) => {
       const indexes = findLogOverlaps(one.log, other.log);
       const differing = indexes.find((some) => !hasEqualTerms(some));
       const same = indexes.findLast(hasEqualTerms);
@@ -103,8 +105,8 @@ export const logMatching: ClusterProperty = {
       );
     }),
   checkTransition: null,
-  relevant: ({ parts }) =>
-    hasPair(parts, (one, other) => {
+  relevant: ({ localStates }) =>
+    hasPair(localStates, (one, other) => {
       const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
       return findLogOverlaps(one.log, other.log).some(
         (some) => hasEqualTerms(some) && some.last > known,
@@ -123,8 +125,8 @@ export const leaderCompleteness: ClusterProperty = {
   name: "LeaderCompleteness",
   description: "An entry committed in one term is in the logs of the leaders of all later terms.",
   source: "Raft §5.4, Figure 3",
-  checkState: ({ parts }) =>
-    firstOfPairs(parts, (leader, member) => {
+  checkState: ({ localStates }) =>
+    firstOfPairs(localStates, (leader, member) => {
       if (!isLeader(leader) || member.term > leader.term) return null;
       const missed = missedBy(leader, member);
       if (missed === null) return null;
@@ -134,9 +136,9 @@ export const leaderCompleteness: ClusterProperty = {
       );
     }),
   checkTransition: null,
-  relevant: ({ parts }) =>
+  relevant: ({ localStates }) =>
     hasPair(
-      parts,
+      localStates,
       (leader, { term, commit }) =>
         isLeader(leader) && term <= leader.term && commit > baseIndexOf(leader.log),
     ),
@@ -160,8 +162,8 @@ export const stateMachineSafety: ClusterProperty = {
   name: "StateMachineSafety",
   description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
-  checkState: ({ parts }) =>
-    firstOfPairs(parts, (one, other) => {
+  checkState: ({ localStates }) =>
+    firstOfPairs(localStates, (one, other) => {
       const differs = findFirstLogConflict(one.log, other.log, Math.min(one.commit, other.commit));
       if (differs === undefined) return null;
       return (
@@ -170,8 +172,8 @@ export const stateMachineSafety: ClusterProperty = {
       );
     }),
   checkTransition: null,
-  relevant: ({ parts }) =>
-    hasPair(parts, (one, other) => {
+  relevant: ({ localStates }) =>
+    hasPair(localStates, (one, other) => {
       const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
       return Math.min(one.commit, other.commit) > known;
     }),
@@ -191,7 +193,7 @@ export const voteOncePerTerm: ClusterProperty = {
     const now = after.vote === nobody ? "has forgotten it" : `now votes for member ${after.vote}`;
     return `member ${before.id} voted for member ${before.vote} in term ${before.term} and ${now}`;
   },
-  relevant: ({ parts }) => parts.some(({ vote }) => vote !== nobody),
+  relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== nobody),
 };
 
 export const termMonotonic: ClusterProperty = {
@@ -204,7 +206,7 @@ export const termMonotonic: ClusterProperty = {
     after.term < before.term
       ? `member ${before.id} was in term ${before.term} and is now in term ${after.term}`
       : null,
-  relevant: ({ parts }) => parts.some(({ term }) => term > 0),
+  relevant: ({ localStates }) => localStates.some(({ term }) => term > 0),
 };
 
 export const commitMonotonic: ClusterProperty = {
@@ -217,7 +219,7 @@ export const commitMonotonic: ClusterProperty = {
     after.commit < before.commit
       ? `member ${before.id} knew index ${before.commit} as committed, and now only ${after.commit}`
       : null,
-  relevant: ({ parts }) => parts.some(({ commit }) => commit > 0),
+  relevant: ({ localStates }) => localStates.some(({ commit }) => commit > 0),
 };
 
 export const committedEntriesSurvive: ClusterProperty = {
@@ -231,7 +233,7 @@ export const committedEntriesSurvive: ClusterProperty = {
     if (lost === null) return null;
     return `member ${before.id} knew index ${before.commit} as committed, but ${lost}`;
   },
-  relevant: ({ parts }) => parts.some(({ commit, log }) => commit > baseIndexOf(log)),
+  relevant: ({ localStates }) => localStates.some(({ commit, log }) => commit > baseIndexOf(log)),
 };
 
 export const noPanic: ClusterProperty = {
@@ -239,12 +241,12 @@ export const noPanic: ClusterProperty = {
   name: "NoPanic",
   description: "The library never panics.",
   source: "raft.go, log.go (calls of Panicf)",
-  checkState: ({ parts }) => {
-    const panicked = parts.find(({ panic }) => panic !== null);
+  checkState: ({ localStates }) => {
+    const panicked = localStates.find(({ panic }) => panic !== null);
     return panicked === undefined ? null : `member ${panicked.id} panicked: ${panicked.panic}`;
   },
   checkTransition: null,
-  relevant: ({ parts }) => parts.some(({ up }) => up),
+  relevant: ({ localStates }) => localStates.some(({ up }) => up),
 };
 
 /**
@@ -259,16 +261,17 @@ export const linearizableReads: ClusterProperty = {
   checkState: ({ shared }) => {
     const stale = shared.reads?.stale ?? null;
     if (stale === null) return null;
-    const { slot, index, floor } = stale;
+    const { processIndex, index, floor } = stale;
     return (
-      `member ${slot + 1} answers a read with what was written up to index ${index}, ` +
+      `member ${processIndex + 1} answers a read with what was written up to index ${index}, ` +
       `but index ${floor} was committed before the read was asked`
     );
   },
   checkTransition: null,
   // Under one undisputed leader, even a protocol without any read check returns fresh data.
-  relevant: ({ shared, parts }) =>
-    shared.reads?.hasRead === true && hasPair(parts, (a, b) => a.up && b.up && a.term !== b.term),
+  relevant: ({ shared, localStates }) =>
+    shared.reads?.hasRead === true &&
+    hasPair(localStates, (a, b) => a.up && b.up && a.term !== b.term),
 };
 
 /*

@@ -56,8 +56,8 @@ const bounded = (
   source,
   checkState: ({ shared }) => (shared[counter] > most ? reason(shared[counter]) : null),
   checkTransition: null,
-  relevant: ({ parts }) =>
-    parts.some(({ up, role }) => up && (counter === "campaigns" || role === "leader")),
+  relevant: ({ localStates }) =>
+    localStates.some(({ up, role }) => up && (counter === "campaigns" || role === "leader")),
 });
 
 /** The parts of a name such as ElectionRounds:3; null: it has no number. */

@@ -157,11 +157,11 @@ interface Viewed<View> {
 /** The cluster as users' properties see it; built-in ones still see what they need. */
 export const withFullStateObservation = (
   cluster: Cluster,
-  members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.slots),
+  members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),
 ): Cluster => ({
   ...cluster,
-  observe: (slot, member): MemberObservation & Viewed<MemberView> => ({
-    ...cluster.observe(slot, member),
+  observe: (processIndex, member): MemberObservation & Viewed<MemberView> => ({
+    ...cluster.observe(processIndex, member),
     view: toMemberView(member, members),
   }),
   observeShared: (environment): EnvironmentObservation & Viewed<EnvironmentView> => ({
@@ -177,9 +177,9 @@ function viewIn<View>(seen: object): View {
 }
 
 const viewOf = ({
-  parts,
+  localStates,
   shared,
 }: ObservedState<MemberObservation, EnvironmentObservation>): StateView => ({
-  members: parts.map((part) => viewIn<MemberView>(part)),
+  members: localStates.map((localState) => viewIn<MemberView>(localState)),
   environment: viewIn<EnvironmentView>(shared),
 });

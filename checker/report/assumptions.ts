@@ -44,8 +44,8 @@ export function buildCheckSummary(
     variant: setup.variant.name,
     scenario: setup.scenario.name,
     scenarioSettings: setup.scenario,
-    network: setup.regime.network,
-    bounds: setup.regime.bounds,
+    network: setup.searchConfig.network,
+    bounds: setup.searchConfig.bounds,
     assumptions: describeAssumptions(setup, asked.progress.length > 0),
     complete: explorations.every(isComplete),
   };
@@ -86,7 +86,7 @@ function describeModel({ variant, scenario }: ModelSetup, names: readonly string
   return parts.join("; ");
 }
 
-function describeNetwork({ regime: { network } }: ModelSetup): string {
+function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
   const order = network.order === "fifo" ? "FIFO" : "any order";
   switch (network.delay) {
     case "sync":
@@ -104,7 +104,7 @@ function describeNetwork({ regime: { network } }: ModelSetup): string {
 
 function describeClocks({
   scenario: { tickMs, electionTick },
-  regime: { network },
+  searchConfig: { network },
 }: ModelSetup): string {
   if (network.timers === "free") return "not counted; a timer may expire at any time";
   const skew =
@@ -113,7 +113,7 @@ function describeClocks({
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
 
-function listBounds({ scenario, regime: { bounds, network } }: ModelSetup): string[] {
+function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
   const list = [`${pluralize(bounds.capacity, "message")} per channel`];
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
   if (bounds.maxCampaigns !== null) list.push(pluralize(bounds.maxCampaigns, "election round"));
@@ -129,7 +129,7 @@ function listBounds({ scenario, regime: { bounds, network } }: ModelSetup): stri
 function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
   const {
     scenario,
-    regime: { network },
+    searchConfig: { network },
   } = setup;
   const unusable = findUnusableBudgets(setup);
   const {
@@ -181,7 +181,7 @@ function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
   return faults;
 }
 
-function listExcludedFaults({ scenario, regime: { network } }: ModelSetup): string[] {
+function listExcludedFaults({ scenario, searchConfig: { network } }: ModelSetup): string[] {
   const {
     budgets,
     targets,

@@ -143,7 +143,7 @@ export function buildMeasurementTable(
   const { distribution, tickMs, meanTicks, expectedCampaigns, expectedStepDowns } = odds;
   const within = (most: number): number =>
     distribution.reduce((sum, [at, part]) => (at <= most ? sum + part : sum), 0);
-  const marks = sharesShown.flatMap(
+  const edgeLabels = sharesShown.flatMap(
     (share) => distribution.find(([at]) => within(at) >= share)?.[0] ?? [],
   );
   const seconds = (count: number): string => `${((count * tickMs) / 1000).toFixed(1)} s`;
@@ -153,7 +153,7 @@ export function buildMeasurementTable(
   return {
     head: ["a stable leader", "servers", "model"],
     rows: [
-      ...[...new Set(marks)].map((most) => [
+      ...[...new Set(edgeLabels)].map((most) => [
         `within ${seconds(most)}`,
         percent(ticks.filter((one) => one <= most).length / ticks.length),
         percent(within(most)),

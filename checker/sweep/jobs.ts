@@ -138,9 +138,12 @@ export async function runJob(
 }
 
 /** A folder for each regime, as the name of a trace has only variant, scenario and property. */
-const folderFor = ({ regime, scenario }: ModelSetup): string =>
+const folderFor = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
-    `${summarizeNetwork(regime)}, election tick ${scenario.electionTick}`.replaceAll(", ", "-"),
+    `${summarizeNetwork(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
+      ", ",
+      "-",
+    ),
   );
 
 /** Every combination of one value of each name; the first name changes slowest. */

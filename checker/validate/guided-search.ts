@@ -95,7 +95,9 @@ export class GuidedSearch {
   /** Stacks of pending nodes, by number of deviations and then by number of matched lines. */
   private readonly queue: PendingNode[][][] = [];
   private readonly visited = new Map<string, Zone[]>();
-  private readonly memberKey = memoizeByObject((member: Member) => this.cluster.partName(member));
+  private readonly memberKey = memoizeByObject((member: Member) =>
+    this.cluster.compactLocalStateKey(member),
+  );
 
   constructor(episode: LogEpisode, variant: Variant, scenario: Scenario, timing: EpisodeTiming) {
     this.episode = episode;
@@ -159,7 +161,7 @@ export class GuidedSearch {
       if (pending === undefined) stacks.pop();
       const node = pending?.() ?? null;
       if (node === null) continue;
-      const key = `${node.state.parts.map(this.memberKey).join("|")}|${node.ticks.join()}|${node.tickOrder.join()}|${node.cursors.join()}`;
+      const key = `${node.state.localStates.map(this.memberKey).join("|")}|${node.ticks.join()}|${node.tickOrder.join()}|${node.cursors.join()}`;
       const zones = this.visited.get(key) ?? [];
       if (zones.some((zone) => zone.includes(node.zone))) continue;
       this.visited.set(key, [...zones.filter((zone) => !node.zone.includes(zone)), node.zone]);
@@ -213,20 +215,22 @@ export class GuidedSearch {
   }
 
   private expand(node: MatchNode, deviations: number): void {
-    for (const [i, member] of node.state.parts.entries()) {
-      const consider = (move: MemberTransition, cost: number | null): void => {
-        const printed = cost === null ? null : this.countMatches(node, i, move);
+    for (const [i, member] of node.state.localStates.entries()) {
+      const consider = (transition: MemberTransition, cost: number | null): void => {
+        const printed = cost === null ? null : this.countMatches(node, i, transition);
         if (cost === null || printed === null) return;
         // Faults at the start are few and explain a lot, so they precede other steps that print nothing.
         const bonus =
-          node.previous === null && (move.kind === "crash" || move.kind === "isolate") ? 1 : 0;
+          node.previous === null && (transition.kind === "crash" || transition.kind === "isolate")
+            ? 1
+            : 0;
         this.enqueue(deviations + cost, node.matchedLines + printed + bonus, () =>
-          this.take(node, i, move, printed),
+          this.take(node, i, transition, printed),
         );
       };
-      for (const move of this.cluster.moves(i, member).moves)
-        consider(move, this.countDeviations(node, i, move));
-      for (const move of this.reorderedDeliveries(i, member)) consider(move, 1);
+      for (const transition of this.cluster.transitions(i, member).transitions)
+        consider(transition, this.countDeviations(node, i, transition));
+      for (const transition of this.reorderedDeliveries(i, member)) consider(transition, 1);
     }
   }
 
@@ -241,8 +245,8 @@ export class GuidedSearch {
         ...member,
         inbox: inbox.toSpliced(position, 1).toSpliced(head, 0, envelope),
       };
-      const { moves } = this.cluster.moves(i, reordered);
-      return moves.filter(
+      const { transitions } = this.cluster.transitions(i, reordered);
+      return transitions.filter(
         ({ action }) => action.kind === "deliver" && action.message === envelope.message,
       );
     });
@@ -253,21 +257,24 @@ export class GuidedSearch {
    * transition.
    */
   private countDeviations(node: MatchNode, i: number, { kind }: MemberTransition): number | null {
-    const { parts } = node.state;
-    const member = parts[i]!;
+    const { localStates } = node.state;
+    const member = localStates[i]!;
     const { lines, followedBy } = this.episode.members[i]!;
-    const isIdle = parts.every(({ inbox }) => inbox.length === 0);
+    const isIdle = localStates.every(({ inbox }) => inbox.length === 0);
     const isStart = node.ticks.every((ticks) => ticks === 0);
     const faultCost = i === this.suspect ? 0 : 1;
     switch (kind) {
       case "tick": {
-        if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * parts.length)
+        if (node.silentTicks > maxSilentTimeouts * this.scenario.electionTick * localStates.length)
           return null;
-        const isAhead = parts.some(({ up }, other) => up && node.ticks[other]! < node.ticks[i]!);
+        const isAhead = localStates.some(
+          ({ up }, other) => up && node.ticks[other]! < node.ticks[i]!,
+        );
         const awaitsPeers = member.owedTicks > 0 && !member.cut;
         // Periodic ticks keep their order, unless two phases are within the jitter of each other.
         const isOutOfTurn =
-          isAhead || (node.ticks[i]! > 0 && node.tickOrder.find((other) => parts[other]!.up) !== i);
+          isAhead ||
+          (node.ticks[i]! > 0 && node.tickOrder.find((other) => localStates[other]!.up) !== i);
         const lacksFault = this.suspect !== null && node.previous === null;
         return isIdle && !isOutOfTurn && !awaitsPeers && !lacksFault ? 0 : 1;
       }
@@ -314,12 +321,12 @@ export class GuidedSearch {
    * Returns how many of the member's next lines a transition prints, or null if it prints any
    * other.
    */
-  private countMatches(node: MatchNode, i: number, move: MemberTransition): number | null {
+  private countMatches(node: MatchNode, i: number, transition: MemberTransition): number | null {
     const { members } = this.episode;
     const { lines, followedBy } = members[i]!;
-    if (move.part.panic !== null) return null;
+    if (transition.localState.panic !== null) return null;
     if (lines === null) return 0;
-    const events = move.events.filter(({ kind }) => electionLineKinds.has(kind));
+    const events = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
     // Before 3.4, etcd sends vote requests in the random order of a Go map.
     const requests = events.filter(({ kind }) => kind === "sentVoteRequest");
     for (const [count, event] of events.entries()) {
@@ -337,20 +344,20 @@ export class GuidedSearch {
   private take(
     node: MatchNode,
     i: number,
-    move: MemberTransition,
+    transition: MemberTransition,
     printed: number,
   ): MatchNode | null {
-    const ticked = move.kind === "tick" ? 1 : 0;
+    const ticked = transition.kind === "tick" ? 1 : 0;
     const ticks = node.ticks.with(i, node.ticks[i]! + ticked);
     const cursors = node.cursors.with(i, node.cursors[i]! + printed);
     const zone = this.timing.step(
       node.zone,
       node,
       { ticks, cursors },
-      (member) => node.state.parts[member]!.up,
+      (member) => node.state.localStates[member]!.up,
     );
     if (zone === null) return null;
-    const [step] = applyTransition(this.cluster, node.state, i, move, []);
+    const [step] = applyTransition(this.cluster, node.state, i, transition, []);
     if (step === undefined) return null;
     return {
       scenario: node.scenario,
@@ -362,7 +369,7 @@ export class GuidedSearch {
       silentTicks: printed > 0 ? 0 : node.silentTicks + ticked,
       tickOrder:
         ticked === 0 ? node.tickOrder : [...node.tickOrder.filter((other) => other !== i), i],
-      previous: { node, action: move.action },
+      previous: { node, action: transition.action },
     };
   }
 }

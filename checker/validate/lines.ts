@@ -84,11 +84,11 @@ export function listObservedMembers(
     name: "an unknown member",
     id: "",
   }));
-  return [...byId, ...unnamed].map((member, slot) => {
+  return [...byId, ...unnamed].map((member, processIndex) => {
     const raft = "raft" in member ? (member as MemberHistory).raft : null;
     const lines = raft?.filter(({ parsed }) => validatedLineKinds.has(parsed.kind)) ?? null;
     return {
-      node: (slot + 1) as NodeId,
+      node: (processIndex + 1) as NodeId,
       name: member.name ?? member.id,
       id: member.id,
       lines: lines?.map(toExpectedLine) ?? null,

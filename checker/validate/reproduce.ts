@@ -78,7 +78,7 @@ export function reproduceEpisode(
   const pending = episode.members.map((member, i) => member.lines?.[best.cursors[i]!]);
   const blocking = lines.find((line) => pending.includes(line));
   const restarted = restartedMember(episode);
-  const [leader] = best.state.parts
+  const [leader] = best.state.localStates
     .filter(({ up, cut }) => up && !cut)
     .map(({ node }) => node)
     .filter(({ role }) => role === "leader")
@@ -168,8 +168,13 @@ function findStrictestSetup(
   for (const skew of [1, 2, "async"] as const) {
     for (const delay of ["sync", 0, 1, 2, 3, "async"] as const) {
       for (const order of ["fifo", "any"] as const) {
-        const regime = overrideConfig(searchNetwork, { delay, order, skew, loss: count("lose") });
-        const setup = { variant, scenario, regime };
+        const searchConfig = overrideConfig(searchNetwork, {
+          delay,
+          order,
+          skew,
+          loss: count("lose"),
+        });
+        const setup = { variant, scenario, searchConfig };
         const path = takeActions(createStateMachine(createCluster(setup)), actions);
         if (path !== null) return { setup, path };
       }
@@ -199,7 +204,10 @@ function recordRoundsCounterexample(
   rounds: number,
 ): Trace {
   // The model counts campaigns only where they are bounded.
-  const setup = { ...given, regime: overrideConfig(given.regime, { maxCampaigns: rounds }) };
+  const setup = {
+    ...given,
+    searchConfig: overrideConfig(given.searchConfig, { maxCampaigns: rounds }),
+  };
   const property = findInvariant(`ElectionRounds:${rounds - 1}`)!;
   const cluster = createCluster(setup);
   const machine = createStateMachine(cluster);

@@ -47,27 +47,27 @@ export function createUnreducedCluster(
   name: string,
   rules: Rules,
   scenario: Scenario,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
   ampleOf: AmpleSelector = () => null,
   customSteps?: Cluster["steps"],
 ): Cluster {
-  const initial = createInitialState(rules, scenario, regime);
+  const initial = createInitialState(rules, scenario, searchConfig);
   const names = createStateInterners();
-  const bySlot = resolveMemberRules(rules, scenario);
+  const memberRules = resolveMemberRules(rules, scenario);
   const steps =
     customSteps ??
     createStepCache(
-      bySlot,
-      regime.reductions.timeouts,
+      memberRules,
+      searchConfig.reductions.timeouts,
       names,
-      regime.reductions.termNormalization ? scenario.term : null,
+      searchConfig.reductions.termNormalization ? scenario.term : null,
     );
   const context: TransitionContext = {
-    bySlot,
-    regime,
+    memberRules,
+    searchConfig,
     steps,
     ampleOf,
-    isTarget: (slot) => scenario.targets.includes(slot + 1),
+    isTarget: (processIndex) => scenario.targets.includes(processIndex + 1),
     isPossible: (spending) =>
       (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
     limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
@@ -75,31 +75,32 @@ export function createUnreducedCluster(
     changes: planMembershipChanges(scenario, rules),
   };
   const hasClients = initial.shared.clients !== undefined;
-  const moves = movesIn(context, hasClients);
+  const transitions = movesIn(context, hasClients);
   return {
     name,
-    slots: rules.members.length,
+    processCount: rules.members.length,
     initial: [initial],
     members: scenarioIdentities(scenario),
-    partKey: memberKey,
-    partName: createCompactMemberKey(names),
+    localStateKey: memberKey,
+    compactLocalStateKey: createCompactMemberKey(names),
     sharedKey: environmentKey,
     messageKey,
-    demandKey: sharedEffectKey,
-    moves: (_slot, member) => moves(member),
-    guard: (environment, demand) => applySharedEffect(environment, demand, regime),
+    sharedEffectKey,
+    transitions: (_processIndex, member) => transitions(member),
+    guard: (environment, sharedEffect) =>
+      applySharedEffect(environment, sharedEffect, searchConfig),
     view: () => 0,
-    receive: (_slot, member, message) => receive(member, message, regime),
+    receive: (_processIndex, member, message) => receive(member, message, searchConfig),
     canonical: null,
-    observe: (_slot, member) => observeMember(member),
+    observe: (_processIndex, member) => observeMember(member),
     observeShared: observeEnvironment,
     actionKinds: kindsIn(scenario),
-    bounds: hasClients || regime.network.timers === "free" ? boundNamesWithReads : boundNames,
+    bounds: hasClients || searchConfig.network.timers === "free" ? boundNamesWithReads : boundNames,
     steps,
     carries: isLinkUp,
     hasHeard: hasHeardLeaderOrCandidate,
     rules,
-    bySlot,
+    memberRules,
     abstraction: "none",
   };
 }
@@ -108,7 +109,7 @@ function movesIn(
   context: TransitionContext,
   hasClients: boolean,
 ): (member: Member) => MemberTransitions {
-  const isAlwaysTold = context.regime.reductions.abstraction === "reads";
+  const isAlwaysTold = context.searchConfig.reductions.abstraction === "reads";
   return (member) => {
     const found = listMemberTransitions(member.node.id - 1, member, context);
     return hasClients ? withReadEffects(found, member, isAlwaysTold) : found;
@@ -131,24 +132,28 @@ const mayFlap = (spending: BudgetKind, { unlimitedFaults }: Scenario): boolean =
  * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A
  * paused member reads it later; meanwhile a prompt network does not wait for it.
  */
-function receive(member: Member, message: Message, regime: SearchConfig): MemberReceiveResult {
+function receive(
+  member: Member,
+  message: Message,
+  searchConfig: SearchConfig,
+): MemberReceiveResult {
   if (!member.up || !isLinkUp(member, message.from, member.node.id)) {
-    return { outcomes: [{ part: member, demand: null }], refusedBy: null };
+    return { outcomes: [{ localState: member, sharedEffect: null }], refusedBy: null };
   }
   if (member.paused !== undefined) {
     return {
-      outcomes: [{ part: enqueueMessage(member, message, regime), demand: null }],
+      outcomes: [{ localState: enqueueMessage(member, message, searchConfig), sharedEffect: null }],
       refusedBy: null,
     };
   }
-  if (!hasChannelCapacity(member, message.from, regime))
+  if (!hasChannelCapacity(member, message.from, searchConfig))
     return { outcomes: [], refusedBy: "capacity" };
-  const demand =
-    regime.network.delay === "sync"
+  const sharedEffect =
+    searchConfig.network.delay === "sync"
       ? { ...emptySharedEffect(member.node.id - 1), inFlight: 1 }
       : null;
   return {
-    outcomes: [{ part: enqueueMessage(member, message, regime), demand }],
+    outcomes: [{ localState: enqueueMessage(member, message, searchConfig), sharedEffect }],
     refusedBy: null,
   };
 }

@@ -16,10 +16,10 @@ import type { Member } from "./member.ts";
 export interface MemberTransition {
   readonly action: Action;
   readonly kind: Action["kind"];
-  readonly part: Member;
-  readonly demand: SharedEffect | null;
+  readonly localState: Member;
+  readonly sharedEffect: SharedEffect | null;
   readonly messages: readonly { readonly to: number; readonly message: Message }[];
-  readonly marks: number;
+  readonly edgeLabels: number;
   /** What the rules did, for a trace; empty if they did not run. */
   readonly events: readonly RaftEvent[];
   /** What the rules sent, whether or not it left the member. */
@@ -83,7 +83,7 @@ const removes = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
 /** The move that takes this action, from the step of the rules. */
 export function createMemberTransition(
   action: Action,
-  slot: number,
+  processIndex: number,
   member: Member,
   {
     step: { events, sent, panic, readStates },
@@ -94,23 +94,28 @@ export function createMemberTransition(
   const { kind } = action;
   const { node, campaigns, isElected, isDeposed, isRemoved } = result;
   if (node === null || isRemoved) {
-    const part =
+    const localState =
       node === null ? { ...crashMember(member), panic } : crashMember({ ...member, node });
     const messages = node === null ? [] : leaving(member, result.messages);
     const lost = taken + member.inbox.length;
-    const demand = { ...emptySharedEffect(slot), clock: "stops", spends, inFlight: -lost } as const;
-    return { action, kind, part, demand, messages, marks: 0, events, sent };
+    const sharedEffect = {
+      ...emptySharedEffect(processIndex),
+      clock: "stops",
+      spends,
+      inFlight: -lost,
+    } as const;
+    return { action, kind, localState, sharedEffect, messages, edgeLabels: 0, events, sent };
   }
   const stepDowns = isDeposed ? 1 : 0;
-  const demand = { slot, clock, spends, campaigns, stepDowns, inFlight: -taken };
+  const sharedEffect = { processIndex, clock, spends, campaigns, stepDowns, inFlight: -taken };
   const isFree = clock === null && spends === null && campaigns === 0 && !isDeposed && taken === 0;
   return {
     action,
     kind,
-    part: { ...member, node },
-    demand: isFree ? null : demand,
+    localState: { ...member, node },
+    sharedEffect: isFree ? null : sharedEffect,
     messages: leaving(member, result.messages),
-    marks:
+    edgeLabels:
       (campaigns > 0 ? edgeLabelBits.campaign : 0) |
       (isElected ? edgeLabelBits.election : 0) |
       (isDeposed ? edgeLabelBits.deposition | encodeSenderLabel(sender) : 0),
@@ -150,21 +155,21 @@ function withoutUnread(node: NodeState, isModule: boolean): NodeState {
 /** A move of the environment, in which the rules do not run. */
 export const createEnvironmentTransition = (
   action: Action,
-  part: Member,
-  demand: SharedEffect | null,
+  localState: Member,
+  sharedEffect: SharedEffect | null,
 ): MemberTransition => ({
   action,
   kind: action.kind,
-  part,
-  demand,
+  localState,
+  sharedEffect,
   messages: [],
-  marks: 0,
+  edgeLabels: 0,
   events: [],
   sent: [],
 });
 
-export const emptySharedEffect = (slot: number): SharedEffect => ({
-  slot,
+export const emptySharedEffect = (processIndex: number): SharedEffect => ({
+  processIndex,
   clock: null,
   spends: null,
   campaigns: 0,
@@ -174,11 +179,11 @@ export const emptySharedEffect = (slot: number): SharedEffect => ({
 
 /** `taken`: how many messages leave the channels. */
 export const spendBudgetEffect = (
-  slot: number,
+  processIndex: number,
   spends: BudgetKind,
   taken: number,
 ): SharedEffect => ({
-  ...emptySharedEffect(slot),
+  ...emptySharedEffect(processIndex),
   spends,
   inFlight: -taken,
 });

@@ -29,7 +29,11 @@ export interface ClientReadState {
    */
   readonly floors: readonly Index[];
   /** The last answer, if it lacks writes that were committed before it was asked; otherwise null. */
-  readonly stale: { readonly slot: number; readonly index: Index; readonly floor: Index } | null;
+  readonly stale: {
+    readonly processIndex: number;
+    readonly index: Index;
+    readonly floor: Index;
+  } | null;
 }
 
 export interface RemainingBudget extends Budgets {
@@ -65,7 +69,7 @@ export const boundNamesWithReads = [...boundNames, ...readSpendings] as const;
 
 /** What a member's step needs from the environment. */
 export interface SharedEffect {
-  readonly slot: number;
+  readonly processIndex: number;
   /**
    * "ticks": its clock advances; "stops": it goes down; "starts": it comes up; "waits": its clock stays,
    * but a prompt network must be empty first, as for a tick.
@@ -90,9 +94,9 @@ export interface ReadEffect {
   readonly isOver: boolean;
 }
 
-export const sharedEffectKey = (demand: SharedEffect): string =>
-  `${demand.slot} ${demand.clock} ${demand.spends} ${demand.campaigns} ${demand.stepDowns} ${demand.inFlight}` +
-  (demand.read === undefined ? "" : ` ${Object.values(demand.read).join()}`);
+export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
+  `${sharedEffect.processIndex} ${sharedEffect.clock} ${sharedEffect.spends} ${sharedEffect.campaigns} ${sharedEffect.stepDowns} ${sharedEffect.inFlight}` +
+  (sharedEffect.read === undefined ? "" : ` ${Object.values(sharedEffect.read).join()}`);
 
 export const environmentKey = (environment: Environment): string => {
   const { clocks, left, campaigns, stepDowns, inFlight } = environment;
@@ -110,13 +114,13 @@ const clientsKey = ({ committed, floors, stale }: ClientReadState, left: Remaini
 export function initialEnvironment(
   up: readonly boolean[],
   budgets: Budgets,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
   committed = noIndex,
 ): Environment {
   const hasClients = (budgets.reads ?? 0) > 0;
   return {
     clocks: up.map((isUp) => (isUp ? 0 : -1)),
-    left: { ...budgets, losses: regime.network.loss, dups: regime.network.dup },
+    left: { ...budgets, losses: searchConfig.network.loss, dups: searchConfig.network.dup },
     campaigns: 0,
     stepDowns: 0,
     inFlight: 0,
@@ -127,48 +131,51 @@ export function initialEnvironment(
 /** The environment after a step with this demand, or the first bound that refuses it. */
 export function applySharedEffect(
   environment: Environment,
-  demand: SharedEffect,
-  regime: SearchConfig,
-): { shared: Environment; marks: number; refusedBy: null } | { shared: null; refusedBy: string } {
-  const { spends } = demand;
+  sharedEffect: SharedEffect,
+  searchConfig: SearchConfig,
+):
+  | { shared: Environment; edgeLabels: number; refusedBy: null }
+  | { shared: null; refusedBy: string } {
+  const { spends } = sharedEffect;
   const { clients } = environment;
   if (
     clients !== undefined &&
-    regime.reductions.abstraction === "reads" &&
+    searchConfig.reductions.abstraction === "reads" &&
     isOver(clients, environment.left)
   ) {
     return { shared: null, refusedBy: "reads" };
   }
   const mayStillSpend = spends === null ? 1 : (environment.left[spends] ?? 0);
   if (spends !== null && mayStillSpend === 0) return { shared: null, refusedBy: spends };
-  const campaigns = environment.campaigns + demand.campaigns;
-  const isCounted = regime.bounds.maxCampaigns !== null;
-  if (regime.bounds.maxCampaigns !== null && campaigns > regime.bounds.maxCampaigns) {
+  const campaigns = environment.campaigns + sharedEffect.campaigns;
+  const isCounted = searchConfig.bounds.maxCampaigns !== null;
+  if (searchConfig.bounds.maxCampaigns !== null && campaigns > searchConfig.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
   // A restarted member may come up at any time; a new one waits for a prompt network to be empty.
-  const isNew = demand.clock === "starts" && spends === null;
-  const waits = demand.clock === "ticks" || demand.clock === "waits" || isNew;
-  if (regime.network.delay === "sync" && waits && environment.inFlight > 0) {
+  const isNew = sharedEffect.clock === "starts" && spends === null;
+  const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isNew;
+  if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {
     return { shared: null, refusedBy: "delay" };
   }
-  const mayTick = isInTurn(environment, demand, regime);
-  const clocks = mayTick ? clocksAfter(environment.clocks, demand, regime) : null;
+  const mayTick = isInTurn(environment, sharedEffect, searchConfig);
+  const clocks = mayTick ? clocksAfter(environment.clocks, sharedEffect, searchConfig) : null;
   if (clocks === null) return { shared: null, refusedBy: "skew" };
   const left =
     spends === null ? environment.left : { ...environment.left, [spends]: mayStillSpend - 1 };
-  const counted = environment.stepDowns + demand.stepDowns;
-  const stepDowns = Math.min(counted, regime.bounds.countedStepDowns ?? 0);
+  const counted = environment.stepDowns + sharedEffect.stepDowns;
+  const stepDowns = Math.min(counted, searchConfig.bounds.countedStepDowns ?? 0);
   return {
     shared: {
       clocks: clocks.relative,
       left,
       campaigns: isCounted ? campaigns : 0,
       stepDowns,
-      inFlight: regime.network.delay === "sync" ? environment.inFlight + demand.inFlight : 0,
-      ...(clients && { clients: clientsAfter(clients, demand) }),
+      inFlight:
+        searchConfig.network.delay === "sync" ? environment.inFlight + sharedEffect.inFlight : 0,
+      ...(clients && { clients: clientsAfter(clients, sharedEffect) }),
     },
-    marks:
+    edgeLabels:
       (clocks.timePasses ? edgeLabelBits.time : 0) |
       (spends !== null && faults.includes(spends) ? edgeLabelBits.fault : 0),
     refusedBy: null,
@@ -179,26 +186,29 @@ export function applySharedEffect(
 const isOver = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 
-function clientsAfter(clients: ClientReadState, { slot, read }: SharedEffect): ClientReadState {
+function clientsAfter(
+  clients: ClientReadState,
+  { processIndex, read }: SharedEffect,
+): ClientReadState {
   if (read === undefined) return clients;
   const { isAsked, answer, isOver } = read;
-  const floor = isAsked ? clients.committed : (clients.floors[slot] ?? noIndex);
+  const floor = isAsked ? clients.committed : (clients.floors[processIndex] ?? noIndex);
   return {
     committed: maxIndex(clients.committed, read.committed),
-    floors: clients.floors.with(slot, isOver ? noIndex : floor),
-    stale: answer !== null && answer < floor ? { slot, index: answer, floor } : null,
+    floors: clients.floors.with(processIndex, isOver ? noIndex : floor),
+    stale: answer !== null && answer < floor ? { processIndex, index: answer, floor } : null,
   };
 }
 
 /** In lock step a member ticks only after those before it. */
 const isInTurn = (
   { clocks }: Environment,
-  { slot, clock }: SharedEffect,
+  { processIndex, clock }: SharedEffect,
   { network }: SearchConfig,
 ): boolean =>
   network.delay !== "lockstep" ||
   clock !== "ticks" ||
-  clocks.slice(0, slot).every((at) => at !== 0);
+  clocks.slice(0, processIndex).every((at) => at !== 0);
 
 interface Clocks {
   readonly relative: readonly number[];
@@ -209,11 +219,11 @@ interface Clocks {
 /** The clocks after a step, or null if they would drift too far apart. */
 function clocksAfter(
   clocks: readonly number[],
-  { slot, clock }: SharedEffect,
+  { processIndex, clock }: SharedEffect,
   { network: { skew } }: SearchConfig,
 ): Clocks | null {
   if (clock === null) return { relative: clocks, timePasses: false };
-  const after = clocks.with(slot, clockAfter(clocks[slot] ?? 0, clock));
+  const after = clocks.with(processIndex, clockAfter(clocks[processIndex] ?? 0, clock));
   if (skew === "async") return { relative: after.map((at) => Math.min(at, 0)), timePasses: false };
   const running = after.filter((at) => at >= 0);
   const slowest = running.length === 0 ? 0 : Math.min(...running);
@@ -238,21 +248,21 @@ function clockAfter(at: number, clock: NonNullable<SharedEffect["clock"]>): numb
 /** The environment with what belongs to members in new slots. */
 export function permuteEnvironment(
   environment: Environment,
-  slots: readonly number[],
+  processIndexes: readonly number[],
 ): Environment {
   const placed = <Value>(values: readonly Value[], none: Value): readonly Value[] =>
-    values.map((_, slot) => values[slots.indexOf(slot)] ?? none);
+    values.map((_, processIndex) => values[processIndexes.indexOf(processIndex)] ?? none);
   const { clocks, clients } = environment;
   const renamed = { ...environment, clocks: placed(clocks, 0) };
   if (clients === undefined) return renamed;
   const { stale } = clients;
-  const slot = slots[stale?.slot ?? 0] ?? 0;
+  const processIndex = processIndexes[stale?.processIndex ?? 0] ?? 0;
   return {
     ...renamed,
     clients: {
       ...clients,
       floors: placed(clients.floors, noIndex),
-      stale: stale && { ...stale, slot },
+      stale: stale && { ...stale, processIndex },
     },
   };
 }

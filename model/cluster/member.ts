@@ -265,12 +265,20 @@ export function withLinkState(member: Member, link: BrokenLink, isBroken: boolea
   return links.length === 0 ? others : { ...others, broken: links };
 }
 
-export const hasChannelCapacity = (member: Member, from: NodeId, regime: SearchConfig): boolean =>
-  member.inbox.filter(({ message }) => message.from === from).length < regime.bounds.capacity;
+export const hasChannelCapacity = (
+  member: Member,
+  from: NodeId,
+  searchConfig: SearchConfig,
+): boolean =>
+  member.inbox.filter(({ message }) => message.from === from).length < searchConfig.bounds.capacity;
 
 /** The member with one more message in its inbox. */
-export function enqueueMessage(member: Member, message: Message, regime: SearchConfig): Member {
-  return { ...member, inbox: sortInbox([...member.inbox, { message, age: 0 }], regime) };
+export function enqueueMessage(
+  member: Member,
+  message: Message,
+  searchConfig: SearchConfig,
+): Member {
+  return { ...member, inbox: sortInbox([...member.inbox, { message, age: 0 }], searchConfig) };
 }
 
 export const dequeueMessage = (member: Member, position: number): Member => ({
@@ -279,11 +287,11 @@ export const dequeueMessage = (member: Member, position: number): Member => ({
 });
 
 /** One tick older; ages count only where the regime bounds the delay. */
-export function ageInbox(member: Member, regime: SearchConfig): Member {
-  if (regime.network.delay === "async") return member;
+export function ageInbox(member: Member, searchConfig: SearchConfig): Member {
+  if (searchConfig.network.delay === "async") return member;
   const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
   const inbox = member.inbox.map(({ message, age }) => ({ message, age: age + 1 }));
-  return { ...member, waitedTicks, inbox: sortInbox(inbox, regime) };
+  return { ...member, waitedTicks, inbox: sortInbox(inbox, searchConfig) };
 }
 
 /** May it tick now, or must a message arrive or its peers connect first? */

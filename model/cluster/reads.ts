@@ -57,26 +57,30 @@ export const withReadEffects = (
   isAlwaysTold: boolean,
 ): MemberTransitions => ({
   ...found,
-  moves: found.moves.map((move) => answered(move, before, isAlwaysTold)),
+  transitions: found.transitions.map((transition) => answered(transition, before, isAlwaysTold)),
 });
 
-function answered(move: MemberTransition, before: Member, isAlwaysTold: boolean): MemberTransition {
-  const { part, kind, readStates = [] } = move;
-  const { reading = noReading, node } = part;
+function answered(
+  transition: MemberTransition,
+  before: Member,
+  isAlwaysTold: boolean,
+): MemberTransition {
+  const { localState, kind, readStates = [] } = transition;
+  const { reading = noReading, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
   // The server takes only the last of several answers (etcdserver/raft.go `start`).
   const last = readStates.at(-1);
   const isMeant = last !== undefined && reading.waiting.includes(last.context);
   const answer: Index | null = isMeant && !hasNewLead ? last.index : null;
-  const isWaiting = part.up && reading.waiting.length > 0 && answer === null && !hasNewLead;
+  const isWaiting = localState.up && reading.waiting.length > 0 && answer === null && !hasNewLead;
   const read = { committed: node.commit, isAsked: kind === "read", answer, isOver: !isWaiting };
   const isSame = isWaiting || reading.waiting.length === 0;
-  const next = isSame ? part : { ...part, reading: { ...reading, waiting: [] } };
-  if (!isAlwaysTold && !changesClients(read, before)) return { ...move, part: next };
+  const next = isSame ? localState : { ...localState, reading: { ...reading, waiting: [] } };
+  if (!isAlwaysTold && !changesClients(read, before)) return { ...transition, localState: next };
   return {
-    ...move,
-    part: next,
-    demand: { ...(move.demand ?? emptySharedEffect(before.node.id - 1)), read },
+    ...transition,
+    localState: next,
+    sharedEffect: { ...(transition.sharedEffect ?? emptySharedEffect(before.node.id - 1)), read },
   };
 }
 

@@ -225,7 +225,7 @@ export const clusterSettingsOf = (scenario: Scenario): ClusterSettings => ({
 });
 
 export interface InitialClusterState {
-  readonly parts: readonly Member[];
+  readonly localStates: readonly Member[];
   readonly shared: Environment;
 }
 
@@ -241,26 +241,26 @@ export const resolveMemberRules = (
 export function createInitialState(
   rules: Rules,
   scenario: Scenario,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): InitialClusterState {
-  const bySlot = resolveMemberRules(rules, scenario);
-  const parts = initialMembers(bySlot, rules, scenario).map((member) => {
+  const memberRules = resolveMemberRules(rules, scenario);
+  const localStates = initialMembers(memberRules, rules, scenario).map((member) => {
     const own = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
     return own.reduce(
       (reached, { to, oneWay }) => withLinkState(reached, { to, oneWay }, true),
       member,
     );
   });
-  const up = parts.map((member) => member.up);
-  const committed = asIndex(Math.max(...parts.map(({ node }) => node.commit)));
-  return { parts, shared: initialEnvironment(up, scenario.budgets, regime, committed) };
+  const up = localStates.map((member) => member.up);
+  const committed = asIndex(Math.max(...localStates.map(({ node }) => node.commit)));
+  return { localStates, shared: initialEnvironment(up, scenario.budgets, searchConfig, committed) };
 }
 
 /** A member at the start, as plain data; its position in the list is its number. */
 type Given = Omit<InitialMemberSpec, "name">;
 
 function initialMembers(
-  bySlot: readonly Rules[],
+  memberRules: readonly Rules[],
   rules: Rules,
   scenario: Scenario,
 ): readonly Member[] {
@@ -272,12 +272,12 @@ function initialMembers(
   const voters = scenario.voters ?? (mayChange === true ? members : undefined);
   if (cluster !== undefined) {
     const learners = members.filter((id) => voters?.includes(id) === false);
-    return startingMembers(cluster, bySlot, voters && { voters, learners });
+    return startingMembers(cluster, memberRules, voters && { voters, learners });
   }
   const { member, hasNewLeader = false } = initialStates[scenario.start];
   const given = members.map((id) => member(id, scenario.term, rules));
   const others = members.filter((id) => id !== replacedIn(rules).fresh);
-  const started = startingMembers(given, bySlot, steps && { voters: others, learners: [] });
+  const started = startingMembers(given, memberRules, steps && { voters: others, learners: [] });
   return hasNewLeader ? started.map(justElected) : started;
 }
 
@@ -462,11 +462,11 @@ export interface InitialMemberSpec {
 /** A leader replicates to members that are up with its own log, and probes the others. */
 function startingMembers(
   given: readonly Given[],
-  bySlot: readonly Rules[],
+  memberRules: readonly Rules[],
   membership?: Membership,
 ): readonly Member[] {
-  return bySlot.map((rules, slot) => {
-    const own = given[slot] ?? neverRun;
+  return memberRules.map((rules, processIndex) => {
+    const own = given[processIndex] ?? neverRun;
     const { base, runs } = logOf(own);
     const log = { base: membership === undefined ? base : { ...base, membership }, runs };
     const disk: PersistentState = {
@@ -475,7 +475,7 @@ function startingMembers(
       commit: asIndex(own.commit),
       log: own.compacted === undefined ? log : compactLog(log, asIndex(own.compacted)),
     };
-    const id = asNodeId(slot + 1);
+    const id = asNodeId(processIndex + 1);
     if (own.condition === "restarted") return justRestarted(id, disk, rules);
     const progress = (peer: NodeId): Progress => progressOf(own, given, peer, id, rules);
     const node =

@@ -32,7 +32,7 @@ export interface StepCache {
 
 /** The rules by slot, with their results memoized; `timeouts` as in the regime. */
 export function createStepCache(
-  bySlot: readonly Rules[],
+  memberRules: readonly Rules[],
   timeouts: "lazy" | "eager",
   names: StateInterners,
   normalizedFromTerm: number | null = null,
@@ -41,12 +41,12 @@ export function createStepCache(
   const known: Map<number | string, readonly StepOutcome[]>[] = [];
   const shared = createSharedValues();
   let runs = 0;
-  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(bySlot, id - 1);
+  const rulesOf = ({ id }: NodeState): Rules => rulesForMember(memberRules, id - 1);
   const run: RunStep = (node, input, draws) => {
     runs += 1;
     return step(node, { ...input, draws } as Input, rulesOf(node));
   };
-  const module = findModuleTransitions(rulesForMember(bySlot, 0));
+  const module = findModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };
   const expiryByNode: number[] = [];
   function branchesOf(node: NodeState, input: InputWithoutDraws): readonly TimeoutBranch[] {
@@ -89,9 +89,9 @@ export function createStepCache(
   };
 }
 
-export function rulesForMember(bySlot: readonly Rules[], slot: number): Rules {
-  const rules = bySlot[slot];
-  if (rules === undefined) throw new Error(`there is no slot ${slot}`);
+export function rulesForMember(memberRules: readonly Rules[], processIndex: number): Rules {
+  const rules = memberRules[processIndex];
+  if (rules === undefined) throw new Error(`there is no slot ${processIndex}`);
   return rules;
 }
 

@@ -18,24 +18,26 @@ import type { MemberTransition } from "./effect.ts";
 /** A cluster under rules, in a scenario and a regime, in the shape of the explorer's `System`. */
 export interface Cluster {
   readonly name: string;
-  readonly slots: number;
+  readonly processCount: number;
   readonly members: readonly MemberIdentity[];
-  readonly initial: readonly [{ readonly parts: readonly Member[]; readonly shared: Environment }];
-  readonly partKey: (member: Member) => string;
-  readonly partName: (member: Member) => string;
+  readonly initial: readonly [
+    { readonly localStates: readonly Member[]; readonly shared: Environment },
+  ];
+  readonly localStateKey: (member: Member) => string;
+  readonly compactLocalStateKey: (member: Member) => string;
   readonly sharedKey: (environment: Environment) => string;
   readonly messageKey: (message: Message) => string;
-  readonly demandKey: (demand: SharedEffect) => string;
-  readonly moves: (slot: number, member: Member) => MemberTransitions;
+  readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
+  readonly transitions: (processIndex: number, member: Member) => MemberTransitions;
   readonly guard: (
     environment: Environment,
-    demand: SharedEffect,
+    sharedEffect: SharedEffect,
   ) => ReturnType<typeof applySharedEffect>;
   readonly view: (environment: Environment) => number;
-  readonly receive: (slot: number, member: Member, message: Message) => MemberReceiveResult;
+  readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
   /** null where the regime asks for no such reduction, or a planted bug rules it out. */
   readonly canonical: ClusterCanonicalizer | null;
-  readonly observe: (slot: number, member: Member) => MemberObservation;
+  readonly observe: (processIndex: number, member: Member) => MemberObservation;
   readonly observeShared: (environment: Environment) => EnvironmentObservation;
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
@@ -45,7 +47,7 @@ export interface Cluster {
   readonly hasHeard: typeof hasHeardLeaderOrCandidate;
   readonly rules: Rules;
   /** Those of each member, which may have some of its own. */
-  readonly bySlot: readonly Rules[];
+  readonly memberRules: readonly Rules[];
   /** As in the regime, or "none" where that reduction is not sound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /** This cluster without the normalization of members after each step, for traces; absent if there is none. */
@@ -53,31 +55,34 @@ export interface Cluster {
 }
 
 export interface MemberReceiveResult {
-  readonly outcomes: readonly { readonly part: Member; readonly demand: SharedEffect | null }[];
+  readonly outcomes: readonly {
+    readonly localState: Member;
+    readonly sharedEffect: SharedEffect | null;
+  }[];
   readonly refusedBy: string | null;
 }
 
 /** What the explorer does to a state to make it canonical. */
 export interface MemberRelabelling {
   readonly key: string;
-  readonly apply: (slot: number, member: Member) => Member;
+  readonly apply: (processIndex: number, member: Member) => Member;
   readonly hit: string | null;
   /** Where each slot goes; absent: all stay. */
-  readonly slots?: readonly number[];
+  readonly processIndexes?: readonly number[];
   /** If it is unknown which of two states this is, this leads to the other one. */
   readonly other?: MemberRelabelling;
   readonly applyShared?: (environment: Environment) => Environment;
 }
 
 export interface ClusterCanonicalizer {
-  readonly signature: (slot: number, member: Member) => string;
+  readonly signature: (processIndex: number, member: Member) => string;
   readonly relabelling: (signatures: readonly string[]) => MemberRelabelling | null;
   /** Every renaming under which states count as one, without the identity. */
   readonly symmetries: readonly MemberRelabelling[];
 }
 
 export interface MemberTransitions {
-  readonly moves: readonly MemberTransition[];
+  readonly transitions: readonly MemberTransition[];
   /** The one move that may come before all others (see partial-order.ts), or null. */
   readonly ample: number | null;
   readonly refused: readonly string[];

@@ -39,12 +39,12 @@ import { rulesForMember } from "./step-cache.ts";
 import type { MemberTransitions } from "./system.ts";
 
 export interface TransitionContext {
-  readonly bySlot: readonly Rules[];
-  readonly regime: SearchConfig;
+  readonly memberRules: readonly Rules[];
+  readonly searchConfig: SearchConfig;
   readonly steps: StepCache;
   readonly ampleOf: AmpleSelector;
   /** May the environment crash, cut or restart this slot? */
-  readonly isTarget: (slot: number) => boolean;
+  readonly isTarget: (processIndex: number) => boolean;
   /** Was there a budget for this from the start? If not, the move is not offered, and counts as no hit. */
   readonly isPossible: (spending: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
@@ -55,42 +55,47 @@ export interface TransitionContext {
 
 /** Which of these moves may come before all others (reductions/ample.ts); null: none. */
 export type AmpleSelector = (
-  slot: number,
+  processIndex: number,
   member: Member,
-  moves: readonly MemberTransition[],
+  transitions: readonly MemberTransition[],
   context: TransitionContext,
 ) => number | null;
 
 /** Every move that can begin at this slot, in an order that depends on the member alone. */
 export function listMemberTransitions(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): MemberTransitions {
-  if (!member.up) return { moves: restarts(slot, member, context), ample: null, refused: [] };
+  if (!member.up)
+    return { transitions: restarts(processIndex, member, context), ample: null, refused: [] };
   if (member.advancing) {
-    const moves = advances(slot, member, context);
-    return { moves, ample: context.ampleOf(slot, member, moves, context), refused: [] };
+    const transitions = advances(processIndex, member, context);
+    return {
+      transitions,
+      ample: context.ampleOf(processIndex, member, transitions, context),
+      refused: [],
+    };
   }
-  if (member.paused !== undefined) return pausedMoves(slot, member, member.paused);
-  const tickable = mayTick(member, context.regime);
-  const moves = [
-    ...(tickable ? ticks(slot, member, context) : []),
-    ...deliveries(slot, member, context),
-    ...losses(slot, member, context),
-    ...requests(slot, member, context),
-    ...faults(slot, member, context),
+  if (member.paused !== undefined) return pausedMoves(processIndex, member, member.paused);
+  const tickable = mayTick(member, context.searchConfig);
+  const transitions = [
+    ...(tickable ? ticks(processIndex, member, context) : []),
+    ...deliveries(processIndex, member, context),
+    ...losses(processIndex, member, context),
+    ...requests(processIndex, member, context),
+    ...faults(processIndex, member, context),
   ];
   return {
-    moves,
-    ample: context.ampleOf(slot, member, moves, context),
+    transitions,
+    ample: context.ampleOf(processIndex, member, transitions, context),
     refused: tickable ? [] : ["delay"],
   };
 }
 
 /** One move for each way in which the step's timeouts can be drawn. */
 function movesOfStep(
-  slot: number,
+  processIndex: number,
   member: Member,
   input: InputWithoutDraws,
   effects: SideEffects,
@@ -100,20 +105,27 @@ function movesOfStep(
   return steps
     .outcomes(member.node, input)
     .map((one) =>
-      createMemberTransition({ ...action, draws: one.draws } as Action, slot, member, one, effects),
+      createMemberTransition(
+        { ...action, draws: one.draws } as Action,
+        processIndex,
+        member,
+        one,
+        effects,
+      ),
     );
 }
 
 function ticks(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  if (context.regime.network.timers === "free") return ticksAtAnyTime(slot, member, context);
-  const older = ageInbox(member, context.regime);
+  if (context.searchConfig.network.timers === "free")
+    return ticksAtAnyTime(processIndex, member, context);
+  const older = ageInbox(member, context.searchConfig);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
   const ticked = expiries(member, context).flatMap((fires) =>
-    movesOfStep(slot, older, { kind: "tick", fires }, effects, context, {
+    movesOfStep(processIndex, older, { kind: "tick", fires }, effects, context, {
       kind: "tick",
       member: member.node.id,
       fires,
@@ -124,39 +136,46 @@ function ticks(
 }
 
 function ticksAtAnyTime(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const all = listTimerExpiries(member, rulesForMember(context.bySlot, slot));
+  const all = listTimerExpiries(member, rulesForMember(context.memberRules, processIndex));
   return all
     .filter(({ spends }) => context.isPossible(spends))
     .flatMap(({ member: ready, fires, spends }) =>
-      movesOfStep(slot, ready, { kind: "tick", fires }, { ...noSideEffects, spends }, context, {
-        kind: "tick",
-        member: member.node.id,
-        fires,
-      }),
+      movesOfStep(
+        processIndex,
+        ready,
+        { kind: "tick", fires },
+        { ...noSideEffects, spends },
+        context,
+        {
+          kind: "tick",
+          member: member.node.id,
+          fires,
+        },
+      ),
     );
 }
 
 /** A campaign of a member that is cut off spends budget; a pre-vote does not. */
-function spendingSolo(move: MemberTransition): MemberTransition {
-  const { demand } = move;
-  if (demand === null || demand.campaigns === 0) return move;
-  return { ...move, demand: { ...demand, spends: "soloCampaigns" } };
+function spendingSolo(transition: MemberTransition): MemberTransition {
+  const { sharedEffect } = transition;
+  if (sharedEffect === null || sharedEffect.campaigns === 0) return transition;
+  return { ...transition, sharedEffect: { ...sharedEffect, spends: "soloCampaigns" } };
 }
 
 /** The ticks that a restarted server makes up at once, before anything else happens to it. */
 function advances(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const owedTicks = member.owedTicks - 1;
   const next = { ...member, owedTicks, advancing: owedTicks > 0 };
   return expiries(member, context).flatMap((fires) =>
-    movesOfStep(slot, next, { kind: "tick", fires }, noSideEffects, context, {
+    movesOfStep(processIndex, next, { kind: "tick", fires }, noSideEffects, context, {
       kind: "advance",
       member: member.node.id,
       fires,
@@ -165,11 +184,11 @@ function advances(
 }
 
 /** Both values of `fires` where an open timeout may expire or not; otherwise the rules decide. */
-function expiries({ node }: Member, { bySlot, steps }: TransitionContext): readonly boolean[] {
+function expiries({ node }: Member, { memberRules, steps }: TransitionContext): readonly boolean[] {
   const probability = steps.expiryProbability(node);
   if (probability !== null) return probability > 0 ? [false, true] : [false];
   const longest = maxElectionTimeout(
-    rulesForMember(bySlot, node.id - 1),
+    rulesForMember(memberRules, node.id - 1),
     hasHeardLeaderOrCandidate(node),
   );
   const reached = node.role !== "leader" && node.electionElapsed + 1 >= node.timeout;
@@ -178,21 +197,21 @@ function expiries({ node }: Member, { bySlot, steps }: TransitionContext): reado
 }
 
 function deliveries(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const isTwice = context.isPossible("dups");
   const kinds = isTwice ? (["deliver", "duplicate"] as const) : (["deliver"] as const);
   return kinds.flatMap((kind) =>
-    findDeliverableIndexes(member, context.regime).flatMap((position) =>
-      delivery(slot, member, position, kind, context),
+    findDeliverableIndexes(member, context.searchConfig).flatMap((position) =>
+      delivery(processIndex, member, position, kind, context),
     ),
   );
 }
 
 function delivery(
-  slot: number,
+  processIndex: number,
   member: Member,
   position: number,
   kind: "deliver" | "duplicate",
@@ -205,40 +224,40 @@ function delivery(
     clock: null,
     spends: isKept ? ("dups" as const) : null,
     sender: message.from,
-    taken: isKept || context.regime.network.delay !== "sync" ? 0 : 1,
+    taken: isKept || context.searchConfig.network.delay !== "sync" ? 0 : 1,
   };
   const action = { kind, member: member.node.id, message } as const;
-  return movesOfStep(slot, rest, { kind: "deliver", message }, effects, context, action);
+  return movesOfStep(processIndex, rest, { kind: "deliver", message }, effects, context, action);
 }
 
 function losses(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.isPossible("losses")) return [];
-  const demand = spendBudgetEffect(slot, "losses", 1);
-  return findDeliverableIndexes(member, context.regime).map((position) => {
+  const sharedEffect = spendBudgetEffect(processIndex, "losses", 1);
+  return findDeliverableIndexes(member, context.searchConfig).map((position) => {
     const message = messageAt(member, position);
     const action = { kind: "lose", member: member.node.id, message } as const;
-    return createEnvironmentTransition(action, dequeueMessage(member, position), demand);
+    return createEnvironmentTransition(action, dequeueMessage(member, position), sharedEffect);
   });
 }
 
 /** Proposals at a member that knows a leader, and transfers at a leader. */
 function requests(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const { node } = member;
   const mayPropose = context.isPossible("proposals") && hasLead(node);
   const mayTransfer = context.isPossible("transfers") && node.role === "leader";
-  const targets = rulesForMember(context.bySlot, slot).members.filter(
+  const targets = rulesForMember(context.memberRules, processIndex).members.filter(
     (to) => mayTransfer && to !== node.id,
   );
   const request = (input: InputWithoutDraws, spends: BudgetKind, action: Undrawn<Action>) =>
-    movesOfStep(slot, member, input, { ...noSideEffects, spends }, context, action);
+    movesOfStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
   const proposed = mayPropose
     ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
     : [];
@@ -249,29 +268,37 @@ function requests(
   const changed =
     change === null
       ? []
-      : movesOfStep(slot, member, { kind: "propose", change }, afterMessages, context, {
+      : movesOfStep(processIndex, member, { kind: "propose", change }, afterMessages, context, {
           kind: "change",
           member: node.id,
           change,
         });
   // Like a fault it comes from outside: a cluster that would bear none can still be stable.
-  const disturbing = changed.map((move) => ({ ...move, marks: move.marks | edgeLabelBits.fault }));
-  return [...proposed, ...transferred, ...disturbing, ...readRequests(slot, member, context)];
+  const disturbing = changed.map((transition) => ({
+    ...transition,
+    edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
+  }));
+  return [
+    ...proposed,
+    ...transferred,
+    ...disturbing,
+    ...readRequests(processIndex, member, context),
+  ];
 }
 
 /** Reads of clients, and a server that asks its leader again. */
 function readRequests(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   if (!context.isPossible("reads")) return [];
-  const asking = nextReadRequest(member, rulesForMember(context.bySlot, slot));
+  const asking = nextReadRequest(member, rulesForMember(context.memberRules, processIndex));
   const spends = asking?.kind === "readAgain" ? "readRetries" : "reads";
   if (asking === null || !context.isPossible(spends)) return [];
   const { kind, context: id, member: after } = asking;
   const effects = { ...noSideEffects, spends } as const;
-  return movesOfStep(slot, after, { kind: "readIndex", context: id }, effects, context, {
+  return movesOfStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
     kind,
     member: member.node.id,
     context: id,
@@ -285,10 +312,13 @@ const afterMessages = { ...noSideEffects, clock: "waits" } as const;
  * The first of the operator's changes that this leader has not applied, if it would accept one now. As in
  * etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
  */
-function nextChange(node: NodeState, { changes, bySlot }: TransitionContext): ConfChange | null {
+function nextChange(
+  node: NodeState,
+  { changes, memberRules }: TransitionContext,
+): ConfChange | null {
   const { role, progress, log } = node;
   if (changes.length === 0 || role !== "leader") return null;
-  const rules = rulesForMember(bySlot, node.id - 1);
+  const rules = rulesForMember(memberRules, node.id - 1);
   if (!canProposeConfChange(node, rules)) return null;
   const { voters, learners } = membershipOf(node, rules);
   const isDone = ({ kind, member }: ConfChange): boolean =>
@@ -305,32 +335,35 @@ function nextChange(node: NodeState, { changes, bySlot }: TransitionContext): Co
 }
 
 function faults(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const fault = (
     kind: "crash" | "isolate" | "heal" | "peersConnect",
-    part: Member,
-    demand: SharedEffect | null,
+    localState: Member,
+    sharedEffect: SharedEffect | null,
   ): MemberTransition =>
-    createEnvironmentTransition({ kind, member: member.node.id }, part, demand);
+    createEnvironmentTransition({ kind, member: member.node.id }, localState, sharedEffect);
   const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
   const isAllowed = (spends: BudgetKind): boolean =>
-    context.isTarget(slot) && context.isPossible(spends);
+    context.isTarget(processIndex) && context.isPossible(spends);
   // If single links are loose, only they break and heal for ever.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
-    ...spendBudgetEffect(slot, spends, taken),
+    ...spendBudgetEffect(processIndex, spends, taken),
     spends: unlimitedFaults === true ? null : spends,
   });
   const mayConnect = member.owedTicks > 0 && !member.cut;
   const mayCut = mayBreak && !member.cut && isAllowed("partitions");
   const mayHeal = mayBreak && member.cut && isAllowed("heals");
   if (!mayConnect && !mayCut && !mayHeal && !isAllowed("crashes"))
-    return linkFaults(slot, member, context);
+    return linkFaults(processIndex, member, context);
   const waiting = member.inbox.length;
-  const stops: SharedEffect = { ...spendBudgetEffect(slot, "crashes", waiting), clock: "stops" };
+  const stops: SharedEffect = {
+    ...spendBudgetEffect(processIndex, "crashes", waiting),
+    clock: "stops",
+  };
   const cutOff = { ...member, cut: true, waitedTicks: 0, inbox: [] };
   const paused = { ...member, paused: (pauseTicks ?? 0) - 1 };
   const missing: SharedEffect = { ...breaking("partitions", 0), clock: "ticks" };
@@ -346,13 +379,13 @@ function faults(
     ...(mayCut && pauseTicks !== undefined
       ? [createEnvironmentTransition({ kind: "pause", member: member.node.id }, paused, missing)]
       : []),
-    ...linkFaults(slot, member, context),
+    ...linkFaults(processIndex, member, context),
   ];
 }
 
 /** Loose links of this member break or heal. Messages already in flight on them still arrive. */
 function linkFaults(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
@@ -365,13 +398,15 @@ function linkFaults(
       ? (["heal", "heals"] as const)
       : (["cut", "partitions"] as const);
     if (!context.isPossible(spends)) return [];
-    const demand: SharedEffect = {
-      ...emptySharedEffect(slot),
+    const sharedEffect: SharedEffect = {
+      ...emptySharedEffect(processIndex),
       clock: "waits",
       spends: unlimitedFaults === true ? null : spends,
     };
     const action = { kind, member: member.node.id, link } as const;
-    return [createEnvironmentTransition(action, withLinkState(member, link, !isBroken), demand)];
+    return [
+      createEnvironmentTransition(action, withLinkState(member, link, !isBroken), sharedEffect),
+    ];
   });
 }
 
@@ -379,36 +414,40 @@ function linkFaults(
  * A paused member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
  * the messages that came meanwhile.
  */
-function pausedMoves(slot: number, member: Member, ticks: number): MemberTransitions {
+function pausedMoves(processIndex: number, member: Member, ticks: number): MemberTransitions {
   const resumed = { ...member, paused: undefined };
-  const [kind, part, demand]: [MemberTransition["kind"], Member, SharedEffect] =
+  const [kind, localState, sharedEffect]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
-      ? ["pause", { ...member, paused: ticks - 1 }, { ...emptySharedEffect(slot), clock: "ticks" }]
-      : ["resume", resumed, { ...emptySharedEffect(slot), inFlight: member.inbox.length }];
-  const move = createEnvironmentTransition(
+      ? [
+          "pause",
+          { ...member, paused: ticks - 1 },
+          { ...emptySharedEffect(processIndex), clock: "ticks" },
+        ]
+      : ["resume", resumed, { ...emptySharedEffect(processIndex), inFlight: member.inbox.length }];
+  const transition = createEnvironmentTransition(
     { kind, member: member.node.id } as Action,
-    part,
-    demand,
+    localState,
+    sharedEffect,
   );
-  return { moves: [move], ample: null, refused: [] };
+  return { transitions: [transition], ample: null, refused: [] };
 }
 
 function restarts(
-  slot: number,
+  processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   // A member that has never run may start at any time.
   const isNew = member.node.applied === noIndex;
-  if (!isNew && !(context.isTarget(slot) && context.isPossible("restarts"))) return [];
-  const { restartTicks, electionTick } = rulesForMember(context.bySlot, slot);
+  if (!isNew && !(context.isTarget(processIndex) && context.isPossible("restarts"))) return [];
+  const { restartTicks, electionTick } = rulesForMember(context.memberRules, processIndex);
   const advance = restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   const owedTicks = restartTicks === "electionTickLess2OncePeersConnect" ? electionTick - 2 : 0;
   const up = { ...member, up: true, panic: null, owedTicks };
   const spends = isNew ? null : ("restarts" as const);
   const effects = { ...noSideEffects, clock: "starts" as const, spends };
   const action = { kind: "restart", member: member.node.id, advance } as const;
-  return movesOfStep(slot, up, { kind: "restart", advance }, effects, context, action);
+  return movesOfStep(processIndex, up, { kind: "restart", advance }, effects, context, action);
 }
 
 function messageAt(member: Member, position: number): Message {

@@ -177,21 +177,24 @@ const regimeKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkField
 /** Does the argument of this reduction cover the rules of all members, the scenario and the regime? */
 export function isReductionApplicable(
   reduction: ReductionArgument,
-  bySlot: readonly Rules[],
+  memberRules: readonly Rules[],
   scenario: Scenario,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): boolean {
   const knows = (given: object, knownBy: KnownBy<string>): boolean =>
     Object.entries(given).every(
       ([name, value]) => !value || knownBy[name]?.includes(reduction) !== false,
     );
-  const knowsRules = bySlot.every((rules) => findUnsupportedRule(reduction, rules) === null);
+  const knowsRules = memberRules.every((rules) => findUnsupportedRule(reduction, rules) === null);
   const { budgets } = scenario;
   return (
     knowsRules &&
     knows(scenario, scenarioKnownBy) &&
     knows(budgets, budgetsKnownBy) &&
-    knows({ ...regime.network, lockStep: regime.network.delay === "lockstep" }, regimeKnownBy)
+    knows(
+      { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },
+      regimeKnownBy,
+    )
   );
 }
 

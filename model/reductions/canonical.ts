@@ -67,7 +67,7 @@ export interface CanonicalizerOptions {
   readonly numbers: boolean;
   /** Members that may be exchanged for each other; none: no symmetry. */
   readonly classes: SymmetryClasses;
-  readonly regime: SearchConfig;
+  readonly searchConfig: SearchConfig;
   /** null: settled clusters are not treated specially. */
   readonly settling: StableLeaderReduction | null;
   /** May a member campaign alone for ever, so that its term leaves the others' behind? */
@@ -83,35 +83,38 @@ export function createCanonicalizer(
   members: number,
   reductions: CanonicalizerOptions,
 ): ClusterCanonicalizer | null {
-  const { numbers, classes, regime, settling, areTermsFar, isDownForGood, hasClients } = reductions;
+  const { numbers, classes, searchConfig, settling, areTermsFar, isDownForGood, hasClients } =
+    reductions;
   const forgetsTerms = numbers && settling !== null;
-  if (forgetsTerms && regime.reductions.abstraction === "progress")
+  if (forgetsTerms && searchConfig.reductions.abstraction === "progress")
     return progressForm(settling, reductions);
   const signatureOf = createSignatureFunction(
     forgetsTerms ? "terms" : "nothing",
     true,
     areTermsFar,
   );
-  const numbered = (_slot: number, member: Member): string => signatureOf(member);
+  const numbered = (_processIndex: number, member: Member): string => signatureOf(member);
   if (classes.length > 0) return symmetricForm(members, numbers ? numbered : () => "", reductions);
   if (!numbers) return null;
   // Nobody reads the state of a member that stays down, and its old term would keep all later terms live.
   // A member that has never run may still start.
-  const ignoresDown = isDownForGood && regime.reductions.abstraction === "progress";
+  const ignoresDown = isDownForGood && searchConfig.reductions.abstraction === "progress";
   const isIgnored = ({ up, node }: Member): boolean =>
     ignoresDown && !up && node.applied !== noIndex;
   return {
-    signature: (_slot, member) => (isIgnored(member) ? emptySignature : signatureOf(member)),
+    signature: (_processIndex, member) =>
+      isIgnored(member) ? emptySignature : signatureOf(member),
     relabelling: (signatures) => {
       const found = relabellingOf(
         computeRenumbering(signatures, forgetsTerms, areTermsFar, false, hasClients),
         null,
-        regime,
+        searchConfig,
       );
       if (found === null) return null;
       return {
         ...found,
-        apply: (slot, member) => (isIgnored(member) ? member : found.apply(slot, member)),
+        apply: (processIndex, member) =>
+          isIgnored(member) ? member : found.apply(processIndex, member),
       };
     },
     symmetries: [],
@@ -121,22 +124,23 @@ export function createCanonicalizer(
 /** Settled clusters become one state for each leader; of other states only what progress reads is kept. */
 function progressForm(
   settling: StableLeaderReduction,
-  { regime, rules }: CanonicalizerOptions,
+  { searchConfig, rules }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   // A leader of 3.6 reads its followers' commit indexes to decide what to send.
   const commitsAreRead = rules.commitNews === "ifItMoves";
   const forgetsCommits =
-    !commitsAreRead && regime.network.order === "fifo" && regime.network.loss === 0;
+    !commitsAreRead && searchConfig.network.order === "fifo" && searchConfig.network.loss === 0;
   const signatureOf = createSignatureFunction(forgetsCommits ? "termsAndCommits" : "terms");
   const read = memoizeByString((signature) => JSON.parse(signature) as readonly [string, string]);
   const known = new Map<string, MemberRelabelling | null>();
   return {
-    signature: (_slot, member) => JSON.stringify([signatureOf(member), settling.localView(member)]),
+    signature: (_processIndex, member) =>
+      JSON.stringify([signatureOf(member), settling.localView(member)]),
     relabelling: (signatures) => {
       const found = signatures.map(read);
       const leader = settling.leaderOf(found.map(([, localView]) => localView));
       if (leader !== null) {
-        const apply = (slot: number): Member => settling.memberOf(slot, leader);
+        const apply = (processIndex: number): Member => settling.memberOf(processIndex, leader);
         const applyShared = (environment: Environment) => ({ ...environment, inFlight: 0 });
         return { key: `settled ${leader}`, apply, applyShared, hit: null };
       }
@@ -144,7 +148,7 @@ function progressForm(
       const key = texts.join(" ");
       const before = known.get(key);
       if (before !== undefined) return before;
-      const relabelling = relabellingOf(computeRenumbering(texts, true), null, regime);
+      const relabelling = relabellingOf(computeRenumbering(texts, true), null, searchConfig);
       known.set(key, relabelling);
       return relabelling;
     },
@@ -164,10 +168,18 @@ function signatureRead(signature: string, numberOf: (text: string) => number) {
 function symmetricForm(
   members: number,
   numbered: ClusterCanonicalizer["signature"],
-  { numbers, classes, regime, settling, areTermsFar, rules, hasClients }: CanonicalizerOptions,
+  {
+    numbers,
+    classes,
+    searchConfig,
+    settling,
+    areTermsFar,
+    rules,
+    hasClients,
+  }: CanonicalizerOptions,
 ): ClusterCanonicalizer {
   const seeksOutdated =
-    settling !== null && deliversBeforeNextTick(regime) && rejectsStalePreVotes(rules);
+    settling !== null && deliversBeforeNextTick(searchConfig) && rejectsStalePreVotes(rules);
   const texts: string[] = [];
   const numberOf = memoizeByString((text) => texts.push(text) - 1);
   const read = memoizeByString((signature) => signatureRead(signature, numberOf));
@@ -176,12 +188,14 @@ function symmetricForm(
     numbers && settling !== null ? createSignatureFunction("terms", false) : () => "";
   const known = new Map<string, MemberRelabelling | null>();
   return {
-    signature: (slot, member) => {
+    signature: (processIndex, member) => {
       const sortKey = JSON.stringify(computeMemberSortKey(member, settling !== null || hasClients));
       const localView = settling?.localView(member) ?? "";
       const settled = localView === "" ? "" : settledSignature(member);
       const standing = seeksOutdated ? JSON.stringify(summarizeStaleness(member)) : "";
-      return [numbered(slot, member), sortKey, localView, settled, standing].join(separator);
+      return [numbered(processIndex, member), sortKey, localView, settled, standing].join(
+        separator,
+      );
     },
     relabelling: (signatures) => {
       const found = signatures.map(read);
@@ -205,9 +219,9 @@ function symmetricForm(
             ? computeRenumbering(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
             : null,
         (numbering) => {
-          const plain = relabellingOf(numbering, permutation, regime);
+          const plain = relabellingOf(numbering, permutation, searchConfig);
           const timed = outdated.length === 0 ? plain : afterOutdated(plain, outdated, rules);
-          return timers === null ? timed : followedBy(timed, timers, isLosslessFifo(regime));
+          return timers === null ? timed : followedBy(timed, timers, isLosslessFifo(searchConfig));
         },
         settling !== null,
       );
@@ -215,7 +229,7 @@ function symmetricForm(
       return relabelling;
     },
     symmetries: listSymmetryPermutations(members, classes).flatMap(
-      (permutation) => relabellingOf(null, permutation, regime) ?? [],
+      (permutation) => relabellingOf(null, permutation, searchConfig) ?? [],
     ),
   };
 }
@@ -230,7 +244,7 @@ const followedBy = (
   ...(clearsClocks ? { applyShared: withoutClocks } : {}),
   key: `${plain?.key ?? ""} without timers`,
   hit: plain?.hit ?? null,
-  apply: (slot, member) => change(plain?.apply(slot, member) ?? member),
+  apply: (processIndex, member) => change(plain?.apply(processIndex, member) ?? member),
 });
 
 /** In a settled cluster all members are up. */
@@ -248,9 +262,9 @@ const afterOutdated = (
   ...plain,
   key: `${plain?.key ?? ""} without ${outdated.join()}`,
   hit: plain?.hit ?? null,
-  apply: (slot, member) => {
-    const rest = dropStalePreVotes(slot, member, outdated, rules);
-    return plain?.apply(slot, rest) ?? rest;
+  apply: (processIndex, member) => {
+    const rest = dropStalePreVotes(processIndex, member, outdated, rules);
+    return plain?.apply(processIndex, rest) ?? rest;
   },
 });
 
@@ -276,10 +290,11 @@ function ofEitherGap(
 function relabellingOf(
   numbering: TermIndexRenumbering | null,
   permutation: Permutation | null,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): MemberRelabelling | null {
   if (numbering === null && permutation === null) return null;
-  const numbered = numbering === null ? (member: Member) => member : renumbering(numbering, regime);
+  const numbered =
+    numbering === null ? (member: Member) => member : renumbering(numbering, searchConfig);
   const common = {
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
     hit: numbering?.isWithinFarGap === true ? "farGap" : null,
@@ -287,13 +302,17 @@ function relabellingOf(
   const positioned = (environment: Environment): Environment =>
     numbering === null ? environment : renumberedClients(environment, numbering);
   if (permutation === null) {
-    return { ...common, apply: (_slot, member) => numbered(member), applyShared: positioned };
+    return {
+      ...common,
+      apply: (_processIndex, member) => numbered(member),
+      applyShared: positioned,
+    };
   }
-  const renamed = createMemberPermuter(permutation, regime);
+  const renamed = createMemberPermuter(permutation, searchConfig);
   return {
     ...common,
-    apply: (_slot, member) => renamed(numbered(member)),
-    slots: permutation,
+    apply: (_processIndex, member) => renamed(numbered(member)),
+    processIndexes: permutation,
     applyShared: (environment) => permuteEnvironment(positioned(environment), permutation),
   };
 }
@@ -323,9 +342,9 @@ function renumberedClients(
 /** Without an order of messages an inbox is sorted by text, in which numbers have now changed. */
 function renumbering(
   numbering: TermIndexRenumbering,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = sharedValuesFor(regime);
+  const shared = sharedValuesFor(searchConfig);
   const nodeOf = memoizeByObject((node: NodeState) => shared.node(renumberedNode(node, numbering)));
   const messageOf = memoizeByObject((message: Message) =>
     shared.message(renumberedMessage(message, numbering)),
@@ -335,7 +354,7 @@ function renumbering(
     return {
       ...member,
       node: nodeOf(member.node),
-      inbox: regime.network.order === "any" ? sortInbox(inbox, regime) : inbox,
+      inbox: searchConfig.network.order === "any" ? sortInbox(inbox, searchConfig) : inbox,
     };
   };
 }

@@ -27,21 +27,21 @@ export function createReducedCluster(
   name: string,
   rules: Rules,
   scenario: Scenario,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): Cluster {
-  const selected = selectReductions(rules, scenario, regime);
+  const selected = selectReductions(rules, scenario, searchConfig);
   const plain = createUnreducedCluster(
     name,
     rules,
     scenario,
-    regime,
+    searchConfig,
     selected.includes("partial order") ? findAmpleTransition : undefined,
   );
   const hasClients = plain.initial[0].shared.clients !== undefined;
-  const { abstraction = "none" } = regime.reductions;
+  const { abstraction = "none" } = searchConfig.reductions;
   const areTermsFar = mayTermsDiverge(rules, scenario);
   const settling = selected.includes("stable leader")
-    ? createStableLeaderReduction(rules, regime, scenario.budgets)
+    ? createStableLeaderReduction(rules, searchConfig, scenario.budgets)
     : null;
   const whole: Cluster = {
     ...plain,
@@ -50,7 +50,7 @@ export function createReducedCluster(
       classes: selected.includes("symmetry")
         ? computeSymmetryClasses(rules.members.length, scenario)
         : [],
-      regime,
+      searchConfig,
       settling,
       areTermsFar,
       rules,
@@ -59,76 +59,81 @@ export function createReducedCluster(
     }),
     abstraction: settling === null ? "none" : abstraction,
   };
-  if (regime.network.timers === "free")
-    return withTimersFree(whole, scenario, regime, selected.includes("dead messages"));
+  if (searchConfig.network.timers === "free")
+    return withTimersFree(whole, scenario, searchConfig, selected.includes("dead messages"));
   if (settling === null) return whole;
-  return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, regime);
+  return (abstraction === "safety" ? withMembersAtRest : withDeliveriesMade)(whole, searchConfig);
 }
 
 function withTimersFree(
   whole: Cluster,
   scenario: Scenario,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
   dropsMessages: boolean,
 ): Cluster {
-  const normalizeTimers = createFreeTimerNormalizer(whole.bySlot);
-  const dropDeadMessages = createDeadMessageFilter(whole, scenario, regime, normalizeTimers);
+  const normalizeTimers = createFreeTimerNormalizer(whole.memberRules);
+  const dropDeadMessages = createDeadMessageFilter(whole, scenario, searchConfig, normalizeTimers);
   const rested = (member: Member): Member => {
     if (!member.up) return member;
     const node = normalizeTimers(member.node);
     const normalized = node === member.node ? member : { ...member, node };
     return dropsMessages ? dropDeadMessages(normalized) : normalized;
   };
-  const atRest = (_slot: number, member: Member): Member => rested(member);
-  const [{ parts, shared }] = whole.initial;
-  const initial = [{ parts: parts.map((part) => rested(part)), shared }] as const;
+  const atRest = (_processIndex: number, member: Member): Member => rested(member);
+  const [{ localStates, shared }] = whole.initial;
+  const initial = [
+    { localStates: localStates.map((localState) => rested(localState)), shared },
+  ] as const;
   return withRested({ ...whole, initial }, atRest);
 }
 
 /** A prompt network counts its messages, so there a delivery stays a step of its own. */
-function withMembersAtRest(whole: Cluster, regime: SearchConfig): Cluster {
-  const delivered = withAmpleDeliveries(whole.moves, whole.partName);
-  const atRest = (slot: number, member: Member): Member =>
+function withMembersAtRest(whole: Cluster, searchConfig: SearchConfig): Cluster {
+  const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
+  const atRest = (processIndex: number, member: Member): Member =>
     normalizeIdleTimer(
-      regime.network.delay === "sync" ? member : delivered(slot, member),
+      searchConfig.network.delay === "sync" ? member : delivered(processIndex, member),
       whole.rules,
-      regime,
+      searchConfig,
     );
   const delivering: Cluster = {
     ...whole,
-    moves: (slot, member) =>
-      prioritizeFirstDelivery(whole.moves(slot, member), member, whole.rules),
+    transitions: (processIndex, member) =>
+      prioritizeFirstDelivery(whole.transitions(processIndex, member), member, whole.rules),
   };
-  return withRested(isLosslessFifo(regime) ? delivering : whole, atRest);
+  return withRested(isLosslessFifo(searchConfig) ? delivering : whole, atRest);
 }
 
 /** For progress: ample steps are taken at once, and a timer that a message will reset is cleared. */
-function withDeliveriesMade(whole: Cluster, regime: SearchConfig): Cluster {
-  const delivered = withAmpleDeliveries(whole.moves, whole.partName);
-  return withRested(whole, (slot, member) => {
-    const next = delivered(slot, member);
-    return deliversBeforeNextTick(regime) ? clearIrrelevantTimer(next, whole.rules) : next;
+function withDeliveriesMade(whole: Cluster, searchConfig: SearchConfig): Cluster {
+  const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
+  return withRested(whole, (processIndex, member) => {
+    const next = delivered(processIndex, member);
+    return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, whole.rules) : next;
   });
 }
 
 /** Applies `atRest` to each member that a step changes. */
-function withRested(whole: Cluster, atRest: (slot: number, member: Member) => Member): Cluster {
+function withRested(
+  whole: Cluster,
+  atRest: (processIndex: number, member: Member) => Member,
+): Cluster {
   const rested =
-    (slot: number) =>
-    <Step extends { readonly part: Member }>(step: Step): Step => ({
+    (processIndex: number) =>
+    <Step extends { readonly localState: Member }>(step: Step): Step => ({
       ...step,
-      part: atRest(slot, step.part),
+      localState: atRest(processIndex, step.localState),
     });
   return {
     ...whole,
     unreduced: whole.unreduced ?? whole,
-    moves: (slot, member) => {
-      const found = whole.moves(slot, member);
-      return { ...found, moves: found.moves.map(rested(slot)) };
+    transitions: (processIndex, member) => {
+      const found = whole.transitions(processIndex, member);
+      return { ...found, transitions: found.transitions.map(rested(processIndex)) };
     },
-    receive: (slot, member, message) => {
-      const found = whole.receive(slot, member, message);
-      return { ...found, outcomes: found.outcomes.map(rested(slot)) };
+    receive: (processIndex, member, message) => {
+      const found = whole.receive(processIndex, member, message);
+      return { ...found, outcomes: found.outcomes.map(rested(processIndex)) };
     },
   };
 }

@@ -24,14 +24,14 @@ const responseTypes: readonly Message["type"][] = ["MsgAppResp", "MsgHeartbeatRe
 
 /** Returns a function that removes the dead messages of a member whose timers are already normalized. */
 export function createDeadMessageFilter(
-  { bySlot, steps }: Cluster,
+  { memberRules, steps }: Cluster,
   scenario: Scenario,
   { network }: SearchConfig,
   normalizeTimers: (node: NodeState) => NodeState,
 ): (member: Member) => Member {
   const keepsAllResponses =
     scenario.budgets.proposals > 0 || network.dup > 0 || scenario.steps !== undefined;
-  const reusesReadIds = bySlot.some(({ repeatedRead }) => repeatedRead === "sameId");
+  const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
 
   function isDead({ node, reading }: Member, message: Message): boolean {
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;

@@ -43,25 +43,30 @@ import { isInStableCluster } from "./stable-leader.ts";
 
 /** Makes ample deliveries until none is left. `nameOf`: equal for equal members. */
 export function withAmpleDeliveries(
-  movesOf: (slot: number, member: Member) => MemberTransitions,
+  listTransitions: (processIndex: number, member: Member) => MemberTransitions,
   nameOf: (member: Member) => string,
-): (slot: number, member: Member) => Member {
+): (processIndex: number, member: Member) => Member {
   const known = new Map<string, Member>();
-  return (slot, member) => {
+  return (processIndex, member) => {
     const passed: string[] = [];
     let rested = member;
     for (;;) {
-      const key = `${slot} ${nameOf(rested)}`;
+      const key = `${processIndex} ${nameOf(rested)}`;
       const found = known.get(key);
       if (found !== undefined) {
         rested = found;
         break;
       }
       passed.push(key);
-      const { moves, ample } = movesOf(slot, rested);
-      const move = ample === null ? undefined : moves[ample];
-      if (move === undefined || move.demand !== null || move.messages.length > 0) break;
-      rested = move.part;
+      const { transitions, ample } = listTransitions(processIndex, rested);
+      const transition = ample === null ? undefined : transitions[ample];
+      if (
+        transition === undefined ||
+        transition.sharedEffect !== null ||
+        transition.messages.length > 0
+      )
+        break;
+      rested = transition.localState;
     }
     for (const key of passed) known.set(key, rested);
     return rested;
@@ -73,7 +78,11 @@ export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
   maxDelayTicks(network) === 0 && network.loss === 0;
 
 /** Forgets which timeout was drawn, and resets a timer that a message will reset. */
-export function normalizeIdleTimer(member: Member, rules: Rules, regime: SearchConfig): Member {
+export function normalizeIdleTimer(
+  member: Member,
+  rules: Rules,
+  searchConfig: SearchConfig,
+): Member {
   const { node, up, owedTicks, advancing, inbox } = member;
   if (
     !up ||
@@ -84,7 +93,7 @@ export function normalizeIdleTimer(member: Member, rules: Rules, regime: SearchC
   )
     return member;
   const resetsTimer =
-    deliversBeforeNextTick(regime) &&
+    deliversBeforeNextTick(searchConfig) &&
     node.lead === noNode &&
     inbox.some((one) => resetsTimerOf(one.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
@@ -142,7 +151,7 @@ export function prioritizeFirstDelivery(
   rules: Rules,
 ): MemberTransitions {
   if (found.ample !== null || !isInStableCluster(member, rules)) return found;
-  const first = found.moves.findIndex(({ kind }) => kind === "deliver");
+  const first = found.transitions.findIndex(({ kind }) => kind === "deliver");
   return first === -1 ? found : { ...found, ample: first };
 }
 
@@ -199,9 +208,9 @@ export function summarizeStaleness({ node, up, cut, owedTicks, inbox }: Member):
 
 /** The slots of all outdated members. */
 export const findStaleMembers = (standings: readonly StalenessSummary[]): readonly number[] =>
-  standings.flatMap((own, slot) => {
+  standings.flatMap((own, processIndex) => {
     const others = standings.filter((other) => other !== own);
-    return own.isAlone && others.every((other) => isBehind(own, other)) ? [slot] : [];
+    return own.isAlone && others.every((other) => isBehind(own, other)) ? [processIndex] : [];
   });
 
 function isBehind({ log, term }: StalenessSummary, other: StalenessSummary): boolean {
@@ -213,12 +222,12 @@ function isBehind({ log, term }: StalenessSummary, other: StalenessSummary): boo
 
 /** A member of a cluster with these outdated members, without their pre-votes. */
 export function dropStalePreVotes(
-  slot: number,
+  processIndex: number,
   member: Member,
   outdated: readonly number[],
   rules: Rules,
 ): Member {
-  const isOutdated = outdated.includes(slot);
+  const isOutdated = outdated.includes(processIndex);
   const inbox = member.inbox.filter(({ message: { type, from } }) =>
     isOutdated
       ? type !== "MsgPreVoteResp"

@@ -50,24 +50,26 @@ export interface AmpleConditions {
 
 /** The first ample move. */
 export function findAmpleTransition(
-  slot: number,
+  processIndex: number,
   member: Member,
-  moves: readonly MemberTransition[],
-  { regime, isPossible, isTarget, steps, changes }: TransitionContext,
+  transitions: readonly MemberTransition[],
+  { searchConfig, isPossible, isTarget, steps, changes }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member that makes up its ticks, so one that does nothing is ample.
   if (member.advancing) {
-    const isQuiet = moves.every(({ sent, demand }) => sent.length === 0 && demand === null);
-    return moves.length === 1 && isQuiet ? 0 : null;
+    const isQuiet = transitions.every(
+      ({ sent, sharedEffect }) => sent.length === 0 && sharedEffect === null,
+    );
+    return transitions.length === 1 && isQuiet ? 0 : null;
   }
-  const mayChangeMembers = changes.length > 0 && regime.network.delay !== "sync";
+  const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // An answer to a heartbeat may confirm a read that comes later (etcd#20418).
   const mayBeAsked =
     isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
-  const ticksWait = maxDelayTicks(regime.network) === 0 && member.owedTicks === 0;
-  const mayLose = isPossible("losses") || (isTarget(slot) && isPossible("partitions"));
-  const hasQuietAnswers = regime.network.order === "fifo" && ticksWait && !mayBeAsked;
-  const found = moves.findIndex(({ action }) => {
+  const ticksWait = maxDelayTicks(searchConfig.network) === 0 && member.owedTicks === 0;
+  const mayLose = isPossible("losses") || (isTarget(processIndex) && isPossible("partitions"));
+  const hasQuietAnswers = searchConfig.network.order === "fifo" && ticksWait && !mayBeAsked;
+  const found = transitions.findIndex(({ action }) => {
     if (action.kind !== "deliver") return false;
     const [outcome, ...others] = steps.outcomes(member.node, {
       kind: "deliver",

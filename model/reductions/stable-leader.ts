@@ -40,7 +40,7 @@ export interface StableLeaderReduction {
   /** The leader, if the members' views show that the cluster is settled; otherwise null. */
   readonly leaderOf: (localViews: readonly string[]) => number | null;
   /** The member of the one settled cluster with that leader. */
-  readonly memberOf: (slot: number, leader: number) => Member;
+  readonly memberOf: (processIndex: number, leader: number) => Member;
   /** For safety: a member of a settled cluster, without the timers that will never expire. */
   readonly withoutTimers: (member: Member) => Member;
 }
@@ -66,11 +66,11 @@ interface Network {
 /** Returns null if no cluster can be shown to be stable under this configuration. */
 export function createStableLeaderReduction(
   rules: Rules,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
   budgets: Budgets,
 ): StableLeaderReduction | null {
-  const { skew, loss, dup } = regime.network;
-  const delay = maxDelayTicks(regime.network);
+  const { skew, loss, dup } = searchConfig.network;
+  const delay = maxDelayTicks(searchConfig.network);
   const isQuiet = dup === 0 && Object.values(budgets).every((budget) => budget === 0);
   if (!isQuiet || delay === null || skew === "async") return null;
   const silence = 2 * skew + delay + rules.heartbeatTick * (1 + loss) - 1;
@@ -83,7 +83,7 @@ export function createStableLeaderReduction(
       return found === null ? "" : JSON.stringify(found);
     },
     leaderOf: (texts) => (texts.includes("") ? null : leaderOf(texts.map(read))),
-    memberOf: (slot, leader) => settledMember(slot, leader, rules),
+    memberOf: (processIndex, leader) => settledMember(processIndex, leader, rules),
     withoutTimers: (member) => withoutTimers(member, rules),
   };
 }
@@ -214,8 +214,8 @@ function withoutTimers(member: Member, rules: Rules): Member {
 export const isInStableCluster = ({ node }: Member, { electionTick }: Rules): boolean =>
   node.timeout === 2 * electionTick;
 
-function settledMember(slot: number, leader: number, rules: Rules): Member {
-  const [id, lead, last] = [asNodeId(slot + 1), asNodeId(leader), asIndex(1)];
+function settledMember(processIndex: number, leader: number, rules: Rules): Member {
+  const [id, lead, last] = [asNodeId(processIndex + 1), asNodeId(leader), asIndex(1)];
   const log = { base: { term: noTerm, last: noIndex }, runs: [{ term: asTerm(1), last }] };
   if (id !== lead) return createMember(createFollowerNode(id, asTerm(1), lead, log, last, rules));
   return createMember(

@@ -48,11 +48,15 @@ export function computeSymmetryClasses(
 ): SymmetryClasses {
   const ends = flappingLinks.flatMap(({ from, to }) => [from, to]).map(Number);
   const named = [...ends, ...Object.keys(memberOverrides).map(Number)];
-  const all = Array.from({ length: members }, (_, slot) => slot);
-  const slots = all.filter((slot) => !named.includes(slot + 1));
+  const all = Array.from({ length: members }, (_, processIndex) => processIndex);
+  const processIndexes = all.filter((processIndex) => !named.includes(processIndex + 1));
   const haveTargets = unlimitedFaults === true || targeted.some((name) => budgets[name] > 0);
-  const isTarget = (slot: number): boolean => haveTargets && targets.includes(slot + 1);
-  const classes = [slots.filter(isTarget), slots.filter((slot) => !isTarget(slot))];
+  const isTarget = (processIndex: number): boolean =>
+    haveTargets && targets.includes(processIndex + 1);
+  const classes = [
+    processIndexes.filter(isTarget),
+    processIndexes.filter((processIndex) => !isTarget(processIndex)),
+  ];
   return classes.filter((own) => own.length > 1);
 }
 
@@ -90,14 +94,14 @@ export function findSortingPermutation(
   keys: readonly MemberSortKey[],
   classes: SymmetryClasses,
 ): Permutation | null {
-  const permutation = keys.map((_, slot) => slot);
-  for (const slots of classes) {
-    const sorted = [...slots].sort((a, b) => compare(keys[a], keys[b]) || a - b);
-    sorted.forEach((slot, at) => {
-      permutation[slot] = slots[at] ?? slot;
+  const permutation = keys.map((_, processIndex) => processIndex);
+  for (const processIndexes of classes) {
+    const sorted = [...processIndexes].sort((a, b) => compare(keys[a], keys[b]) || a - b);
+    sorted.forEach((processIndex, at) => {
+      permutation[processIndex] = processIndexes[at] ?? processIndex;
     });
   }
-  return permutation.every((to, slot) => to === slot) ? null : permutation;
+  return permutation.every((to, processIndex) => to === processIndex) ? null : permutation;
 }
 
 function compare(one: MemberSortKey | undefined, other: MemberSortKey | undefined): number {
@@ -112,24 +116,28 @@ export function listSymmetryPermutations(
   members: number,
   classes: SymmetryClasses,
 ): readonly Permutation[] {
-  const unchanged = Array.from({ length: members }, (_, slot) => slot);
+  const unchanged = Array.from({ length: members }, (_, processIndex) => processIndex);
   const all = classes.reduce<readonly Permutation[]>(
-    (permutations, slots) =>
+    (permutations, processIndexes) =>
       permutations.flatMap((permutation) =>
-        arrangements(slots).map((arranged) =>
-          permutation.map((to, slot) => arranged[slots.indexOf(slot)] ?? to),
+        arrangements(processIndexes).map((arranged) =>
+          permutation.map(
+            (to, processIndex) => arranged[processIndexes.indexOf(processIndex)] ?? to,
+          ),
         ),
       ),
     [unchanged],
   );
-  return all.filter((permutation) => permutation.some((to, slot) => to !== slot));
+  return all.filter((permutation) => permutation.some((to, processIndex) => to !== processIndex));
 }
 
-const arrangements = (slots: readonly number[]): readonly (readonly number[])[] =>
-  slots.length === 0
+const arrangements = (processIndexes: readonly number[]): readonly (readonly number[])[] =>
+  processIndexes.length === 0
     ? [[]]
-    : slots.flatMap((first) =>
-        arrangements(slots.filter((slot) => slot !== first)).map((rest) => [first, ...rest]),
+    : processIndexes.flatMap((first) =>
+        arrangements(processIndexes.filter((processIndex) => processIndex !== first)).map(
+          (rest) => [first, ...rest],
+        ),
       );
 
 /* A state with its members renamed: wherever a member is named, and nowhere else. */
@@ -149,9 +157,9 @@ type Written<Noun> = { readonly [Field in keyof Required<Noun>]: Noun[Field] };
 /** The inbox and lists by member are sorted again, as their order depends on names. */
 export function createMemberPermuter(
   permutation: Permutation,
-  regime: SearchConfig,
+  searchConfig: SearchConfig,
 ): (member: Member) => Member {
-  const shared = sharedValuesFor(regime);
+  const shared = sharedValuesFor(searchConfig);
   const nodeOf = memoizeByObject((node: NodeState) => shared.node(renamedNode(node, permutation)));
   const messageOf = memoizeByObject((message: Message) =>
     shared.message(renamedMessage(message, permutation)),
@@ -173,7 +181,7 @@ export function createMemberPermuter(
         ...member.reading,
         waiting: member.reading.waiting.map((id) => renamedContext(id, permutation)),
       },
-      inbox: sortInbox(inbox, regime),
+      inbox: sortInbox(inbox, searchConfig),
     };
     return renamed;
   };

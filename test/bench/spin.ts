@@ -31,12 +31,12 @@ const oneLeaderPerTerm: Property<{ readonly role: string; readonly term: number 
   name: "ElectionSafety",
   description: "At most one node leads in any one term.",
   source: "Raft §5.2, Figure 3",
-  checkState: ({ parts }) => {
-    const terms = parts.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
+  checkState: ({ localStates }) => {
+    const terms = localStates.flatMap(({ role, term }) => (role === "leader" ? [term] : []));
     return new Set(terms).size < terms.length ? "two leaders of one term" : null;
   },
   checkTransition: null,
-  relevant: ({ parts }) => parts.some(({ role }) => role === "leader"),
+  relevant: ({ localStates }) => localStates.some(({ role }) => role === "leader"),
 };
 
 async function ourRun(parameters: Parameters): Promise<Run> {

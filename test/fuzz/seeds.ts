@@ -73,7 +73,7 @@ const budgets = {
 const setup = resolveSetup("etcd-3.1.4", {
   scenario: "bootstrap",
   budgets,
-  regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
+  searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 });
 const machine = createStateMachine(createCluster(setup));
 const steps = randomWalk(machine, 5);

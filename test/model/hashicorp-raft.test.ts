@@ -61,11 +61,11 @@ test("a member that autopilot adds again may depose three leaders", async () => 
 });
 
 test("a scenario's leader does not track a member that its log has removed", () => {
-  const [{ parts }] = createCluster(
+  const [{ localStates }] = createCluster(
     resolveSetup("hashicorp-raft-1.3", { scenario: autopilot }),
   ).initial;
   assert.deepEqual(
-    parts[1]?.node.progress.map(({ id }) => id),
+    localStates[1]?.node.progress.map(({ id }) => id),
     [1, 2],
   );
 });

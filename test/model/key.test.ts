@@ -161,7 +161,7 @@ const otherMembers: readonly Member[] = [
 const budgets = { ...noFaults, crashes: 2, restarts: 2, partitions: 2, heals: 2, soloCampaigns: 2 };
 const environment = initialEnvironment([true, true, false], budgets, defaultSearchConfig);
 
-const stale = { slot: 0, index: asIndex(1), floor: asIndex(2) };
+const stale = { processIndex: 0, index: asIndex(1), floor: asIndex(2) };
 const noClients = { committed: asIndex(0), floors: [0, 0, 0].map(asIndex), stale: null };
 
 const otherEnvironments: readonly Environment[] = [
@@ -179,8 +179,8 @@ const otherEnvironments: readonly Environment[] = [
   ...Object.keys(environment.left).map((name) => ({ left: { ...environment.left, [name]: 7 } })),
 ].map((change) => ({ ...environment, ...change }));
 
-const demand: SharedEffect = {
-  slot: 0,
+const sharedEffect: SharedEffect = {
+  processIndex: 0,
   clock: null,
   spends: null,
   campaigns: 0,
@@ -191,7 +191,7 @@ const demand: SharedEffect = {
 const nothingRead = { committed: asIndex(0), isAsked: false, answer: null, isOver: false };
 
 const otherDemands: readonly SharedEffect[] = [
-  { slot: 1 },
+  { processIndex: 1 },
   { campaigns: 1 },
   { stepDowns: 1 },
   { inFlight: 1 },
@@ -205,13 +205,13 @@ const otherDemands: readonly SharedEffect[] = [
   ].map((change) => ({ read: { ...nothingRead, ...change } })),
   ...(["ticks", "stops", "starts"] as const).map((clock) => ({ clock })),
   ...(["losses", "dups", "crashes", "restarts"] as const).map((spends) => ({ spends })),
-].map((change) => ({ ...demand, ...change }));
+].map((change) => ({ ...sharedEffect, ...change }));
 
 test("members, environments and demands that differ in any field have different keys", () => {
   for (const keys of [
     [member, ...otherMembers].map(memberKey),
     [environment, ...otherEnvironments].map(environmentKey),
-    [demand, ...otherDemands].map(sharedEffectKey),
+    [sharedEffect, ...otherDemands].map(sharedEffectKey),
   ]) {
     assert.equal(new Set(keys).size, keys.length);
   }

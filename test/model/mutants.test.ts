@@ -30,7 +30,7 @@ function named(name: string): ClusterProperty {
 
 /** A bound on depositions needs them counted, up to one beyond it; nothing else differs by this. */
 const questionAbout = ({ name, scenario }: (typeof mutants)[number]): ModelSetup =>
-  resolveSetup(name, { scenario, regime: { countedStepDowns: 1 } });
+  resolveSetup(name, { scenario, searchConfig: { countedStepDowns: 1 } });
 
 const withoutBug = (question: ModelSetup): ModelSetup => ({
   ...question,
@@ -47,20 +47,20 @@ const stepsBetween = (system: Cluster, from: State, to: State) =>
 
 /** Checks a counterexample by the plain search: all are steps, and the last breaks the property. */
 function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly State[]): void {
-  const seenBy = ({ parts }: State): readonly MemberObservation[] =>
-    parts.map((part, slot) => system.observe(slot, part));
+  const seenBy = ({ localStates }: State): readonly MemberObservation[] =>
+    localStates.map((localState, processIndex) => system.observe(processIndex, localState));
   path.slice(1).forEach((to, at) => {
     assert.ok(stepsBetween(system, path[at] ?? to, to).length > 0, `no step to state ${at + 1}`);
   });
   const [from, to] = path.slice(-2);
   assert.ok(from !== undefined && to !== undefined);
   const broken = property.checkState?.({
-    parts: seenBy(to),
+    localStates: seenBy(to),
     shared: system.observeShared(to.shared),
   });
   const reasons = stepsBetween(system, from, to).flatMap(({ after }) =>
-    seenBy(from).map((before, slot) =>
-      property.checkTransition?.(before, seenBy(after)[slot] ?? before),
+    seenBy(from).map((before, processIndex) =>
+      property.checkTransition?.(before, seenBy(after)[processIndex] ?? before),
     ),
   );
   assert.ok([broken, ...reasons].some((reason) => typeof reason === "string"));
@@ -122,7 +122,7 @@ for (const variant of asked) {
     const idle = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
       const system = createCluster(
-        resolveSetup(variant.name, { scenario, budgets: {}, regime: {} }),
+        resolveSetup(variant.name, { scenario, budgets: {}, searchConfig: {} }),
       );
       const limits = upTo(isSlowSuite ? 8_000 : 1_500);
       const explored = await exploring(system, { properties: safetyProperties, limits });

@@ -20,7 +20,7 @@ function createLeader(overrides: Partial<Rules> = {}) {
   const setup = resolveSetup("etcd-3.6", { scenario: "reads" });
   const cluster = createCluster(setup);
   const rules = { ...cluster.rules, ...overrides };
-  const initial = cluster.initial[0].parts[leader - 1]!.node;
+  const initial = cluster.initial[0].localStates[leader - 1]!.node;
   const base = {
     ...initial.log.base,
     membership: { voters: [voter, leader], learners: [learner] },
@@ -74,8 +74,8 @@ const describeAction = (action: Action): string =>
 /** Follows the steps in the reduced model that `check` would search. */
 function reachesStaleRead(variant: string): boolean {
   const { setup, asked } = resolveCheck(variant, {}, resolveProperties(["LinearizableReads"]))[0]!;
-  const { regime } = planSearches(asked, setup.regime)[0]!;
-  const cluster = createCluster({ ...setup, regime });
+  const { searchConfig } = planSearches(asked, setup.searchConfig)[0]!;
+  const cluster = createCluster({ ...setup, searchConfig });
   let states = [...cluster.initial];
   for (const expected of staleReadSteps) {
     states = states

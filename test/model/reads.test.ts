@@ -14,8 +14,8 @@ import { isSlowSuite, slowTest } from "../support/suite.ts";
 const asked = (
   variant: ModelConfig["variant"],
   budgets: Partial<ModelConfig> = {},
-  regime: Partial<ModelConfig> = {},
-) => check({ variant, ...budgets, ...regime }, { properties: ["LinearizableReads"] });
+  searchConfig: Partial<ModelConfig> = {},
+) => check({ variant, ...budgets, ...searchConfig }, { properties: ["LinearizableReads"] });
 
 const withRules = (rules: Partial<VersionRules>) =>
   ({ format: "quorate-variant", version: 2, name: "other", extends: "etcd-3.4", rules }) as const;
@@ -79,10 +79,13 @@ test("lease reads go stale as soon as a follower can time out, with clocks half 
       [half - 1, /^vacuous/],
       [half, /^violated/],
     ] as const) {
-      const regime = { delay: "sync", skew } as const;
+      const searchConfig = { delay: "sync", skew } as const;
       assert.match(
         verdictOf(
-          await check({ ...start, electionTick, ...regime }, { properties: ["LinearizableReads"] }),
+          await check(
+            { ...start, electionTick, ...searchConfig },
+            { properties: ["LinearizableReads"] },
+          ),
         ),
         verdict,
       );

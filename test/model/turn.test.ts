@@ -12,8 +12,8 @@ import { nextIndex } from "../../model/raft/ids.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { step } from "../../model/raft/step.ts";
 
-const question = resolveSetup("etcd-3.4", { budgets: {}, regime: {} });
-const [{ node }] = createCluster(question).initial[0].parts as readonly [Member, ...Member[]];
+const question = resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
+const [{ node }] = createCluster(question).initial[0].localStates as readonly [Member, ...Member[]];
 const rules = { ...question.variant.rules, ...clusterSettingsOf(question.scenario) };
 
 test("a member that panics stays as it was, and sends nothing", () => {

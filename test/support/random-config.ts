@@ -38,8 +38,8 @@ const rarely = <Value>(value: fc.Arbitrary<Value>, weight = 6): fc.Arbitrary<Val
 
 const withoutUndefined = <Result>(value: object): Result =>
   JSON.parse(JSON.stringify(value)) as Result;
-const merge = (parts: readonly (object | undefined)[]): object =>
-  Object.assign({}, ...parts) as object;
+const merge = (localStates: readonly (object | undefined)[]): object =>
+  Object.assign({}, ...localStates) as object;
 
 const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.Arbitrary<object> =>
   fc.constantFrom(
@@ -97,7 +97,7 @@ const budgets = fc
 const link = fc
   .tuple(memberName, fc.constantFrom("--", "->"), memberName)
   .filter(([from, , to]) => from !== to)
-  .map((parts) => [parts.join("")]);
+  .map((localStates) => [localStates.join("")]);
 
 const follower = (name: string) =>
   fc.record({
@@ -195,7 +195,7 @@ export const anyReadsConfig: fc.Arbitrary<RandomConfig> = fc
 /** Returns the setup with some fields of its search configuration replaced. */
 export const withOverrides = (setup: ModelSetup, overrides: ConfigOverrides): ModelSetup => ({
   ...setup,
-  regime: overrideConfig(setup.regime, overrides),
+  searchConfig: overrideConfig(setup.searchConfig, overrides),
 });
 
 /**

@@ -7,21 +7,21 @@ import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
 type Outcome = { readonly step: MachineStep } | { readonly refusedBy: string };
-type Move = ReturnType<Cluster["moves"]>["moves"][number];
+type Move = ReturnType<Cluster["transitions"]>["transitions"][number];
 
 export function createReferenceMachine(cluster: Cluster): StateMachine {
-  const serializeState = ({ parts, shared }: MachineState): string =>
-    JSON.stringify([...parts.map(cluster.partKey), cluster.sharedKey(shared)]);
+  const serializeState = ({ localStates, shared }: MachineState): string =>
+    JSON.stringify([...localStates.map(cluster.localStateKey), cluster.sharedKey(shared)]);
   const outcomes = (state: MachineState): readonly Outcome[] =>
-    state.parts.flatMap((part, slot) => {
-      const { moves, refused } = cluster.moves(slot, part);
+    state.localStates.flatMap((localState, processIndex) => {
+      const { transitions, refused } = cluster.transitions(processIndex, localState);
       return [
-        ...moves.map((move) => tryTransition(cluster, state, slot, move)),
+        ...transitions.map((transition) => tryTransition(cluster, state, processIndex, transition)),
         ...refused.map((refusedBy) => ({ refusedBy })),
       ];
     });
   return {
-    members: defaultMemberIdentities(cluster.slots),
+    members: defaultMemberIdentities(cluster.processCount),
     initial: cluster.initial[0],
     successors: (state) =>
       outcomes(state).flatMap((outcome) => ("step" in outcome ? [outcome.step] : [])),
@@ -33,18 +33,26 @@ export function createReferenceMachine(cluster: Cluster): StateMachine {
   };
 }
 
-function tryTransition(cluster: Cluster, state: MachineState, slot: number, move: Move): Outcome {
-  const granted = move.demand === null ? null : cluster.guard(state.shared, move.demand);
+function tryTransition(
+  cluster: Cluster,
+  state: MachineState,
+  processIndex: number,
+  transition: Move,
+): Outcome {
+  const granted =
+    transition.sharedEffect === null ? null : cluster.guard(state.shared, transition.sharedEffect);
   if (granted !== null && granted.shared === null) return { refusedBy: granted.refusedBy };
-  const parts = state.parts.map((part, i) => (i === slot ? move.part : part));
-  for (const { to, message } of move.messages) {
-    const receiver = parts[to];
+  const localStates = state.localStates.map((localState, i) =>
+    i === processIndex ? transition.localState : localState,
+  );
+  for (const { to, message } of transition.messages) {
+    const receiver = localStates[to];
     if (receiver === undefined) throw new Error(`no slot ${to}`);
     const { outcomes, refusedBy } = cluster.receive(to, receiver, message);
     if (refusedBy !== null) return { refusedBy };
-    for (const { part } of outcomes) parts[to] = part;
+    for (const { localState } of outcomes) localStates[to] = localState;
   }
-  const { action, events, sent } = move;
+  const { action, events, sent } = transition;
   const shared = granted?.shared ?? state.shared;
-  return { step: { action, events, sent, after: { parts, shared } } };
+  return { step: { action, events, sent, after: { localStates, shared } } };
 }

@@ -21,13 +21,18 @@ import { isSlowSuite } from "../support/suite.ts";
 
 type Setup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
-const createMachine = ({ variant, rules, scenarioSettings, ...regime }: Setup): StateMachine =>
+const createMachine = ({
+  variant,
+  rules,
+  scenarioSettings,
+  ...searchConfig
+}: Setup): StateMachine =>
   createReferenceMachine(
     createReducedCluster(
       variant,
       { ...rules, ...clusterSettingsOf(scenarioSettings) },
       scenarioSettings,
-      regime,
+      searchConfig,
     ),
   );
 
@@ -46,7 +51,7 @@ function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: bool
     {
       variant: { name: setup.variant, rules: setup.rules },
       scenario: setup.scenarioSettings,
-      regime: setup,
+      searchConfig: setup,
       kind: "walk",
       property: "none",
       reason: "An arbitrary execution.",
@@ -56,12 +61,17 @@ function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: bool
   );
 }
 
-function createSetup(variantName: string, scenarioName: string, regime: SearchConfig): Setup {
+function createSetup(variantName: string, scenarioName: string, searchConfig: SearchConfig): Setup {
   const variant = variants.find(({ name }) => name === variantName);
   const scenario = scenarios.find(({ name }) => name === scenarioName);
   if (variant === undefined || scenario === undefined)
     throw new Error("unknown variant or scenario");
-  return { variant: variantName, rules: variant.rules, scenarioSettings: scenario, ...regime };
+  return {
+    variant: variantName,
+    rules: variant.rules,
+    scenarioSettings: scenario,
+    ...searchConfig,
+  };
 }
 
 const faulty: SearchConfig = overrideConfig(defaultSearchConfig, {

@@ -33,7 +33,7 @@ const campaigner = asNodeId(1);
 export const toyMachine: StateMachine = {
   members: toyMembers,
   initial: {
-    parts: toyMembers.map(({ node }) => createMember(node)),
+    localStates: toyMembers.map(({ node }) => createMember(node)),
     shared: {
       clocks: [0, 0, 0],
       left: {
@@ -53,12 +53,14 @@ export const toyMachine: StateMachine = {
     },
   },
   successors: (state) => [
-    ...(isQuiet(state) ? state.parts.flatMap((_, slot) => listTicks(state, slot)) : []),
-    ...state.parts.flatMap((_, slot) => listDeliveries(state, slot)),
+    ...(isQuiet(state)
+      ? state.localStates.flatMap((_, processIndex) => listTicks(state, processIndex))
+      : []),
+    ...state.localStates.flatMap((_, processIndex) => listDeliveries(state, processIndex)),
   ],
   hashOf: (state) => createHash("sha256").update(JSON.stringify(state)).digest("hex").slice(0, 12),
   canonicalKey: (state) => {
-    const lowest = Math.min(...state.parts.map(({ node }) => node.term));
+    const lowest = Math.min(...state.localStates.map(({ node }) => node.term));
     return JSON.stringify(state, (key, value: unknown) => {
       if (key === "log") return JSON.stringify(value);
       return key === "term" ? Number(value) - lowest : value;
@@ -99,8 +101,8 @@ function createMember(id: NodeId): Member {
   return { node, ...server, inbox: [] };
 }
 
-const isQuiet = ({ parts }: MachineState): boolean =>
-  parts.every(({ inbox }) => inbox.length === 0);
+const isQuiet = ({ localStates }: MachineState): boolean =>
+  localStates.every(({ inbox }) => inbox.length === 0);
 
 interface NodeResult {
   readonly node: NodeState;
@@ -109,15 +111,19 @@ interface NodeResult {
 }
 
 /** A member may tick only if no other member's clock is behind its own. */
-function listTicks(state: MachineState, slot: number): readonly MachineStep[] {
-  const part = partAt(state, slot);
-  const clocks = state.shared.clocks.map((clock, other) => (other === slot ? clock + 1 : clock));
+function listTicks(state: MachineState, processIndex: number): readonly MachineStep[] {
+  const localState = partAt(state, processIndex);
+  const clocks = state.shared.clocks.map((clock, other) =>
+    other === processIndex ? clock + 1 : clock,
+  );
   const slowest = Math.min(...clocks);
   const relative = clocks.map((clock) => clock - slowest);
   if (Math.max(...relative) > 1) return [];
   const shared = { ...state.shared, clocks: relative };
-  const action = { kind: "tick", member: part.node.id, fires: false, draws: "open" } as const;
-  return [createStep({ ...state, shared }, slot, part, tick(part.node), action)];
+  const action = { kind: "tick", member: localState.node.id, fires: false, draws: "open" } as const;
+  return [
+    createStep({ ...state, shared }, processIndex, localState, tick(localState.node), action),
+  ];
 }
 
 function tick(node: NodeState): NodeResult {
@@ -151,22 +157,28 @@ function tick(node: NodeState): NodeResult {
   return { node: next, events, sent };
 }
 
-function listDeliveries(state: MachineState, slot: number): readonly MachineStep[] {
-  const part = partAt(state, slot);
-  const [head, ...inbox] = part.inbox;
+function listDeliveries(state: MachineState, processIndex: number): readonly MachineStep[] {
+  const localState = partAt(state, processIndex);
+  const [head, ...inbox] = localState.inbox;
   if (head === undefined) return [];
   const { message: received } = head;
-  const action = { member: part.node.id, message: received } as const;
-  const rest = { ...part, inbox };
+  const action = { member: localState.node.id, message: received } as const;
+  const rest = { ...localState, inbox };
   const given = { ...action, kind: "deliver", draws: "open" } as const;
-  const delivered = createStep(state, slot, rest, receive(part.node, received), given);
+  const delivered = createStep(
+    state,
+    processIndex,
+    rest,
+    receive(localState.node, received),
+    given,
+  );
   const { left } = state.shared;
   if (left.losses === 0) return [delivered];
   const shared = { ...state.shared, left: { ...left, losses: left.losses - 1 } };
-  const idle = { node: part.node, events: [], sent: [] };
+  const idle = { node: localState.node, events: [], sent: [] };
   return [
     delivered,
-    createStep({ ...state, shared }, slot, rest, idle, { ...action, kind: "lose" }),
+    createStep({ ...state, shared }, processIndex, rest, idle, { ...action, kind: "lose" }),
   ];
 }
 
@@ -203,22 +215,22 @@ const createMessage = (type: MessageType, { id, term }: NodeState, to: NodeId): 
 
 function createStep(
   state: MachineState,
-  slot: number,
-  part: Member,
+  processIndex: number,
+  localState: Member,
   { node, events, sent }: NodeResult,
   action: MachineStep["action"],
 ): MachineStep {
-  const parts = state.parts.map((other, i) => {
-    const own = i === slot ? { ...part, node } : other;
+  const localStates = state.localStates.map((other, i) => {
+    const own = i === processIndex ? { ...localState, node } : other;
     const incoming = sent.filter(({ to }) => to === i + 1);
     const envelopes = incoming.map((message) => ({ message, age: 0 }));
     return envelopes.length === 0 ? own : { ...own, inbox: [...own.inbox, ...envelopes] };
   });
-  return { action, events, sent, after: { ...state, parts } };
+  return { action, events, sent, after: { ...state, localStates } };
 }
 
-function partAt({ parts }: MachineState, slot: number): Member {
-  const part = parts[slot];
-  if (part === undefined) throw new Error(`the toy has no slot ${slot}`);
-  return part;
+function partAt({ localStates }: MachineState, processIndex: number): Member {
+  const localState = localStates[processIndex];
+  if (localState === undefined) throw new Error(`the toy has no slot ${processIndex}`);
+  return localState;
 }

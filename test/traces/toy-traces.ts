@@ -21,7 +21,7 @@ function getRejoinScenario(): Scenario {
 export const toyHeader: TraceHeader = {
   variant: { name: "toy", rules },
   scenario: getRejoinScenario(),
-  regime: defaultSearchConfig,
+  searchConfig: defaultSearchConfig,
   kind: "walk",
   property: "none",
   reason: "An arbitrary execution.",

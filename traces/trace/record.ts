@@ -42,7 +42,7 @@ export interface StateMachine {
 }
 
 export interface MachineState {
-  readonly parts: readonly Member[];
+  readonly localStates: readonly Member[];
   readonly shared: Environment;
 }
 
@@ -57,7 +57,7 @@ export interface MachineStep {
 export interface TraceHeader {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
   readonly scenario: Scenario;
-  readonly regime: SearchConfig;
+  readonly searchConfig: SearchConfig;
   readonly kind: TraceKind;
   readonly property: string;
   readonly reason: string;
@@ -74,7 +74,7 @@ export function recordTrace(
   path: readonly MachineStep[],
   loop: number | null = null,
 ): Trace {
-  const { variant, scenario, regime, kind, property, reason } = header;
+  const { variant, scenario, searchConfig, kind, property, reason } = header;
   const { wording } = variant.rules;
   return {
     format: "quorate-trace",
@@ -84,7 +84,7 @@ export function recordTrace(
     rules: variant.rules,
     scenario: scenario.name,
     scenarioSettings: scenario,
-    ...overrideConfig(regime),
+    ...overrideConfig(searchConfig),
     property,
     reason,
     members: machine.members,
@@ -98,7 +98,10 @@ export function recordTrace(
 
 export function recordInitialState({ members, initial, hashOf }: StateMachine): InitialState {
   const nameOf = createNameLookup(members);
-  const fields = initial.parts.map((part) => [nameOf(part.node.id), toMemberFields(part, nameOf)]);
+  const fields = initial.localStates.map((localState) => [
+    nameOf(localState.node.id),
+    toMemberFields(localState, nameOf),
+  ]);
   return {
     members: Object.fromEntries(fields) as InitialState["members"],
     environment: toEnvironmentFields(initial.shared),
@@ -130,14 +133,14 @@ function diffStates(
   after: MachineState,
   nameOf: MemberNameLookup,
 ): StateChanges {
-  const diffMember = (part: Member, slot: number): readonly [string, object][] => {
-    const earlier = before.parts[slot];
-    if (earlier === undefined || earlier === part) return [];
-    const changed = diffFields(toMemberFields(earlier, nameOf), toMemberFields(part, nameOf));
-    return Object.keys(changed).length === 0 ? [] : [[nameOf(part.node.id), changed]];
+  const diffMember = (localState: Member, processIndex: number): readonly [string, object][] => {
+    const earlier = before.localStates[processIndex];
+    if (earlier === undefined || earlier === localState) return [];
+    const changed = diffFields(toMemberFields(earlier, nameOf), toMemberFields(localState, nameOf));
+    return Object.keys(changed).length === 0 ? [] : [[nameOf(localState.node.id), changed]];
   };
   return {
-    members: Object.fromEntries(after.parts.flatMap(diffMember)),
+    members: Object.fromEntries(after.localStates.flatMap(diffMember)),
     environment: diffFields(toEnvironmentFields(before.shared), toEnvironmentFields(after.shared)),
   };
 }

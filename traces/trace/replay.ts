@@ -159,7 +159,7 @@ function findMemberWithoutTick(
       .filter(({ action: { kind } }) => kind === "tick" || kind === "pause")
       .map(({ action }) => action.member),
   );
-  const up = start.parts.filter((part) => part.up).map(({ node }) => node.id);
+  const up = start.localStates.filter((localState) => localState.up).map(({ node }) => node.id);
   const idle = up.find((id) => !ticked.has(id));
   return members.find(({ node }) => node === idle)?.name ?? null;
 }

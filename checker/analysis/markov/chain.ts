@@ -23,21 +23,23 @@ export function createMarkovChainBuilder(cluster: Cluster, mostStates: number): 
   const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
     outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
   const turns = new Map<number, readonly MarkovTransition[]>();
-  const turnFrom = (state: number, slot: number): readonly MarkovTransition[] => {
-    const key = state * cluster.slots + slot;
+  const turnFrom = (state: number, processIndex: number): readonly MarkovTransition[] => {
+    const key = state * cluster.processCount + processIndex;
     const ways =
-      turns.get(key) ?? numbered(tickAndDeliverAll(cluster, states.membersOf(state), slot));
+      turns.get(key) ?? numbered(tickAndDeliverAll(cluster, states.membersOf(state), processIndex));
     turns.set(key, ways);
     return ways;
   };
-  const [{ parts }] = cluster.initial;
-  const initial = states.numberOf(parts);
-  const begun = numbered(connectRestartedMembers(cluster, parts));
+  const [{ localStates }] = cluster.initial;
+  const initial = states.numberOf(localStates);
+  const begun = numbered(connectRestartedMembers(cluster, localStates));
   const stay = { probability: 1, elections: 0, campaigns: 0, stepDowns: 0 };
   const roundFrom = (state: number, order: readonly number[]): readonly MarkovTransition[] =>
     order.reduce<readonly MarkovTransition[]>(
-      (reached, slot) =>
-        merged(reached.flatMap((way) => turnFrom(way.to, slot).map((next) => joined(way, next)))),
+      (reached, processIndex) =>
+        merged(
+          reached.flatMap((way) => turnFrom(way.to, processIndex).map((next) => joined(way, next))),
+        ),
       state === initial ? begun : [{ ...stay, to: state }],
     );
   const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
@@ -123,14 +125,17 @@ export interface CanonicalStateTable {
 }
 
 /** Canonical states, numbered as they are found. Equal members are the same object, with one number. */
-export function createCanonicalStateTable({ canonical, partKey }: Cluster): CanonicalStateTable {
-  const members = new Interner(partKey);
+export function createCanonicalStateTable({
+  canonical,
+  localStateKey,
+}: Cluster): CanonicalStateTable {
+  const members = new Interner(localStateKey);
   const states = new Interner((ids: readonly number[]) => ids.join(" "));
   const hits = new Set<string>();
   const idOf = memoizeByObject((member: Member) => members.idOf(member));
-  const slotOf = ({ node }: Member): number => node.id - 1;
+  const processIndexOf = ({ node }: Member): number => node.id - 1;
   const signatureOf = memoizeByObject(
-    (member: Member) => canonical?.signature(slotOf(member), member) ?? "",
+    (member: Member) => canonical?.signature(processIndexOf(member), member) ?? "",
   );
   const relabellings = new Map<string, Relabelling>();
   const relabellingFor = (given: readonly Member[]): Relabelling => {
@@ -143,7 +148,7 @@ export function createCanonicalStateTable({ canonical, partKey }: Cluster): Cano
     const apply =
       found === null
         ? (member: Member) => member
-        : (member: Member) => found.apply(slotOf(member), member);
+        : (member: Member) => found.apply(processIndexOf(member), member);
     const relabelling = { apply: memoizeByObject(apply), hit: found?.hit ?? null };
     relabellings.set(key, relabelling);
     return relabelling;

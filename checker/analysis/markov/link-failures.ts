@@ -43,11 +43,11 @@ export function computeStabilizationTimes(
   maxStates: number,
 ): StabilizationTimes {
   const cluster = sized(electionTick, "none");
-  const [{ parts }] = cluster.initial;
-  const members = markUnreachableMembersDown(parts);
-  const up = [...members.keys()].filter((slot) => members[slot]?.up === true);
+  const [{ localStates }] = cluster.initial;
+  const members = markUnreachableMembersDown(localStates);
+  const up = [...members.keys()].filter((processIndex) => members[processIndex]?.up === true);
   const forms = createTimerAbstraction(sized, members);
-  const turns = createTickTransitionTable(forms, cluster.slots, cluster.rules);
+  const turns = createTickTransitionTable(forms, cluster.processCount, cluster.rules);
   const search = new RandomTickOrderExplorer(
     forms,
     turns,
@@ -75,21 +75,21 @@ export function computeStabilizationTimes(
  * probability.
  */
 function startsOf(
-  { initial: [{ parts }], slots }: Cluster,
+  { initial: [{ localStates }], processCount }: Cluster,
   electionTick: number,
 ): readonly WeightedTimers[] {
-  const timers = parts.map(({ node }) => electionTimerOf(node));
-  const leader = parts.findIndex(({ node }) => node.role === "leader");
-  return Array.from({ length: electionTick << slots }, (_, at) => {
-    const [sinceCount, after] = [at >> slots, at & ((1 << slots) - 1)];
-    const isAfter = (slot: number): boolean => (after & (1 << slot)) !== 0;
-    const later = timers.filter((_timer, slot) => isAfter(slot)).length;
-    const orders = factorial(later) * factorial(slots - 1 - later);
-    const elapsedAt = (slot: number): number =>
-      slot === leader ? sinceCount : isAfter(slot) ? 1 : 0;
+  const timers = localStates.map(({ node }) => electionTimerOf(node));
+  const leader = localStates.findIndex(({ node }) => node.role === "leader");
+  return Array.from({ length: electionTick << processCount }, (_, at) => {
+    const [sinceCount, after] = [at >> processCount, at & ((1 << processCount) - 1)];
+    const isAfter = (processIndex: number): boolean => (after & (1 << processIndex)) !== 0;
+    const later = timers.filter((_timer, processIndex) => isAfter(processIndex)).length;
+    const orders = factorial(later) * factorial(processCount - 1 - later);
+    const elapsedAt = (processIndex: number): number =>
+      processIndex === leader ? sinceCount : isAfter(processIndex) ? 1 : 0;
     return {
-      timers: timers.map((timer, slot) => ({ ...timer, elapsed: elapsedAt(slot) })),
-      probability: isAfter(leader) ? 0 : orders / factorial(slots) / electionTick,
+      timers: timers.map((timer, processIndex) => ({ ...timer, elapsed: elapsedAt(processIndex) })),
+      probability: isAfter(leader) ? 0 : orders / factorial(processCount) / electionTick,
     };
   }).filter(({ probability }) => probability > 0);
 }
@@ -185,8 +185,8 @@ function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
 
 /** The slots that are linked both ways with a majority, themselves included. */
 export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
-  members.flatMap((_, slot) =>
-    groupOf(members, slot).length >= quorumSize(members.length) ? [slot] : [],
+  members.flatMap((_, processIndex) =>
+    groupOf(members, processIndex).length >= quorumSize(members.length) ? [processIndex] : [],
   );
 
 /** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
@@ -197,7 +197,9 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
       if (canDeliverBetween(members, to, from)) reached.add(to);
     }
   }
-  return members.map((member, slot) => (reached.has(slot) ? member : { ...member, up: false }));
+  return members.map((member, processIndex) =>
+    reached.has(processIndex) ? member : { ...member, up: false },
+  );
 }
 
 /**
@@ -228,14 +230,14 @@ export function createStabilityPredicate(
     const found = leadingIn(form);
     if (found === null) return false;
     const { leader, followers, hasHeardQuorum } = found;
-    const timerOf = (slot: number): ElectionTimer => timerAt(codes[slot] as number);
-    const hasTicked = (slot: number): number => (ticked >> slot) & 1;
+    const timerOf = (processIndex: number): ElectionTimer => timerAt(codes[processIndex] as number);
+    const hasTicked = (processIndex: number): number => (ticked >> processIndex) & 1;
     const isHeard = hasHeardQuorum || timerOf(leader).elapsed + 1 < electionTick;
     return (
       isHeard &&
-      followers.every((slot) => {
-        const { elapsed, timeout } = timerOf(slot);
-        const beforeHeartbeat = 1 - hasTicked(slot) + hasTicked(leader);
+      followers.every((processIndex) => {
+        const { elapsed, timeout } = timerOf(processIndex);
+        const beforeHeartbeat = 1 - hasTicked(processIndex) + hasTicked(leader);
         return elapsed + beforeHeartbeat < timeout;
       })
     );
@@ -254,9 +256,9 @@ function leadingOf(members: readonly Member[]): Leading | null {
   for (const [leader, { up, node }] of members.entries()) {
     if (!up || node.role !== "leader") continue;
     const group = groupOf(members, leader);
-    const followers = group.filter((slot) => slot !== leader);
-    const isFollowed = followers.every((slot) => {
-      const other = members[slot]?.node;
+    const followers = group.filter((processIndex) => processIndex !== leader);
+    const isFollowed = followers.every((processIndex) => {
+      const other = members[processIndex]?.node;
       return other?.role === "follower" && other.lead === node.id && other.term === node.term;
     });
     const isLatest = members.every(
@@ -270,9 +272,10 @@ function leadingOf(members: readonly Member[]): Leading | null {
 }
 
 /** The members that are linked with this slot both ways, itself included. */
-const groupOf = (members: readonly Member[], slot: number): readonly number[] =>
+const groupOf = (members: readonly Member[], processIndex: number): readonly number[] =>
   [...members.keys()].filter(
     (other) =>
-      other === slot ||
-      (canDeliverBetween(members, slot, other) && canDeliverBetween(members, other, slot)),
+      other === processIndex ||
+      (canDeliverBetween(members, processIndex, other) &&
+        canDeliverBetween(members, other, processIndex)),
   );

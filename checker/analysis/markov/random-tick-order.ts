@@ -69,21 +69,21 @@ export class RandomTickOrderExplorer {
     forms: TimerAbstraction,
     turns: TickTransitionTable,
     isSettled: StabilityPredicate,
-    slots: readonly number[],
+    processIndexes: readonly number[],
   ) {
     this.#forms = forms;
     this.#turns = turns;
     this.#isSettled = isSettled;
-    this.#slots = slots;
-    this.#everyone = slots.reduce((bits, slot) => bits | (1 << slot), 0);
+    this.#slots = processIndexes;
+    this.#everyone = processIndexes.reduce((bits, processIndex) => bits | (1 << processIndex), 0);
     this.#within = Array.from({ length: this.#everyone + 1 }, () => new Map<number, number>());
   }
 
   get rounds(): TickRoundGraph {
     const starts = Int32Array.from(this.#starts);
     const targets = Int32Array.from(this.#targets);
-    const marks = new Uint8Array(targets.length);
-    const graph = { states: this.#lengths.length, starts, targets, marks };
+    const edgeLabels = new Uint8Array(targets.length);
+    const graph = { states: this.#lengths.length, starts, targets, edgeLabels };
     return { graph, lengths: this.#lengths, probabilities: this.#probabilities };
   }
 
@@ -120,10 +120,13 @@ export class RandomTickOrderExplorer {
     const codes = this.#codes;
     const form = unpack(this.#states[this.#lengths.length] as number, codes);
     const idle = Math.min(
-      ...this.#slots.map((slot) => idleTicks(form, slot, codes[slot] as number)),
+      ...this.#slots.map((processIndex) =>
+        idleTicks(form, processIndex, codes[processIndex] as number),
+      ),
     );
-    for (const slot of this.#slots) {
-      for (let tick = 0; tick < idle; tick += 1) codes[slot] = afterIdle(codes[slot] as number);
+    for (const processIndex of this.#slots) {
+      for (let tick = 0; tick < idle; tick += 1)
+        codes[processIndex] = afterIdle(codes[processIndex] as number);
     }
     const ends: Chances = new Map();
     this.#within[0]?.set(pack(form, codes), 1);
@@ -146,16 +149,19 @@ export class RandomTickOrderExplorer {
     const { unpack, pack, idleTicks, afterIdle, each } = this.#turns;
     const codes = this.#codes;
     const form = unpack(packed, codes);
-    const left = this.#slots.filter((slot) => (ticked & (1 << slot)) === 0);
-    if (left.every((slot) => idleTicks(form, slot, codes[slot] as number) > 0)) {
-      for (const slot of left) codes[slot] = afterIdle(codes[slot] as number);
+    const left = this.#slots.filter((processIndex) => (ticked & (1 << processIndex)) === 0);
+    if (
+      left.every((processIndex) => idleTicks(form, processIndex, codes[processIndex] as number) > 0)
+    ) {
+      for (const processIndex of left)
+        codes[processIndex] = afterIdle(codes[processIndex] as number);
       add(this.#within[this.#everyone], pack(form, codes), probability);
       return;
     }
-    for (const slot of left) {
-      const after = ticked | (1 << slot);
+    for (const processIndex of left) {
+      const after = ticked | (1 << processIndex);
       const inRound = after === this.#everyone ? 0 : after;
-      each(form, codes, slot, (next, nextCodes, chance) => {
+      each(form, codes, processIndex, (next, nextCodes, chance) => {
         const part = (probability * chance) / left.length;
         if (next === outOfBoundsStateId) add(ends, unknown, part);
         else if (this.#isSettled(next, nextCodes, inRound)) add(ends, stableStateId, part);
@@ -170,8 +176,9 @@ export class RandomTickOrderExplorer {
     const { pack } = this.#turns;
     let least = pack(form, codes);
     const renamed: number[] = [];
-    for (const { slots, formOf } of this.#forms.renamings) {
-      for (const [slot, to] of slots.entries()) renamed[to] = codes[slot] as number;
+    for (const { processIndexes, formOf } of this.#forms.renamings) {
+      for (const [processIndex, to] of processIndexes.entries())
+        renamed[to] = codes[processIndex] as number;
       least = Math.min(least, pack(formOf(form), renamed));
     }
     const known = this.#numbers.get(least);
@@ -194,11 +201,16 @@ export interface TickTransitionTable {
   /** Writes the timers' codes, and returns the form. */
   readonly unpack: (packed: number, codes: number[]) => number;
   /** How many ticks of this slot certainly do nothing but count. */
-  readonly idleTicks: (form: number, slot: number, code: number) => number;
+  readonly idleTicks: (form: number, processIndex: number, code: number) => number;
   /** The code after one such tick. */
   readonly afterIdle: (code: number) => number;
   /** Each outcome of this slot's tick, with everything that follows from it. */
-  readonly each: (form: number, codes: readonly number[], slot: number, visit: Visit) => void;
+  readonly each: (
+    form: number,
+    codes: readonly number[],
+    processIndex: number,
+    visit: Visit,
+  ) => void;
 }
 
 /** `codes` is overwritten for the next outcome. */
@@ -216,7 +228,7 @@ const expiring = stands.indexOf("expiring");
 
 export function createTickTransitionTable(
   forms: TimerAbstraction,
-  slots: number,
+  processCount: number,
   { electionTick }: Rules,
 ): TickTransitionTable {
   const { timers, codeOf } = codesOf(electionTick);
@@ -228,34 +240,35 @@ export function createTickTransitionTable(
   const afterIdle = timers.map((timer, code) =>
     idle[code] === 0 ? -1 : codeOf({ ...timer, elapsed: timer.elapsed + 1 }),
   );
-  const waysOf = waysFrom(forms, slots, electionTick, timers, codeOf);
+  const waysOf = waysFrom(forms, processCount, electionTick, timers, codeOf);
   const next: number[] = [];
   return {
-    ...packingOf(slots, timers.length),
+    ...packingOf(processCount, timers.length),
     codeOf,
     timerAt: (code) => timers[code] as ElectionTimer,
-    idleTicks: (form, slot, code) => (forms.leads(form, slot) ? 0 : (idle[code] as number)),
+    idleTicks: (form, processIndex, code) =>
+      forms.leads(form, processIndex) ? 0 : (idle[code] as number),
     afterIdle: (code) => afterIdle[code] as number,
-    each: (form, codes, slot, visit) => {
-      const code = codes[slot] as number;
-      const isLeader = forms.leads(form, slot);
+    each: (form, codes, processIndex, visit) => {
+      const code = codes[processIndex] as number;
+      const isLeader = forms.leads(form, processIndex);
       if (!isLeader && (idle[code] as number) > 0) {
-        for (let at = 0; at < slots; at += 1) next[at] = codes[at] as number;
-        next[slot] = afterIdle[code] as number;
+        for (let at = 0; at < processCount; at += 1) next[at] = codes[at] as number;
+        next[processIndex] = afterIdle[code] as number;
         visit(form, next, 1);
         return;
       }
       const expires = isLeader ? 0 : (chances[code] as number);
       let others = 0;
-      for (let at = 0; at < slots; at += 1) {
-        if (at !== slot) others |= (standing[codes[at] as number] as number) << (2 * at);
+      for (let at = 0; at < processCount; at += 1) {
+        if (at !== processIndex) others |= (standing[codes[at] as number] as number) << (2 * at);
       }
       for (let fires = 0; fires < 2; fires += 1) {
         const chance = fires === 1 ? expires : 1 - expires;
         if (chance === 0) continue;
         const own = fires === 1 ? expiring : (ticking[code] as number);
-        for (const way of waysOf(form, slot, others | (own << (2 * slot)))) {
-          for (let at = 0; at < slots; at += 1) {
+        for (const way of waysOf(form, processIndex, others | (own << (2 * processIndex)))) {
+          for (let at = 0; at < processCount; at += 1) {
             next[at] = (way.after[at] as Int32Array)[codes[at] as number] as number;
           }
           visit(way.form, next, way.probability * chance);
@@ -266,15 +279,15 @@ export function createTickTransitionTable(
 }
 
 const packingOf = (
-  slots: number,
+  processCount: number,
   codesInAll: number,
 ): Pick<TickTransitionTable, "pack" | "unpack"> => ({
   pack: (form, codes) => codes.reduce((packed, code) => packed * codesInAll + code, form),
   unpack: (packed, codes) => {
     let rest = packed;
-    for (let slot = slots - 1; slot >= 0; slot -= 1) {
+    for (let processIndex = processCount - 1; processIndex >= 0; processIndex -= 1) {
       const before = Math.floor(rest / codesInAll);
-      codes[slot] = rest - before * codesInAll;
+      codes[processIndex] = rest - before * codesInAll;
       rest = before;
     }
     return rest;
@@ -310,11 +323,11 @@ function codesOf(
 /** `standCode`: the stand-in of each slot, in two bits each. */
 function waysFrom(
   forms: TimerAbstraction,
-  slots: number,
+  processCount: number,
   electionTick: number,
   timers: readonly ElectionTimer[],
   codeOf: TickTransitionTable["codeOf"],
-): (form: number, slot: number, standCode: number) => readonly Way[] {
+): (form: number, processIndex: number, standCode: number) => readonly Way[] {
   const tables = new Map<string, Int32Array>();
   const tableOf = (after: ElectionTimer, stand: TimerRegion): Int32Array => {
     const key = `${after.elapsed} ${after.timeout} ${after.isOpen} ${stand}`;
@@ -335,15 +348,15 @@ function waysFrom(
     return table;
   };
   const known = new Map<number, readonly Way[]>();
-  return (form, slot, standCode) => {
-    const key = (form * slots + slot) * 4 ** slots + standCode;
+  return (form, processIndex, standCode) => {
+    const key = (form * processCount + processIndex) * 4 ** processCount + standCode;
     const found = known.get(key);
     if (found !== undefined) return found;
     const own = Array.from(
-      { length: slots },
+      { length: processCount },
       (_, at) => stands[(standCode >> (2 * at)) & 3] ?? "young",
     );
-    const ways = forms.turnOf(form, slot, own).map((turned) => ({
+    const ways = forms.turnOf(form, processIndex, own).map((turned) => ({
       form: turned.form,
       probability: turned.probability,
       after: turned.timers.map((after, at) => tableOf(after, own[at] ?? "young")),

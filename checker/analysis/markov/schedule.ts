@@ -27,11 +27,11 @@ interface Branch extends TickOutcome {
 export function tickAndDeliverAll(
   cluster: Cluster,
   members: readonly Member[],
-  slot: number,
+  processIndex: number,
 ): readonly TickOutcome[] {
   const start = started(members);
-  if (members[slot]?.up !== true) return [start];
-  return ticked(cluster, start, slot).flatMap((branch) => delivered(cluster, branch));
+  if (members[processIndex]?.up !== true) return [start];
+  return ticked(cluster, start, processIndex).flatMap((branch) => delivered(cluster, branch));
 }
 
 /**
@@ -43,19 +43,19 @@ export function connectRestartedMembers(
   members: readonly Member[],
 ): readonly TickOutcome[] {
   let outcomes: readonly TickOutcome[] = [started(members)];
-  for (const [slot, member] of members.entries()) {
+  for (const [processIndex, member] of members.entries()) {
     const { owedTicks, up, cut } = member;
     if (!up || cut || owedTicks === 0) continue;
     let branches = outcomes.map((outcome): Branch => {
-      const node = outcome.members[slot]?.node ?? member.node;
+      const node = outcome.members[processIndex]?.node ?? member.node;
       return {
         ...outcome,
         queue: [],
-        members: outcome.members.with(slot, { ...member, node, owedTicks: 0 }),
+        members: outcome.members.with(processIndex, { ...member, node, owedTicks: 0 }),
       };
     });
     for (let tick = 0; tick < owedTicks; tick += 1) {
-      branches = branches.flatMap((branch) => ticked(cluster, branch, slot));
+      branches = branches.flatMap((branch) => ticked(cluster, branch, processIndex));
     }
     outcomes = branches.flatMap((branch) => delivered(cluster, branch));
   }
@@ -72,9 +72,9 @@ const started = (members: readonly Member[]): Branch => ({
 });
 
 /** Both outcomes if an open timeout may expire now, but need not. */
-function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch[] {
-  const rules = cluster.bySlot[slot] ?? cluster.rules;
-  const { node } = memberAt(branch, slot);
+function ticked(cluster: Cluster, branch: Branch, processIndex: number): readonly Branch[] {
+  const rules = cluster.memberRules[processIndex] ?? cluster.rules;
+  const { node } = memberAt(branch, processIndex);
   const { role, electionElapsed, timeout, timeoutOpen } = node;
   const runsOn = rules.followersTimer === "runsOn" && cluster.hasHeard(node);
   const isReached = role !== "leader" && timeoutOpen && electionElapsed + 1 >= timeout;
@@ -83,7 +83,9 @@ function ticked(cluster: Cluster, branch: Branch, slot: number): readonly Branch
     cluster.steps.expiryProbability(node) ??
     (isReached ? chanceOf(timeout, rules.electionTick) : 0);
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
-    probability === 0 ? [] : taken(cluster, branch, slot, { kind: "tick", fires }, probability);
+    probability === 0
+      ? []
+      : taken(cluster, branch, processIndex, { kind: "tick", fires }, probability);
   return [...tick(true, chance), ...tick(false, 1 - chance)];
 }
 
@@ -141,12 +143,12 @@ function delivered(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
       done.push(next);
       continue;
     }
-    const slot = message.to - 1;
-    const receiver = memberAt(next, slot);
+    const processIndex = message.to - 1;
+    const receiver = memberAt(next, processIndex);
     const isReached = receiver.up && cluster.carries(receiver, message.from, message.to);
     const rest = { ...next, queue };
     open.push(
-      ...(isReached ? taken(cluster, rest, slot, { kind: "deliver", message }, 1) : [rest]),
+      ...(isReached ? taken(cluster, rest, processIndex, { kind: "deliver", message }, 1) : [rest]),
     );
   }
   throw new Error(`${cluster.name}: after a tick, ${mostDeliveries} deliveries have not ended`);
@@ -159,11 +161,11 @@ const known = new WeakMap<object, Member>();
 function taken(
   { steps, carries }: Cluster,
   branch: Branch,
-  slot: number,
+  processIndex: number,
   input: InputWithoutDraws,
   chance: number,
 ): readonly Branch[] {
-  const member = memberAt(branch, slot);
+  const member = memberAt(branch, processIndex);
   const outcomes = steps.outcomes(member.node, input);
   return outcomes.map(({ result, step, probability }) => {
     const { node, campaigns, isElected, isDeposed, messages } = result;
@@ -173,7 +175,7 @@ function taken(
     known.set(result, after);
     const sent = messages.map(({ message }) => message);
     return {
-      members: branch.members.with(slot, after),
+      members: branch.members.with(processIndex, after),
       probability: branch.probability * chance * probability,
       elections: branch.elections + (isElected ? 1 : 0),
       campaigns: branch.campaigns + campaigns,
@@ -183,8 +185,8 @@ function taken(
   });
 }
 
-function memberAt({ members }: TickOutcome, slot: number): Member {
-  const member = members[slot];
-  if (member === undefined) throw new Error(`there is no slot ${slot}`);
+function memberAt({ members }: TickOutcome, processIndex: number): Member {
+  const member = members[processIndex];
+  if (member === undefined) throw new Error(`there is no slot ${processIndex}`);
   return member;
 }

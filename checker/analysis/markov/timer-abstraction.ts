@@ -33,11 +33,11 @@ export const outOfBoundsStateId = -1;
 export interface TimerAbstraction {
   readonly formOf: (members: readonly Member[]) => number;
   readonly membersOf: (form: number) => readonly Member[];
-  readonly leads: (form: number, slot: number) => boolean;
+  readonly leads: (form: number, processIndex: number) => boolean;
   /** One member's tick and everything that follows from it, with given stand-ins. */
   readonly turnOf: (
     form: number,
-    slot: number,
+    processIndex: number,
     stands: readonly TimerRegion[],
   ) => readonly Turned[];
   readonly renamings: readonly Renaming[];
@@ -46,7 +46,7 @@ export interface TimerAbstraction {
 /** A renaming of members that keeps the links as they are: a form and the renamed form behave alike. */
 interface Renaming {
   /** The slot to which each slot moves. */
-  readonly slots: readonly number[];
+  readonly processIndexes: readonly number[];
   readonly formOf: (form: number) => number;
 }
 
@@ -82,13 +82,13 @@ export function createTimerAbstraction(
   return {
     formOf,
     membersOf: states.membersOf,
-    leads: (form, slot) => leadersIn(form)[slot] === true,
+    leads: (form, processIndex) => leadersIn(form)[processIndex] === true,
     renamings: renamingsOf(sized(standingTick, "members"), first, formOf, states.membersOf),
-    turnOf: (form, slot, stands) => {
+    turnOf: (form, processIndex, stands) => {
       const begun = states
         .membersOf(form)
         .map((member, at) => begunAs[stands[at] ?? "young"](member));
-      return tickAndDeliverAll(cluster, begun, slot).map(({ members, probability }) => ({
+      return tickAndDeliverAll(cluster, begun, processIndex).map(({ members, probability }) => ({
         form: states.hitOf(members.map(atRest)) === null ? formOf(members) : outOfBoundsStateId,
         timers: members.map(({ node }) => electionTimerOf(node)),
         probability,
@@ -120,27 +120,30 @@ function renamingsOf(
   membersOf: TimerAbstraction["membersOf"],
 ): readonly Renaming[] {
   const all = [...first.keys()];
-  return (canonical?.symmetries ?? []).flatMap(({ slots, apply }) => {
+  return (canonical?.symmetries ?? []).flatMap(({ processIndexes, apply }) => {
     const isKept = (from: number): boolean => {
-      const named = slots?.[from] ?? from;
+      const named = processIndexes?.[from] ?? from;
       const isUp = first[from]?.up === true;
       const carries = (to: number): boolean =>
-        canDeliverBetween(first, from, to) === canDeliverBetween(first, named, slots?.[to] ?? to);
+        canDeliverBetween(first, from, to) ===
+        canDeliverBetween(first, named, processIndexes?.[to] ?? to);
       return (isUp || named === from) && all.every(carries);
     };
-    if (slots === undefined || !all.every(isKept)) return [];
-    const renamedAt = all.map((slot) =>
-      memoizeByObject((member: Member) => apply(slot, member).node),
+    if (processIndexes === undefined || !all.every(isKept)) return [];
+    const renamedAt = all.map((processIndex) =>
+      memoizeByObject((member: Member) => apply(processIndex, member).node),
     );
     // A link is kept at one of its ends, so this stays with the slot.
     const renamed = (members: readonly Member[]): readonly Member[] =>
       members.map((member, to) => {
-        const from = slots.indexOf(to);
+        const from = processIndexes.indexOf(to);
         const node = renamedAt[from]?.(members[from] ?? member) ?? member.node;
         return member.up ? { ...member, node } : member;
       });
     const known: number[] = [];
-    return [{ slots, formOf: (form) => (known[form] ??= formOf(renamed(membersOf(form)))) }];
+    return [
+      { processIndexes, formOf: (form) => (known[form] ??= formOf(renamed(membersOf(form)))) },
+    ];
   });
 }
 

@@ -105,19 +105,19 @@ slowTest("covers every state of an exact search with a write", async () => {
       .map(({ node }) => nodeKey(project(node)))
       .join();
   const timings = new Set(
-    Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).parts)),
+    Array.from({ length: explored.states }, (_, i) => timingKey(explored.stateAt(i).localStates)),
   );
 
   const exact = await exploring(createCluster(setup));
   let hasStaleLog = false;
   for (let i = 0; i < exact.states; i += 1) {
-    const { parts } = exact.stateAt(i);
+    const { localStates } = exact.stateAt(i);
     assert.ok(
-      parts.every(({ up, node }) => !up || nodes.has(nodeKey(node))),
+      localStates.every(({ up, node }) => !up || nodes.has(nodeKey(node))),
       `nodes of state ${i}`,
     );
-    assert.ok(timings.has(timingKey(parts)), `timers of state ${i}`);
-    hasStaleLog ||= lastIndex(parts[1]!.node.log) < parts[2]!.node.commit;
+    assert.ok(timings.has(timingKey(localStates)), `timers of state ${i}`);
+    hasStaleLog ||= lastIndex(localStates[1]!.node.log) < localStates[2]!.node.commit;
   }
   assert.ok(hasStaleLog);
 });

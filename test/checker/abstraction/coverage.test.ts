@@ -92,13 +92,13 @@ function isCovered(coverage: Coverage, nodes: readonly NodeState[]): boolean {
 /** Returns the distinct combinations of nodes in a complete exact search. */
 async function searchExactly(
   variant: string,
-  { budgets, regime }: SetupOptions,
+  { budgets, searchConfig }: SetupOptions,
 ): Promise<NodeState[][]> {
   const cluster = createCluster(
     resolveSetup(variant, {
       scenario: "bootstrap",
       budgets: { ...noFaults, ...budgets },
-      regime: { termNormalization: false, symmetry: true, ...regime },
+      searchConfig: { termNormalization: false, symmetry: true, ...searchConfig },
     }),
   );
   const { states, stateAt, stopReason } = await exploring(cluster, {
@@ -107,7 +107,7 @@ async function searchExactly(
   assert.equal(stopReason, null);
   const distinct = new Map<string, NodeState[]>();
   for (let i = 0; i < states; i += 1) {
-    const nodes = stateAt(i).parts.map(({ node }) => node);
+    const nodes = stateAt(i).localStates.map(({ node }) => node);
     distinct.set(
       nodes
         .map((node) => [node.term, entriesKey(node.log), describeNode(node, 0, orders[0]!)])
@@ -120,12 +120,21 @@ async function searchExactly(
 
 /** Campaigns and proposals add up to at most two, which bounds the logs. */
 const exactSearches: readonly (readonly [string, SetupOptions])[] = [
-  ["etcd-3.1.4", { budgets: { expiries: 2 }, regime: { delay: "async", order: "any", dup: 1 } }],
-  ["hashicorp-raft-1.3", { budgets: { expiries: 2, heartbeats: 1 }, regime: { delay: "async" } }],
-  ["etcd-3.6", { budgets: { proposals: 1, expiries: 1 }, regime: { delay: "async", loss: 1 } }],
+  [
+    "etcd-3.1.4",
+    { budgets: { expiries: 2 }, searchConfig: { delay: "async", order: "any", dup: 1 } },
+  ],
+  [
+    "hashicorp-raft-1.3",
+    { budgets: { expiries: 2, heartbeats: 1 }, searchConfig: { delay: "async" } },
+  ],
+  [
+    "etcd-3.6",
+    { budgets: { proposals: 1, expiries: 1 }, searchConfig: { delay: "async", loss: 1 } },
+  ],
   [
     "etcd-3.5",
-    { budgets: { crashes: 1, restarts: 1 }, regime: { delay: "sync", maxCampaigns: 2 } },
+    { budgets: { crashes: 1, restarts: 1 }, searchConfig: { delay: "sync", maxCampaigns: 2 } },
   ],
 ];
 
@@ -143,7 +152,10 @@ for (const [variant, options] of exactSearches) {
 
 test("covers every state of one election, but not those of a mutant", async () => {
   const coverage = computeCoverage("etcd-3.4", 1);
-  const options = { budgets: { expiries: 1 }, regime: { delay: "async", order: "any" } } as const;
+  const options = {
+    budgets: { expiries: 1 },
+    searchConfig: { delay: "async", order: "any" },
+  } as const;
   const covered = (nodes: readonly NodeState[]): boolean => isCovered(coverage, nodes);
   assert.ok((await searchExactly("etcd-3.4", options)).every(covered));
   assert.ok(!(await searchExactly("mutant:minority-quorum", options)).every(covered));

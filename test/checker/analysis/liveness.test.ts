@@ -30,7 +30,7 @@ import {
 } from "./toys.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-const marks = { time, faults: fault };
+const edgeLabels = { time, faults: fault };
 
 test("a cycle in which time passes, outside the good states, refutes that they come", () => {
   const graph = graphOf(4, [
@@ -41,7 +41,7 @@ test("a cycle in which time passes, outside the good states, refutes that they c
     [2, 3, time],
     [3, 3, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 1), edgeLabels);
   const stem = { states: [0, 1], edges: [0] };
   const cycle = { states: [1, 2, 1], edges: [2, 3] };
   const lasso = { stem, cycle };
@@ -55,7 +55,7 @@ test("steps without time may be repeated, but not for ever", () => {
     [1, 2, time],
     [2, 2, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 1), edgeLabels);
   assert.deepEqual(found, { kind: "holds" });
 });
 
@@ -64,7 +64,7 @@ test("faults make no cycle, as they do not go on for ever", () => {
     [0, 0, time | fault],
     [0, 1, time],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 1), edgeLabels);
   assert.deepEqual(found, { kind: "holds" });
 });
 
@@ -78,7 +78,7 @@ test("a deadlock, a halt until something fails and steps in no time are all stuc
     [3, 4, 0],
     [4, 3, 0],
   ]);
-  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), marks);
+  const found = checkAlwaysEventually(graph, Uint8Array.of(0, 0, 0, 0, 0, 1), edgeLabels);
   const stuck = { states: 4, path: { states: [0, 1], edges: [0] } };
   assert.deepEqual(found, { kind: "stuck", ...stuck });
 });
@@ -149,7 +149,7 @@ test("good states come always, or not, as brute force finds", () => {
   const kinds = { holds: 0, violated: 0, stuck: 0 };
   fc.assert(
     fc.property(questions, ([graph, good]) => {
-      const found = checkAlwaysEventually(graph, good, marks);
+      const found = checkAlwaysEventually(graph, good, edgeLabels);
       const { isViolated, isStuck } = plainly(graph, good);
       assert.equal(found.kind === "violated", isViolated);
       const stuck = isStuck.filter((is) => is).length;
@@ -172,8 +172,8 @@ test("good states come always, or not, as brute force finds", () => {
 test("what refutes that good states come, in a partial graph, refutes it in the whole", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
-      const found = checkAlwaysEventually(cutTo(graph, states), good, marks);
-      const whole = checkAlwaysEventually(graph, good, marks);
+      const found = checkAlwaysEventually(cutTo(graph, states), good, edgeLabels);
+      const whole = checkAlwaysEventually(graph, good, edgeLabels);
       assertShown(graph, good, found);
       if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(found, whole);
       if (found.kind === "violated") assert.equal(whole.kind, "violated");
@@ -198,11 +198,11 @@ test("good states stay possible, or not, as brute force finds, also in a partial
         length,
         distance(graph, (state) => isLost[state] === true),
       );
-      const part = checkAlwaysReachable(cutTo(graph, states), good, { without: fault });
-      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(part, found);
-      if (part.kind === "holds") return;
-      assertWalk(graph, part.path);
-      assert.equal(isLost[part.path.states.at(-1) ?? 0], true);
+      const localState = checkAlwaysReachable(cutTo(graph, states), good, { without: fault });
+      if (isFullyExplored(cutTo(graph, states))) assert.deepEqual(localState, found);
+      if (localState.kind === "holds") return;
+      assertWalk(graph, localState.path);
+      assert.equal(isLost[localState.path.states.at(-1) ?? 0], true);
     }),
     { numRuns: 1000 },
   );
@@ -214,13 +214,13 @@ test("very many states in a row or in a ring are judged without a deep stack", (
   const row = checkAlwaysEventually(
     chain(states, () => time),
     good,
-    marks,
+    edgeLabels,
   );
   assert.equal(row.kind === "stuck" && row.path.edges.length, states - 1);
   const ring = checkAlwaysEventually(
     chain(states, () => time, 0),
     good,
-    marks,
+    edgeLabels,
   );
   assert.equal(ring.kind === "violated" && ring.lasso.cycle.edges.length, states);
   good[states - 1] = 1;
@@ -228,7 +228,7 @@ test("very many states in a row or in a ring are judged without a deep stack", (
     checkAlwaysEventually(
       chain(states, () => time),
       good,
-      marks,
+      edgeLabels,
     ).kind,
     "holds",
   );
@@ -278,9 +278,9 @@ test("stable states are those that brute force finds, and more in a partial grap
         return isLeft || isDisturbed ? 0 : 1;
       });
       assert.deepEqual([...findStableStates(graph, hasLeader, unrest)], plain);
-      const part = findStableStates(cutTo(graph, states), hasLeader, unrest);
-      assert.equal(part.length, states);
-      const lost = plain.filter((flag, state) => flag > (part[state] ?? 1));
+      const localState = findStableStates(cutTo(graph, states), hasLeader, unrest);
+      assert.equal(localState.length, states);
+      const lost = plain.filter((flag, state) => flag > (localState[state] ?? 1));
       assert.deepEqual(lost, []);
     }),
     { numRuns: 1000 },

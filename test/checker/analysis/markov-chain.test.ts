@@ -65,7 +65,7 @@ function createCluster(
     buildScenario(),
     buildConfig(config),
   );
-  return { ...cluster, initial: [{ ...cluster.initial[0], parts: buildMembers(members) }] };
+  return { ...cluster, initial: [{ ...cluster.initial[0], localStates: buildMembers(members) }] };
 }
 const tickFirst = (...args: Parameters<typeof createCluster>) =>
   tickAndDeliverAll(createCluster(...args), buildMembers(args[0]), 0);
@@ -168,7 +168,7 @@ test("merging the outcomes of a round preserves the expected counts", () => {
         if (index < 2) visit(outcome.members, index + 1, weight * outcome.probability);
       }
     };
-    visit(cluster.initial[0].parts, 0, 1);
+    visit(cluster.initial[0].localStates, 0, 1);
     const [round] = createMarkovChainBuilder(cluster, 1).chain([0, 1, 2]).transitions;
     for (const name of counters)
       assertClose(
@@ -291,7 +291,7 @@ test("a renaming must preserve the links and leave members that are down in plac
   const abstract = (...members: MemberFields[]) =>
     createTimerAbstraction(createFactory(members), buildMembers(members));
   assert.equal(abstract({}, {}, {}).renamings.length, 5);
-  assertFields(abstract(withBrokenLinks(3), {}, {}).renamings, [{ slots: [2, 1, 0] }]);
+  assertFields(abstract(withBrokenLinks(3), {}, {}).renamings, [{ processIndexes: [2, 1, 0] }]);
   assert.deepEqual(abstract({}, down, down).renamings, []);
   const { renamings, formOf } = abstract({}, {}, down);
   const ahead = { lead: 0, term: 6 };

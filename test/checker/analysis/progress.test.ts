@@ -44,9 +44,11 @@ function buildSearch(
     graph: graphOf(states.length, edges),
     frontier: 0,
     boundHits: {},
-    stateAt: (state) => ({ parts: members[state]!, shared }),
+    stateAt: (state) => ({ localStates: members[state]!, shared }),
     flagStates: (isFlagged) =>
-      Uint8Array.from(members, (parts) => Number(parts.some((member, i) => isFlagged(i, member)))),
+      Uint8Array.from(members, (localStates) =>
+        Number(localStates.some((member, i) => isFlagged(i, member))),
+      ),
     ...fields,
   };
   return result as ClusterSearchResult;
@@ -212,7 +214,7 @@ test("a lasso minimizes the stem plus the cycle, and prefers the nearer of equal
     const graph = graphOf(4, [...ring, ...more]);
     return findShortLasso(graph, findSccs(graph).componentOf, {
       without: fault,
-      isWanted: (edge) => graph.marks[edge] !== 0,
+      isWanted: (edge) => graph.edgeLabels[edge] !== 0,
     })!.cycle.states;
   };
   assert.deepEqual(findCycle([2, 2, time]), [2, 2]);

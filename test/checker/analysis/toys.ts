@@ -23,14 +23,19 @@ export function graphOf(states: number, edges: readonly Edge[]): StateGraph {
     starts[state] = sorted.filter(([source]) => source < state).length;
   }
   const targets = Int32Array.from(sorted, ([, target]) => target);
-  return { states, starts, targets, marks: Uint8Array.from(sorted, ([, , marks]) => marks) };
+  return {
+    states,
+    starts,
+    targets,
+    edgeLabels: Uint8Array.from(sorted, ([, , edgeLabels]) => edgeLabels),
+  };
 }
 
-export function edgesOf({ states, starts, targets, marks }: StateGraph): readonly Edge[] {
+export function edgesOf({ states, starts, targets, edgeLabels }: StateGraph): readonly Edge[] {
   const edges: Edge[] = [];
   for (let source = 0; source < states; source += 1) {
     for (let at = starts[source] ?? 0; at < (starts[source + 1] ?? 0); at += 1) {
-      edges.push([source, targets[at] ?? 0, marks[at] ?? 0]);
+      edges.push([source, targets[at] ?? 0, edgeLabels[at] ?? 0]);
     }
   }
   return edges;
@@ -42,21 +47,24 @@ export function exploredGraphs(
   bits: readonly number[],
 ): fc.Arbitrary<StateGraph> {
   const oneInThree = (bit: number): fc.Arbitrary<number> => fc.constantFrom(0, 0, bit);
-  const marks = fc
+  const edgeLabels = fc
     .tuple(...bits.map(oneInThree))
     .map((some) => some.reduce((sum, bit) => sum + bit, 0));
   // A state after the first is led to by one before it.
   const tree = (states: number): fc.Arbitrary<readonly Edge[]> =>
     fc.tuple(
       ...Array.from({ length: states - 1 }, (_none, at) =>
-        fc.tuple(fc.nat(at), fc.constant(at + 1), marks),
+        fc.tuple(fc.nat(at), fc.constant(at + 1), edgeLabels),
       ),
     );
   return fc
     .integer({ min: 1, max: maxStates })
     .chain((states) => {
       const state = fc.nat(states - 1);
-      return fc.tuple(tree(states), fc.array(fc.tuple(state, state, marks), { maxLength: states }));
+      return fc.tuple(
+        tree(states),
+        fc.array(fc.tuple(state, state, edgeLabels), { maxLength: states }),
+      );
     })
     .map(([some, more]) => breadthFirst([...some, ...more]));
 }
@@ -71,7 +79,11 @@ function breadthFirst(edges: readonly Edge[]): StateGraph {
   const kept = edges.filter(([source]) => order.includes(source));
   return graphOf(
     order.length,
-    kept.map(([source, target, marks]) => [order.indexOf(source), order.indexOf(target), marks]),
+    kept.map(([source, target, edgeLabels]) => [
+      order.indexOf(source),
+      order.indexOf(target),
+      edgeLabels,
+    ]),
   );
 }
 
@@ -151,8 +163,8 @@ export function chain(
   const starts = Int32Array.from({ length: states + 1 }, (_none, at) => Math.min(at, edges));
   const targets = Int32Array.from({ length: edges }, (_none, at) => at + 1);
   if (backTo !== null) targets[edges - 1] = backTo;
-  const marks = Uint8Array.from({ length: edges }, (_none, at) => marksAt(at));
-  return { states, starts, targets, marks };
+  const edgeLabels = Uint8Array.from({ length: edges }, (_none, at) => marksAt(at));
+  return { states, starts, targets, edgeLabels };
 }
 
 /** A grid, `width` by `width`, with edges right and down; those down have these marks. */
@@ -160,15 +172,15 @@ export function grid(width: number, down: number): StateGraph {
   const states = width * width;
   const starts = new Int32Array(states + 1);
   const targets = new Int32Array(2 * width * (width - 1));
-  const marks = new Uint8Array(targets.length);
+  const edgeLabels = new Uint8Array(targets.length);
   let count = 0;
   for (let state = 0; state < states; state += 1) {
     if (state % width < width - 1) targets[count++] = state + 1;
     if (state < states - width) {
-      marks[count] = down;
+      edgeLabels[count] = down;
       targets[count++] = state + width;
     }
     starts[state + 1] = count;
   }
-  return { states, starts, targets, marks };
+  return { states, starts, targets, edgeLabels };
 }

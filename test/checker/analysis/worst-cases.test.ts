@@ -69,8 +69,8 @@ function assertComponents(
 ): void {
   const { states } = graph;
   const isIn = (state: number): boolean => state < states && (avoid === null || avoid[state] === 0);
-  const edges = edgesOf(graph).filter(([source, target, marks]) => {
-    return isIn(source) && isIn(target) && (marks & without) === 0;
+  const edges = edgesOf(graph).filter(([source, target, edgeLabels]) => {
+    return isIn(source) && isIn(target) && (edgeLabels & without) === 0;
   });
   const reaches = reachability(states, edges);
   const { count, componentOf, order } = found;
@@ -322,10 +322,11 @@ const weighed = (
   graph: StateGraph,
   { weights, until, endsWith }: WorstCaseOptions,
 ): readonly WeighedEdge[] =>
-  edgesOf(graph).map(([source, target, marks], edge) => {
+  edgesOf(graph).map(([source, target, edgeLabels], edge) => {
     const isOver = until !== null && until[source] !== 0;
-    const weight = typeof weights === "function" ? weights(edge, source) : (weights[marks] ?? 0);
-    const isEnd = endsWith === 0 || (marks & endsWith) !== 0;
+    const weight =
+      typeof weights === "function" ? weights(edge, source) : (weights[edgeLabels] ?? 0);
+    const isEnd = endsWith === 0 || (edgeLabels & endsWith) !== 0;
     return { source, target, weight: isOver ? 0 : weight, isEnd };
   });
 
@@ -420,14 +421,14 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
 test("in a partial graph a worst case is one found so far, and a lasso stays one", () => {
   fc.assert(
     fc.property(questions, ([graph, options, states]) => {
-      const part = cutTo(graph, states);
-      const found = findWorstCase(part, options);
+      const localState = cutTo(graph, states);
+      const found = findWorstCase(localState, options);
       const whole = findWorstCase(graph, options);
       assertWitness(graph, options, found);
-      if (isFullyExplored(part)) assert.deepEqual(found, whole);
+      if (isFullyExplored(localState)) assert.deepEqual(found, whole);
       if (found.kind === "unbounded") assert.equal(whole.kind, "unbounded");
       else if (whole.kind === "bounded") assert.ok(found.worst <= whole.worst, "too much");
-      if (found.kind === "bounded") assert.equal(found.worst, plainWorst(part, options));
+      if (found.kind === "bounded") assert.equal(found.worst, plainWorst(localState, options));
     }),
     { numRuns: 1000 },
   );

@@ -104,7 +104,7 @@ test("the searches of one question share its time, and each has some", async () 
   const nowMs = clockOf(10);
   const startMs = nowMs();
   const run = { ...createSilentContext({ ...noLimits, maxSeconds: 2 }), nowMs };
-  const setup = resolveSetup("etcd-3.4", { regime: { delay: 2, loss: 1 } });
+  const setup = resolveSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1 } });
   const { explorations } = await evaluateProperties(
     setup,
     resolveProperties(["ElectionRounds", "safety", "StepDowns:9"]),

@@ -46,7 +46,7 @@ const anything = {
     proposals: 99,
     transfers: 99,
   },
-  regime: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
+  searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
 
 test("a walk is the same again, takes every kind of action, and each is enabled", () => {

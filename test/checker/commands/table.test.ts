@@ -20,9 +20,9 @@ test("few rows stand side by side", () => {
 });
 
 test("many rows stay rows, and each part of the table names them", () => {
-  const parts = fitTableToWidth({ head, rows, naming: 2 }, 34);
+  const localStates = fitTableToWidth({ head, rows, naming: 2 }, 34);
   assert.deepEqual(
-    parts.map((part) => [part.head, part.rows[2]]),
+    localStates.map((localState) => [localState.head, localState.rows[2]]),
     [
       [
         ["variant", "ticks", "safety"],
@@ -34,6 +34,8 @@ test("many rows stay rows, and each part of the table names them", () => {
       ],
     ],
   );
-  for (const line of parts.flatMap((part) => formatTerminalTable(part).split("\n")))
+  for (const line of localStates.flatMap((localState) =>
+    formatTerminalTable(localState).split("\n"),
+  ))
     assert.ok(line.length <= 34, line);
 });

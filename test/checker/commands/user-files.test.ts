@@ -45,8 +45,8 @@ const oneAnswer = own("OneAnswerAtATime", (members) =>
 );
 
 /** Does a search under this regime find what breaks it? It visits every state. */
-async function finds(property: UserProperty, regime: SearchConfig): Promise<boolean> {
-  const question = { ...resolveSetup(prompt.variant, prompt), regime };
+async function finds(property: UserProperty, searchConfig: SearchConfig): Promise<boolean> {
+  const question = { ...resolveSetup(prompt.variant, prompt), searchConfig };
   const explored = await explore(withFullStateObservation(createCluster(question)), {
     properties: [adaptUserProperty(property, "test")],
     limits: noLimits,
@@ -61,8 +61,8 @@ async function finds(property: UserProperty, regime: SearchConfig): Promise<bool
 }
 
 test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
-  const { regime } = resolveSetup(prompt.variant, { regime: { delay: prompt.delay } });
-  const full = withoutReductions(regime);
+  const { searchConfig } = resolveSetup(prompt.variant, { searchConfig: { delay: prompt.delay } });
+  const full = withoutReductions(searchConfig);
   assert.equal(
     await finds(termsBelow153, overrideConfig(full, { termNormalization: true })),
     false,

@@ -30,7 +30,7 @@ test("states and messages of random walks come back from their recorded form", (
       const successors = machine.successors(state);
       const { after, sent } = successors[random.below(successors.length)]!;
       state = after;
-      for (const { node } of after.parts) {
+      for (const { node } of after.localStates) {
         const whole = { ...node, timeoutOpen: false };
         const recorded = {
           ...toRecordedState(whole, "3.4.23", rules),

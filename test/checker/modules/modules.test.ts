@@ -132,7 +132,7 @@ test("two draws in one step are independent, and need not give a uniform timeout
     "if (input.kind === 'propose') return set({ timeout: input.draws[0] + input.draws[1] })",
   );
   const { steps, initial } = createCluster(resolveSetup(file, { electionTick: 2 }));
-  const outcomes = steps.outcomes(initial[0].parts[0]!.node, { kind: "propose" });
+  const outcomes = steps.outcomes(initial[0].localStates[0]!.node, { kind: "propose" });
   assert.deepEqual(
     outcomes.map(({ step, probability }) => [step.node.timeout, probability]),
     [
@@ -145,9 +145,9 @@ test("two draws in one step are independent, and need not give a uniform timeout
 
 test("the post-reboot state comes from the module's restart", () => {
   const file = writeModule("if (input.kind === 'restart') return set({ own: { rebooted: true } })");
-  const { parts } = createCluster(resolveSetup(file)).initial[0];
+  const { localStates } = createCluster(resolveSetup(file)).initial[0];
   assert.deepEqual(
-    parts.map(({ node }) => node.own),
+    localStates.map(({ node }) => node.own),
     [undefined, { rebooted: true }, undefined],
   );
 });

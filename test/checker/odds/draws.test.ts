@@ -23,14 +23,14 @@ import type { Odds } from "../../../traces/schema/documents.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
 function clusterAt(variant: string, electionTick: number, given: ConfigOverrides): Cluster {
-  const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
+  const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
   const question = resolveSetup(variant, start);
-  const regime: SearchConfig = overrideConfig(defaultSearchConfig, {
+  const searchConfig: SearchConfig = overrideConfig(defaultSearchConfig, {
     skew: "async",
     por: false,
     ...given,
   });
-  return createCluster({ ...question, regime });
+  return createCluster({ ...question, searchConfig });
 }
 
 type Probabilities = ReadonlyMap<string, number>;
@@ -81,7 +81,7 @@ function lazily(
   order: readonly number[],
   rounds: number,
 ): readonly Probabilities[] {
-  let now: Weighted<Members> = [[cluster.initial[0].parts, 1]];
+  let now: Weighted<Members> = [[cluster.initial[0].localStates, 1]];
   const after = (outcomesOf: (members: Members) => readonly TickOutcome[]): void => {
     const all = now.flatMap(([state, before]) =>
       outcomesOf(state).map((outcome): [Members, number] => [
@@ -89,11 +89,12 @@ function lazily(
         before * outcome.probability,
       ]),
     );
-    now = sameAsOne(all, (members) => members.map(cluster.partKey).join("|"));
+    now = sameAsOne(all, (members) => members.map(cluster.localStateKey).join("|"));
   };
   return Array.from({ length: rounds }, () => {
     after((state) => connectRestartedMembers(cluster, state));
-    for (const slot of order) after((state) => tickAndDeliverAll(cluster, state, slot));
+    for (const processIndex of order)
+      after((state) => tickAndDeliverAll(cluster, state, processIndex));
     return seen(now.map(([members, chance]) => [members.map(({ node }) => node), chance]));
   });
 }
@@ -219,7 +220,7 @@ for (const [variant, count] of [
     (context) => {
       const seed = 20170416;
       context.diagnostic(`seed ${seed}, ${count} executions`);
-      const start = { scenario: "rejoin", electionTick, budgets: {}, regime: {} };
+      const start = { scenario: "rejoin", electionTick, budgets: {}, searchConfig: {} };
       const question = resolveSetup(variant, start);
       const odds = computeOdds(question);
       const [random, cluster] = [seeded(seed), createCluster(question)];

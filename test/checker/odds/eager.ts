@@ -28,15 +28,21 @@ export interface EagerCluster {
 const nothing: Happened = { campaigns: 0, stepDowns: 0, elections: 0 };
 
 /** The start of a cluster with timeouts drawn, and the ticks that a restarted member is owed. */
-export function eagerStart({ initial: [{ parts }], rules }: Cluster, draw: Draw): EagerCluster {
-  const drawn = parts.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
-  const owing = parts.flatMap(({ owedTicks }, slot) =>
-    Array.from({ length: owedTicks }, () => slot),
+export function eagerStart(
+  { initial: [{ localStates }], rules }: Cluster,
+  draw: Draw,
+): EagerCluster {
+  const drawn = localStates.map(({ node }) => ({ ...node, timeout: draw(), timeoutOpen: false }));
+  const owing = localStates.flatMap(({ owedTicks }, processIndex) =>
+    Array.from({ length: owedTicks }, () => processIndex),
   );
-  return owing.reduce<EagerCluster>((cluster, slot) => eagerTurn(cluster, slot, rules, draw), {
-    nodes: drawn,
-    happened: nothing,
-  });
+  return owing.reduce<EagerCluster>(
+    (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
+    {
+      nodes: drawn,
+      happened: nothing,
+    },
+  );
 }
 
 /** Every member ticks, in this order, and everything is delivered after each. */
@@ -46,12 +52,20 @@ export const eagerRound = (
   rules: Rules,
   draw: Draw,
 ): EagerCluster =>
-  order.reduce<EagerCluster>((cluster, slot) => eagerTurn(cluster, slot, rules, draw), {
-    nodes,
-    happened: nothing,
-  });
+  order.reduce<EagerCluster>(
+    (cluster, processIndex) => eagerTurn(cluster, processIndex, rules, draw),
+    {
+      nodes,
+      happened: nothing,
+    },
+  );
 
-function eagerTurn(start: EagerCluster, slot: number, rules: Rules, draw: Draw): EagerCluster {
+function eagerTurn(
+  start: EagerCluster,
+  processIndex: number,
+  rules: Rules,
+  draw: Draw,
+): EagerCluster {
   const nodes = [...start.nodes];
   let happened = start.happened;
   const queue: Message[] = [];
@@ -63,7 +77,7 @@ function eagerTurn(start: EagerCluster, slot: number, rules: Rules, draw: Draw):
     queue.push(...taken.sent);
     happened = after(happened, node, taken);
   };
-  run(slot, { kind: "tick", fires: false });
+  run(processIndex, { kind: "tick", fires: false });
   for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
     run(message.to - 1, { kind: "deliver", message });
   }

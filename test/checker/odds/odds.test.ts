@@ -82,12 +82,21 @@ test("a cluster that is stable from the start takes no time", () => {
 });
 
 test("a cluster that has lost its quorum never becomes stable, which is not a cut", () => {
-  const question = resolveSetup("etcd-3.4+prevote", { electionTick: 3, budgets: {}, regime: {} });
-  const regime = overrideConfig(question.regime, { skew: "async", por: false });
-  const cluster = createCluster({ ...question, regime });
-  const [{ parts, shared }] = cluster.initial;
-  const lost = parts.map((member, slot) => (slot === 0 ? member : crashMember(member)));
-  const rounds = createMarkovChainBuilder({ ...cluster, initial: [{ parts: lost, shared }] }, 1000);
+  const question = resolveSetup("etcd-3.4+prevote", {
+    electionTick: 3,
+    budgets: {},
+    searchConfig: {},
+  });
+  const searchConfig = overrideConfig(question.searchConfig, { skew: "async", por: false });
+  const cluster = createCluster({ ...question, searchConfig });
+  const [{ localStates, shared }] = cluster.initial;
+  const lost = localStates.map((member, processIndex) =>
+    processIndex === 0 ? member : crashMember(member),
+  );
+  const rounds = createMarkovChainBuilder(
+    { ...cluster, initial: [{ localStates: lost, shared }] },
+    1000,
+  );
   const { neverStableProbability, truncatedProbability, distribution } =
     computeLastElectionDistribution(rounds.chain([0, 1, 2]));
   assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
@@ -336,8 +345,8 @@ test("probabilities that do not add up to 1 are an error", () => {
 
 test("a state reaches what it leads to, and nothing else", () => {
   const successors = [[1], [2], [2], [4], [3, 0]].map((each) => each.map((one) => ({ to: one })));
-  const marks = [false, false, true, false, false];
-  assert.deepEqual(findStatesReaching(successors, marks), [true, true, true, true, true]);
+  const edgeLabels = [false, false, true, false, false];
+  assert.deepEqual(findStatesReaching(successors, edgeLabels), [true, true, true, true, true]);
   const first = [true, false, false, false, false];
   assert.deepEqual(findStatesReaching(successors, first), [true, false, false, true, true]);
 });

@@ -46,7 +46,7 @@ import type { Fields, MemberFields } from "../../support/builders.ts";
 
 const leader = buildLeader();
 const observe = (members: MemberFields[], shared: Fields<EnvironmentObservation> = {}) => ({
-  parts: buildMembers(members).map(observeMember),
+  localStates: buildMembers(members).map(observeMember),
   shared: { campaigns: 0, stepDowns: 0, ...shared } as EnvironmentObservation,
 });
 const holding = (log: string, commit = 0) => ({ log: buildLog(log), commit });
@@ -190,7 +190,7 @@ test("a violated state invariant names the members and entries involved", () => 
     "holds",
   );
   assert.equal(check(linearizableReads), "holds");
-  const reads = { hasRead: true, stale: { slot: 1, index: 3, floor: 4 } };
+  const reads = { hasRead: true, stale: { processIndex: 1, index: 3, floor: 4 } };
   assert.match(
     linearizableReads.checkState!(observe([], { reads }))!,
     /member 2.*index 3.*index 4/,

@@ -25,7 +25,7 @@ const plain = createUnreducedCluster("test", buildRules(), buildScenario(), buil
 const cluster = withFullStateObservation(plain);
 const members = buildMembers([{ ...buildLeader(), inbox: [inFlight("MsgVote")] }, { term: 6 }]);
 const state = {
-  parts: members.map((member, i) => cluster.observe(i, member)),
+  localStates: members.map((member, i) => cluster.observe(i, member)),
   shared: cluster.observeShared(cluster.initial[0].shared),
 };
 const adapt = (functions: object) =>
@@ -52,7 +52,7 @@ test("a user property sees a frozen state with names and without timeouts", () =
     },
   ]);
   assert.ok(Object.isFrozen(views[0]!.members[0]!.progress[0]));
-  assertFields(state, { parts: members.map(observeMember), shared: { campaigns: 0 } });
+  assertFields(state, { localStates: members.map(observeMember), shared: { campaigns: 0 } });
 });
 
 test("results are passed on, and missing functions have neutral defaults", () => {
@@ -64,8 +64,8 @@ test("results are passed on, and missing functions have neutral defaults", () =>
   const { checkTransition } = adapt({
     checkTransition: (a: MemberView, b: MemberView) => `${a.term} to ${b.term}`,
   });
-  assert.equal(checkTransition!(state.parts[0]!, state.parts[1]!), "5 to 6");
-  assert.throws(() => checkTransition!(observeMember(members[0]!), state.parts[1]!), /state/);
+  assert.equal(checkTransition!(state.localStates[0]!, state.localStates[1]!), "5 to 6");
+  assert.throws(() => checkTransition!(observeMember(members[0]!), state.localStates[1]!), /state/);
 });
 
 test("an invalid result is a usage error that describes it", () => {
@@ -104,7 +104,7 @@ test("an exception is reported with the function and the line of the user's file
       (error: Error) => error.message.includes(`relevant threw ${description}`),
     );
     assert.throws(
-      () => property.checkTransition!(state.parts[0]!, state.parts[0]!),
+      () => property.checkTransition!(state.localStates[0]!, state.localStates[0]!),
       /checkTransition threw/,
     );
   }

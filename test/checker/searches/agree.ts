@@ -70,13 +70,13 @@ function assertEdges(system: Cluster, { graph, states, stateAt }: Found, maxStat
   assert.ok(graph !== null);
   const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
   for (let number = 0; number < Math.min(graph.states, maxStates); number += 1) {
-    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, marks]) => [
+    const found: readonly unknown[] = edgesFrom(graph, number).map(([to, edgeLabels]) => [
       keys[to],
-      marks,
+      edgeLabels,
     ]);
-    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
+    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, edgeLabels }) => [
       stateKey(system, canonicalize(system, after)),
-      marks,
+      edgeLabels,
     ]);
     assert.deepEqual(found, plain, `state ${number}`);
   }
@@ -97,15 +97,18 @@ export async function assertReductions(question: ModelSetup, maxStates: number):
   const reduced = await wholeSearch(question, maxStates);
   if (reduced === null) return 0;
   let compared = 0;
-  for (const regime of off) {
-    const unreduced = { ...question, regime: overrideConfig(question.regime, regime) };
+  for (const searchConfig of off) {
+    const unreduced = {
+      ...question,
+      searchConfig: overrideConfig(question.searchConfig, searchConfig),
+    };
     const full = await wholeSearch(unreduced, 8 * maxStates);
     if (full === null) continue;
-    const name = JSON.stringify(regime);
+    const name = JSON.stringify(searchConfig);
     assert.deepEqual(answersOf(full), answersOf(reduced), name);
-    if (regime.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
+    if (searchConfig.por === undefined) assert.deepEqual(depthsOf(full), depthsOf(reduced), name);
     else assertNoLess(depthsOf(reduced), depthsOf(full));
-    if (regime.termNormalization !== undefined) assertMerged(question, full, reduced);
+    if (searchConfig.termNormalization !== undefined) assertMerged(question, full, reduced);
     compared += 1;
   }
   return compared;

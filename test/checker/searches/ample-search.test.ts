@@ -24,30 +24,32 @@ type State = Cluster["initial"][number];
 const runs = isSlowSuite ? 2000 : 20;
 
 interface Step {
-  readonly slot: number;
+  readonly processIndex: number;
   readonly action: Action;
   readonly after: State;
 }
 
 const stepsFrom = (cluster: Cluster, state: State): readonly Step[] =>
-  computeSuccessors(cluster, state).steps.map(({ slot, move, after }) => ({
-    slot,
-    action: move.action as Action,
+  computeSuccessors(cluster, state).steps.map(({ processIndex, transition, after }) => ({
+    processIndex,
+    action: transition.action as Action,
     after,
   }));
 
 /** The step that a reduced search takes here, and only that one; null: it takes all. */
 function ampleStep(cluster: Cluster, state: State, steps: readonly Step[]): Step | null {
-  for (const [slot, part] of state.parts.entries()) {
-    const { moves, ample } = cluster.moves(slot, part);
-    const move = ample === null ? undefined : moves[ample];
-    if (move === undefined) continue;
+  for (const [processIndex, localState] of state.localStates.entries()) {
+    const { transitions, ample } = cluster.transitions(processIndex, localState);
+    const transition = ample === null ? undefined : transitions[ample];
+    if (transition === undefined) continue;
     // Alike messages may be of different ages, so the action alone does not say which one it is.
-    const key = cluster.partKey(move.part);
+    const key = cluster.localStateKey(transition.localState);
     const isIt = (step: Step): boolean =>
-      step.slot === slot &&
-      JSON.stringify(step.action) === JSON.stringify(move.action) &&
-      cluster.partKey(step.after.parts[slot] as State["parts"][number]) === key;
+      step.processIndex === processIndex &&
+      JSON.stringify(step.action) === JSON.stringify(transition.action) &&
+      cluster.localStateKey(
+        step.after.localStates[processIndex] as State["localStates"][number],
+      ) === key;
     return steps.find(isIt) ?? null;
   }
   return null;
@@ -67,9 +69,11 @@ function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): st
     stepsFrom(cluster, ample.after).map(({ after }) => stateKey(cluster, after)),
   );
   for (const other of steps) {
-    if (other === ample || (other.slot === ample.slot && takesAway(other.action))) continue;
+    if (other === ample || (other.processIndex === ample.processIndex && takesAway(other.action)))
+      continue;
     const later = stepsFrom(cluster, other.after).filter(
-      ({ slot, action }) => slot === ample.slot && JSON.stringify(action) === text,
+      ({ processIndex, action }) =>
+        processIndex === ample.processIndex && JSON.stringify(action) === text,
     );
     if (later.length === 0) return `${text} cannot be taken after ${JSON.stringify(other.action)}`;
     if (!later.some(({ after }) => afterFirst.has(stateKey(cluster, after)))) {
@@ -101,8 +105,8 @@ test("what comes first in a search commutes with every other step", async (conte
 });
 
 const [follower, , leader] = createCluster(
-  resolveSetup("etcd-3.4", { budgets: {}, regime: {} }),
-).initial[0].parts.map(({ node }) => node) as [NodeState, NodeState, NodeState];
+  resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
+).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
 const answer = (type: MessageType, ahead: number, rest: Partial<Message> = {}): Message =>
   createMessage(leader.id, type, follower, { term: asTerm(leader.term + ahead), ...rest });
@@ -227,13 +231,23 @@ test("a delivery comes first only under the conditions that the argument needs",
 test("an answer comes first only where no cut can take it away, and no owed tick can pass before it", () => {
   const message = answer("MsgHeartbeatResp", 0);
   const isFirst = (partitions: number, owedTicks: number): boolean => {
-    const regime = { delay: 0 } as const;
-    const question = resolveSetup("etcd-3.4", { budgets: { ...noFaults, partitions }, regime });
+    const searchConfig = { delay: 0 } as const;
+    const question = resolveSetup("etcd-3.4", {
+      budgets: { ...noFaults, partitions },
+      searchConfig,
+    });
     const scenario = { ...question.scenario, targets: [leader.id] };
-    const { initial, moves } = createCluster({ ...question, scenario });
-    const slot = leader.id - 1;
-    const member = { ...initial[0].parts[slot], node: knowing(follower.id, false), owedTicks };
-    return moves(slot, { ...member, inbox: [{ message, age: 0 }] } as Member).ample !== null;
+    const { initial, transitions } = createCluster({ ...question, scenario });
+    const processIndex = leader.id - 1;
+    const member = {
+      ...initial[0].localStates[processIndex],
+      node: knowing(follower.id, false),
+      owedTicks,
+    };
+    return (
+      transitions(processIndex, { ...member, inbox: [{ message, age: 0 }] } as Member).ample !==
+      null
+    );
   };
   assert.deepEqual([isFirst(0, 0), isFirst(1, 0), isFirst(0, 1)], [true, false, false]);
 });

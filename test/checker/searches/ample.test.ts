@@ -28,24 +28,24 @@ interface Step {
 }
 
 const stepsFrom = (system: Cluster, state: State): readonly Step[] =>
-  computeSuccessors(system, state).steps.map(({ move, after }) => {
-    const { action } = move as MemberTransition;
+  computeSuccessors(system, state).steps.map(({ transition, after }) => {
+    const { action } = transition as MemberTransition;
     return { action: JSON.stringify(action), kind: action.kind, after };
   });
 
 /** The steps of a state that its members call ample. */
 function ampleSteps(system: Cluster, state: State): readonly Step[] {
-  const ample = state.parts.flatMap((part, slot) => {
-    const offered = system.moves(slot, part);
-    const move = offered.ample === null ? undefined : offered.moves[offered.ample];
-    return move === undefined ? [] : [JSON.stringify(move.action)];
+  const ample = state.localStates.flatMap((localState, processIndex) => {
+    const offered = system.transitions(processIndex, localState);
+    const transition = offered.ample === null ? undefined : offered.transitions[offered.ample];
+    return transition === undefined ? [] : [JSON.stringify(transition.action)];
   });
   return stepsFrom(system, state).filter(({ action }) => ample.includes(action));
 }
 
-const withoutBudgets = ({ parts, shared }: State): State => {
+const withoutBudgets = ({ localStates, shared }: State): State => {
   const left = Object.fromEntries(Object.keys(shared.left).map((name) => [name, 0]));
-  return { parts, shared: { ...shared, left: left as unknown as State["shared"]["left"] } };
+  return { localStates, shared: { ...shared, left: left as unknown as State["shared"]["left"] } };
 };
 
 /**
@@ -71,8 +71,8 @@ function assertCommute(system: Cluster, ample: Step, other: Step): void {
     // Then it is the same text of another age.
   }
   assert.ok(urgentFirst.length > 0, `${what}: no more after it`);
-  const isOwn = ({ node }: State["parts"][number]): boolean => node.id === own.member;
-  if (otherFirst.length === 0 && other.after.parts.find(isOwn)?.advancing === true) {
+  const isOwn = ({ node }: State["localStates"][number]): boolean => node.id === own.member;
+  if (otherFirst.length === 0 && other.after.localStates.find(isOwn)?.advancing === true) {
     const next = stepsFrom(system, other.after).filter(({ kind }) => kind === "advance");
     for (const after of urgentFirst) assertAdvance(system, ample.action, after.after, next);
     return;
@@ -145,12 +145,12 @@ test("an ample delivery commutes with every other step", (context) => {
         targets: [1, 2, 3],
         budgets: { ...asked.scenario.budgets, ...own },
       };
-      const regime = overrideConfig(asked.regime, {
+      const searchConfig = overrideConfig(asked.searchConfig, {
         ...network,
         maxCampaigns: null,
-        ...(asked.regime.network.delay === "async" && { delay: 0 }),
+        ...(asked.searchConfig.network.delay === "async" && { delay: 0 }),
       });
-      compared += walk({ ...asked, scenario, regime }, some);
+      compared += walk({ ...asked, scenario, searchConfig }, some);
     }),
     seededRunOptions(context, isSlowSuite ? 1000 : 12),
   );

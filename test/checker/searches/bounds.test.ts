@@ -23,14 +23,14 @@ for (const mutant of mutants) {
   test(`${mutant.name} holds under no bound that refused a step`, async () => {
     const property = findInvariant(mutant.caughtBy);
     assert.ok(property !== null);
-    for (const regime of shrunk) {
+    for (const searchConfig of shrunk) {
       const question = resolveSetup(mutant, {
         scenario: mutant.scenario,
-        regime: { countedStepDowns: 1, ...regime },
+        searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
       const run = createSilentContext({ ...noLimits, maxStates: isSlowSuite ? 60_000 : 8_000 });
       const { evaluated, exploration } = await evaluateInvariants(question, [property], false, run);
-      const told = `${JSON.stringify(regime)}: ${exploration.states} states`;
+      const told = `${JSON.stringify(searchConfig)}: ${exploration.states} states`;
       assert.notEqual(evaluated[0]?.result.verdict, "holds", told);
     }
   });

@@ -28,7 +28,9 @@ const keyOf = (system: Cluster, state: State): string =>
 function hasHit(system: Cluster, state: State): boolean {
   const { canonical } = system;
   if (canonical === null) return true;
-  const signatures = state.parts.map((part, slot) => canonical.signature(slot, part));
+  const signatures = state.localStates.map((localState, processIndex) =>
+    canonical.signature(processIndex, localState),
+  );
   return (canonical.relabelling(signatures)?.hit ?? null) !== null;
 }
 
@@ -43,7 +45,9 @@ function assertCommutes(system: Cluster, state: State): void {
   const isTold = reduced?.refused.includes("capacity") === true;
   if (isTold || reduced?.steps.some(({ after }) => hasHit(system, after)) === true) return;
   const keys = (found: typeof real): readonly string[] =>
-    (found?.steps ?? []).map(({ after, marks }) => `${marks} ${keyOf(system, after)}`).toSorted();
+    (found?.steps ?? [])
+      .map(({ after, edgeLabels }) => `${edgeLabels} ${keyOf(system, after)}`)
+      .toSorted();
   assert.deepEqual(keys(reduced), keys(real));
   assert.deepEqual(reduced?.refused.toSorted(), real?.refused.toSorted());
 }
@@ -75,7 +79,7 @@ const question = fc
       ...asked.scenario,
       budgets: { ...asked.scenario.budgets, proposals, crashes, restarts: crashes },
     },
-    regime: overrideConfig(asked.regime, { maxCampaigns: null }),
+    searchConfig: overrideConfig(asked.searchConfig, { maxCampaigns: null }),
   }));
 const choices = fc.array(fc.nat(), { minLength: 60, maxLength: 160, size: "max" });
 
@@ -87,19 +91,25 @@ test("a step from a state and one from its canonical form lead to one canonical 
 });
 
 test("messages without order have one canonical order, whatever their numbers' digits", () => {
-  const { variant, ...asked } = resolveSetup("etcd-3.4", { budgets: {}, regime: { order: "any" } });
+  const { variant, ...asked } = resolveSetup("etcd-3.4", {
+    budgets: {},
+    searchConfig: { order: "any" },
+  });
   const system = createCluster({ variant, ...asked });
   const [initial] = system.initial;
   const answer = (from: NodeState, at: number): Message =>
     createMessage(asNodeId(3), "MsgAppResp", from, { index: asIndex(at) });
   const forms = [9, 99, 2000].map((at) => {
-    const parts = initial.parts.map((part, slot) => {
-      const from = initial.parts[0]?.node;
-      if (slot !== 2 || from === undefined) return part;
+    const localStates = initial.localStates.map((localState, processIndex) => {
+      const from = initial.localStates[0]?.node;
+      if (processIndex !== 2 || from === undefined) return localState;
       const both = [at + 1, at].map((own) => answer(from, own));
-      return both.reduce((member, message) => enqueueMessage(member, message, asked.regime), part);
+      return both.reduce(
+        (member, message) => enqueueMessage(member, message, asked.searchConfig),
+        localState,
+      );
     });
-    return keyOf(system, { ...initial, parts });
+    return keyOf(system, { ...initial, localStates });
   });
   assert.equal(new Set(forms).size, 1);
 });

@@ -18,11 +18,11 @@ const disturbance = 1 << 5;
 
 function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
   if (graph === null) throw new Error("the search kept no graph");
-  const { states, starts, targets, marks: all } = graph;
+  const { states, starts, targets, edgeLabels: all } = graph;
   const shown = (source: number, own: number): number => {
     const isDeposed = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
     const isDisturbance =
-      isDeposed && isDisruptiveServer(stateAt(source).parts, decodeSenderLabel(own));
+      isDeposed && isDisruptiveServer(stateAt(source).localStates, decodeSenderLabel(own));
     // What is settled is one state, whatever may still be lost there.
     return (own & (disturbance - 1) & ~edgeLabelBits.fault) | (isDisturbance ? disturbance : 0);
   };
@@ -42,7 +42,7 @@ function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
 export function classesOf(found: Found): number {
   const edges = edgesOf(found);
   let classes: readonly number[] = Array.from(
-    found.flagStates((_slot, { up, node }) => up && node.role === "leader"),
+    found.flagStates((_processIndex, { up, node }) => up && node.role === "leader"),
   );
   const order = silentTargetsFirst(edges, classes);
   for (let count = new Set(classes).size; ;) {

@@ -12,19 +12,22 @@ import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { edgesFrom, exploring } from "./exploring.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-type Options = Pick<SetupOptions, "budgets" | "regime">;
+type Options = Pick<SetupOptions, "budgets" | "searchConfig">;
 
 const settings: Readonly<Record<string, Options>> = {
-  "by default": { budgets: {}, regime: {} },
+  "by default": { budgets: {}, searchConfig: {} },
   "with loss and copies, in any order": {
     budgets: {},
-    regime: { loss: 1, dup: 1, order: "any", delay: 1 },
+    searchConfig: { loss: 1, dup: 1, order: "any", delay: 1 },
   },
-  "with every draw at its reset": { budgets: {}, regime: { timeouts: "eager" } },
-  "with no bound on delay and skew": { budgets: {}, regime: { delay: "async", skew: "async" } },
+  "with every draw at its reset": { budgets: {}, searchConfig: { timeouts: "eager" } },
+  "with no bound on delay and skew": {
+    budgets: {},
+    searchConfig: { delay: "async", skew: "async" },
+  },
   "with every fault and request": {
     budgets: { crashes: 1, restarts: 1, partitions: 1, heals: 1, proposals: 1, transfers: 1 },
-    regime: { countedStepDowns: 2, maxCampaigns: 3 },
+    searchConfig: { countedStepDowns: 2, maxCampaigns: 3 },
   },
 };
 
@@ -38,10 +41,13 @@ async function assertPlain(variant: string, scenario: string, options: Options):
   const keys = Array.from({ length: states }, (_, number) => stateKey(system, stateAt(number)));
   for (let number = 0; number < graph.states; number += 1) {
     const edges = edgesFrom(graph, number);
-    const found: readonly unknown[] = edges.map(([target, marks]) => [keys[target], marks]);
-    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, marks }) => [
+    const found: readonly unknown[] = edges.map(([target, edgeLabels]) => [
+      keys[target],
+      edgeLabels,
+    ]);
+    const plain = reducedSuccessors(system, stateAt(number)).steps.map(({ after, edgeLabels }) => [
       stateKey(system, canonicalize(system, after)),
-      marks,
+      edgeLabels,
     ]);
     assert.deepEqual(found, plain, `${variant}, ${scenario}, state ${number}`);
   }

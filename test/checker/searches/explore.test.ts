@@ -41,7 +41,7 @@ slowTest("the plain search finds the counts of REJOIN-T 2 3 1 1 too", async () =
 });
 
 test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
-  for (const [slots, most] of [
+  for (const [processCount, most] of [
     [1, 7],
     [2, 5],
     [3, 4],
@@ -49,11 +49,15 @@ test("n counters up to m have (m+1)^n states, n*m steps deep", async () => {
     [8, 1],
   ] as const) {
     const counts = {
-      states: (most + 1) ** slots,
-      transitions: slots * most * (most + 1) ** (slots - 1),
-      depth: slots * most,
+      states: (most + 1) ** processCount,
+      transitions: processCount * most * (most + 1) ** (processCount - 1),
+      depth: processCount * most,
     };
-    assert.deepEqual(countsOf(await exploring(counters(slots, most))), counts, `${slots} ${most}`);
+    assert.deepEqual(
+      countsOf(await exploring(counters(processCount, most))),
+      counts,
+      `${processCount} ${most}`,
+    );
   }
 });
 
@@ -71,11 +75,11 @@ test("counts stay exact when ids outgrow their bits", async () => {
 test("widening the states keeps all progress and the cached model results", () => {
   const ring = tokenRing(4, 3000);
   const expanded: string[] = [];
-  const moves: typeof ring.moves = (slot, part) => {
-    expanded.push(`${slot} ${ring.partKey(part)}`);
-    return ring.moves(slot, part);
+  const transitions: typeof ring.transitions = (processIndex, localState) => {
+    expanded.push(`${processIndex} ${ring.localStateKey(localState)}`);
+    return ring.transitions(processIndex, localState);
   };
-  const search = new BreadthFirstSearch({ ...ring, moves }, [], true);
+  const search = new BreadthFirstSearch({ ...ring, transitions }, [], true);
   while (search.frontier > 0) {
     const before = search.count;
     search.advance();
@@ -95,22 +99,22 @@ test("a full cache of model results does not stop the search", () => {
 });
 
 test("a token passes on by a message to the next slot", async () => {
-  for (const [slots, most] of [
+  for (const [processCount, most] of [
     [2, 0],
     [3, 2],
     [6, 5],
     // So many slots that a part has 4 bits, and the 17th part of a slot needs a fifth.
     [13, 16],
   ] as const) {
-    const explored = await exploring(tokenRing(slots, most));
+    const explored = await exploring(tokenRing(processCount, most));
     const counts = {
-      states: slots * (most + 1),
-      transitions: slots * most + slots * (most + 1),
-      depth: slots - 1 + most,
+      states: processCount * (most + 1),
+      transitions: processCount * most + processCount * (most + 1),
+      depth: processCount - 1 + most,
     };
-    assert.deepEqual(countsOf(explored), counts, `${slots} ${most}`);
-    assert.equal(explored.actions["pass"], slots * (most + 1));
-    assert.equal(explored.actions["work"], slots * most);
+    assert.deepEqual(countsOf(explored), counts, `${processCount} ${most}`);
+    assert.equal(explored.actions["pass"], processCount * (most + 1));
+    assert.equal(explored.actions["work"], processCount * most);
   }
 });
 
@@ -121,30 +125,33 @@ function fibonacci(at: number): number {
 const lucas = (at: number): number => fibonacci(at - 1) + fibonacci(at + 1);
 
 test("n philosophers eat in a Lucas number of ways, or the forks refuse", async () => {
-  for (const slots of [3, 4, 5, 8, 13]) {
-    const explored = await exploring(philosophers(slots), { keepsGraph: true });
-    const transitions = 2 * slots * fibonacci(slots - 1);
+  for (const processCount of [3, 4, 5, 8, 13]) {
+    const explored = await exploring(philosophers(processCount), { keepsGraph: true });
+    const transitions = 2 * processCount * fibonacci(processCount - 1);
     assert.deepEqual(
       countsOf(explored),
-      { states: lucas(slots), transitions, depth: Math.floor(slots / 2) },
-      String(slots),
+      { states: lucas(processCount), transitions, depth: Math.floor(processCount / 2) },
+      String(processCount),
     );
-    assert.deepEqual(explored.boundHits, { forks: slots * lucas(slots) - transitions, clocks: 0 });
-    const marks = explored.graph?.marks ?? new Uint8Array();
-    assert.equal(marks.filter((mark) => mark === 1).length, transitions / 2);
-    assert.equal(marks.filter((mark) => mark === 2).length, transitions / 2);
+    assert.deepEqual(explored.boundHits, {
+      forks: processCount * lucas(processCount) - transitions,
+      clocks: 0,
+    });
+    const edgeLabels = explored.graph?.edgeLabels ?? new Uint8Array();
+    assert.equal(edgeLabels.filter((mark) => mark === 1).length, transitions / 2);
+    assert.equal(edgeLabels.filter((mark) => mark === 2).length, transitions / 2);
   }
 });
 
 test("a canonical form makes a graph without end finite", async () => {
-  for (const slots of [1, 2, 3, 6]) {
-    const explored = await exploring(rounds(slots));
+  for (const processCount of [1, 2, 3, 6]) {
+    const explored = await exploring(rounds(processCount));
     const counts = {
-      states: 2 ** slots - 1,
-      transitions: slots * 2 ** (slots - 1),
-      depth: slots - 1,
+      states: 2 ** processCount - 1,
+      transitions: processCount * 2 ** (processCount - 1),
+      depth: processCount - 1,
     };
-    assert.deepEqual(countsOf(explored), counts, String(slots));
+    assert.deepEqual(countsOf(explored), counts, String(processCount));
   }
 });
 
@@ -169,9 +176,9 @@ const never: CounterProperty = {
 };
 const sumBelow = (most: number): CounterProperty => ({
   ...never,
-  checkState: ({ parts }) =>
-    parts.reduce((sum, part) => sum + part, 0) < most ? null : "too much",
-  relevant: ({ parts }) => parts.every((part) => part > 0),
+  checkState: ({ localStates }) =>
+    localStates.reduce((sum, localState) => sum + localState, 0) < most ? null : "too much",
+  relevant: ({ localStates }) => localStates.every((localState) => localState > 0),
 });
 const noStepTo = (value: number): CounterProperty => ({
   ...never,
@@ -197,7 +204,10 @@ test("a violation names the step on which it happens, and the path to it is shor
   assert.equal(path.length, violation.depth + 1);
   const [before, after] = path.slice(-2);
   assert.ok(before !== undefined && after !== undefined);
-  const changed = before.parts.map((part, slot) => [part, after.parts[slot]]);
+  const changed = before.localStates.map((localState, processIndex) => [
+    localState,
+    after.localStates[processIndex],
+  ]);
   assert.ok(changed.some(([from, to]) => from === 2 && to === 3));
 });
 
@@ -225,16 +235,16 @@ test("a bound that the system does not list is an error of ours", async () => {
 });
 
 test("states of one, two and three words are found alike, however far their table grows", async () => {
-  for (const [slots, most] of [
+  for (const [processCount, most] of [
     [3, 79],
     [7, 5],
     [15, 1],
   ] as const) {
     for (const keepsGraph of [false, true]) {
-      const explored = await exploring(counters(slots, most), { keepsGraph });
-      assert.equal(explored.states, (most + 1) ** slots);
-      assert.equal(explored.transitions, slots * most * (most + 1) ** (slots - 1));
-      assert.equal(explored.depth, slots * most);
+      const explored = await exploring(counters(processCount, most), { keepsGraph });
+      assert.equal(explored.states, (most + 1) ** processCount);
+      assert.equal(explored.transitions, processCount * most * (most + 1) ** (processCount - 1));
+      assert.equal(explored.depth, processCount * most);
     }
   }
 });
@@ -258,11 +268,11 @@ test("states that have all but their last word in common are told apart", async 
 });
 
 test("a table that grows loses none of its states: all of them are found again later", async () => {
-  const [slots, most] = [3, 40];
-  const states = (most + 1) ** slots;
-  const counts = { states, transitions: slots * most * states, depth: slots };
+  const [processCount, most] = [3, 40];
+  const states = (most + 1) ** processCount;
+  const counts = { states, transitions: processCount * most * states, depth: processCount };
   for (const keepsGraph of [false, true]) {
-    assert.deepEqual(countsOf(await exploring(dials(slots, most), { keepsGraph })), counts);
+    assert.deepEqual(countsOf(await exploring(dials(processCount, most), { keepsGraph })), counts);
   }
 });
 
@@ -271,7 +281,7 @@ test("a violation is heard of once, while the search for others goes on", async 
     name: `AtMost:${most}`,
     description: "",
     source: "",
-    checkState: ({ parts }) => (Math.max(...parts) > most ? "more" : null),
+    checkState: ({ localStates }) => (Math.max(...localStates) > most ? "more" : null),
     checkTransition: null,
     relevant: () => true,
   });

@@ -56,11 +56,11 @@ export const countsOf = ({
 
 /** What leaves a state in the explored graph: each successor's number, and the edge's marks. */
 export function edgesFrom(
-  { starts, targets, marks }: StateGraph,
+  { starts, targets, edgeLabels }: StateGraph,
   state: number,
 ): readonly (readonly [number, number])[] {
   const [start, end] = [starts[state] ?? 0, starts[state + 1] ?? 0];
-  const marksThere = marks.subarray(start, end);
+  const marksThere = edgeLabels.subarray(start, end);
   return Array.from(targets.subarray(start, end), (target, at) => [target, marksThere[at] ?? 0]);
 }
 

@@ -58,7 +58,7 @@ const member = (
 /** What a property says of a state of members 1, 2, …, written by what is not usual about them. */
 const onState = ({ checkState }: ClusterProperty, ...members: readonly Written[]): string | null =>
   checkState?.({
-    parts: members.map((written, at) => member(at + 1, written)),
+    localStates: members.map((written, at) => member(at + 1, written)),
     shared: { campaigns: 0, stepDowns: 0 },
   }) ?? null;
 
@@ -205,7 +205,7 @@ test("NoPanic is broken by a panic of the library", () => {
 test("a property has something to say of a state only where it could be broken there", () => {
   const has = ({ relevant }: ClusterProperty, ...members: readonly Written[]): boolean =>
     relevant({
-      parts: members.map((written, at) => member(at + 1, written)),
+      localStates: members.map((written, at) => member(at + 1, written)),
       shared: { campaigns: 0, stepDowns: 0 },
     });
   const [entry, other] = [{ log: logOf([1]) }, { log: logOf([2]) }];
@@ -307,7 +307,7 @@ test("a property is found by its name, a family's with its number", () => {
 
 test("bounds on counts are broken just beyond their number", () => {
   const seen = (campaigns: number, stepDowns: number) => ({
-    parts: [],
+    localStates: [],
     shared: { campaigns, stepDowns },
   });
   const rounds = findInvariant("ElectionRounds:3");

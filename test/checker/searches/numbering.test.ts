@@ -68,32 +68,40 @@ test("a far gap that one more entry made shorter may be near or far; by more, it
 
 const cluster = (): Cluster =>
   createCluster(
-    resolveSetup("etcd-3.4", { budgets: {}, regime: { delay: "async", skew: "async" } }),
+    resolveSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
 
-const changed = (state: State, slot: number, change: (node: NodeState) => NodeState): State => ({
+const changed = (
+  state: State,
+  processIndex: number,
+  change: (node: NodeState) => NodeState,
+): State => ({
   ...state,
-  parts: state.parts.map((part, at) => (at === slot ? { ...part, node: change(part.node) } : part)),
+  localStates: state.localStates.map((localState, at) =>
+    at === processIndex ? { ...localState, node: change(localState.node) } : localState,
+  ),
 });
 
 /** All members at this term, with entries of the term before it, and an old vote request on its way. */
 function withOldRequest(system: Cluster, own: number, old: number): State {
   const [initial] = system.initial;
-  const aged = initial.parts.map((part) => ({
-    ...part,
-    node: { ...part.node, term: asTerm(own) },
+  const aged = initial.localStates.map((localState) => ({
+    ...localState,
+    node: { ...localState.node, term: asTerm(own) },
   }));
-  const parts = aged.map((part, slot) => {
+  const localStates = aged.map((localState, processIndex) => {
     const sender = aged[0];
-    if (slot !== 2 || sender === undefined) return part;
-    const request = createMessage(part.node.id, "MsgVote", sender.node, { term: asTerm(old) });
+    if (processIndex !== 2 || sender === undefined) return localState;
+    const request = createMessage(localState.node.id, "MsgVote", sender.node, {
+      term: asTerm(old),
+    });
     return enqueueMessage(
-      part,
+      localState,
       request,
-      resolveSetup("etcd-3.4", { budgets: {}, regime: {} }).regime,
+      resolveSetup("etcd-3.4", { budgets: {}, searchConfig: {} }).searchConfig,
     );
   });
-  return { ...initial, parts };
+  return { ...initial, localStates };
 }
 
 test("a message of an old term stays one: neither a local one, nor one of a living term", () => {
@@ -105,17 +113,17 @@ test("a message of an old term stays one: neither a local one, nor one of a livi
     [900, 2],
     [155, 154],
   ] as const) {
-    const { parts } = canonicalize(system, withOldRequest(system, own, old));
-    const request = parts[2]?.inbox[0]?.message.term ?? noTerm;
+    const { localStates } = canonicalize(system, withOldRequest(system, own, old));
+    const request = localStates[2]?.inbox[0]?.message.term ?? noTerm;
     assert.ok(request > noTerm, `${own} ${old}`);
-    assert.ok(request < (parts[2]?.node.term ?? 0), `${own} ${old}`);
+    assert.ok(request < (localStates[2]?.node.term ?? 0), `${own} ${old}`);
   }
 });
 
 test("what a leader sends next keeps its place, wherever no log ends", () => {
   const system = cluster();
   const [initial] = system.initial;
-  const leader = initial.parts.findIndex(({ node }) => node.role === "leader");
+  const leader = initial.localStates.findIndex(({ node }) => node.role === "leader");
   const probing = (next: number): State =>
     changed(initial, leader, (node) => ({
       ...node,
@@ -126,7 +134,7 @@ test("what a leader sends next keeps its place, wherever no log ends", () => {
   );
   assert.equal(new Set(keys).size, 1, "places far from all others are one");
   const [next, end] = [1000, 2_603_551].map((at) => {
-    const { node } = canonicalize(system, probing(at)).parts[leader] ?? {};
+    const { node } = canonicalize(system, probing(at)).localStates[leader] ?? {};
     return [node?.progress[0]?.next ?? 0, node?.log.runs[0]?.last ?? 0] as const;
   });
   assert.ok(next !== undefined && end !== undefined);

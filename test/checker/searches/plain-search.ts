@@ -30,12 +30,12 @@ export function reducedSuccessors<
   >,
   state: GlobalState<LocalState, Shared>,
 ): Successors<LocalState, Shared, Action, Message, SharedEffect> {
-  for (const [slot, part] of state.parts.entries()) {
-    const { moves, ample } = system.moves(slot, part);
-    const move = ample === null ? undefined : moves[ample];
-    if (move === undefined) continue;
+  for (const [processIndex, localState] of state.localStates.entries()) {
+    const { transitions, ample } = system.transitions(processIndex, localState);
+    const transition = ample === null ? undefined : transitions[ample];
+    if (transition === undefined) continue;
     const refused: string[] = [];
-    const steps = applyTransition(system, state, slot, move, refused);
+    const steps = applyTransition(system, state, processIndex, transition, refused);
     if (steps.length > 0) return { steps, refused };
     // A bound refused the ample move, so nothing may be left out.
     const all = computeSuccessors(system, state);

@@ -33,13 +33,13 @@ import { classesOf } from "./classes.ts";
 import { exploring } from "./exploring.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const asked = (variant: string, electionTick: number, regime: ConfigOverrides) =>
-  resolveSetup(variant, { electionTick, budgets: {}, regime });
+const asked = (variant: string, electionTick: number, searchConfig: ConfigOverrides) =>
+  resolveSetup(variant, { electionTick, budgets: {}, searchConfig });
 
-const found = (variant: string, electionTick: number, regime: ConfigOverrides) =>
-  exploring(createCluster(asked(variant, electionTick, regime)), { keepsGraph: true });
+const found = (variant: string, electionTick: number, searchConfig: ConfigOverrides) =>
+  exploring(createCluster(asked(variant, electionTick, searchConfig)), { keepsGraph: true });
 
-type Case = readonly [variant: string, electionTick: number, regime: ConfigOverrides];
+type Case = readonly [variant: string, electionTick: number, searchConfig: ConfigOverrides];
 
 const cases: readonly Case[] = [
   ["etcd-3.1.4", 3, { delay: "sync", maxCampaigns: 2 }],
@@ -59,13 +59,13 @@ const cases: readonly Case[] = [
     : []),
 ];
 
-for (const [variant, electionTick, regime] of cases) {
-  const title = `${variant}, election tick ${electionTick}, ${JSON.stringify(regime)}`;
+for (const [variant, electionTick, searchConfig] of cases) {
+  const title = `${variant}, election tick ${electionTick}, ${JSON.stringify(searchConfig)}`;
 
   test(`reduced, the graph has the same answers and as many classes: ${title}`, async () => {
     const [whole, reduced] = [
-      await found(variant, electionTick, regime),
-      await found(variant, electionTick, { ...regime, abstraction: "progress" }),
+      await found(variant, electionTick, searchConfig),
+      await found(variant, electionTick, { ...searchConfig, abstraction: "progress" }),
     ];
     assert.ok(reduced.states < whole.states);
     const answers = [whole, reduced].map((one) => {
@@ -82,21 +82,21 @@ for (const [variant, electionTick, regime] of cases) {
 function tellingSettled({
   variant,
   scenario,
-  regime,
+  searchConfig,
 }: ModelSetup): (state: MachineState) => boolean {
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const settling = createStableLeaderReduction(rules, regime, scenario.budgets);
-  return ({ parts }) =>
-    settling !== null && settling.leaderOf(parts.map(settling.localView)) !== null;
+  const settling = createStableLeaderReduction(rules, searchConfig, scenario.budgets);
+  return ({ localStates }) =>
+    settling !== null && settling.leaderOf(localStates.map(settling.localView)) !== null;
 }
 
 test("a cluster that is told to be settled is stable, and most stable ones are told", async () => {
-  for (const [variant, electionTick, regime] of cases) {
-    if (regime.maxCampaigns !== undefined) continue;
-    const isSettled = tellingSettled(asked(variant, electionTick, regime));
-    const { graph, states, stateAt, flagStates } = await found(variant, electionTick, regime);
+  for (const [variant, electionTick, searchConfig] of cases) {
+    if (searchConfig.maxCampaigns !== undefined) continue;
+    const isSettled = tellingSettled(asked(variant, electionTick, searchConfig));
+    const { graph, states, stateAt, flagStates } = await found(variant, electionTick, searchConfig);
     assert.ok(graph !== null);
-    const hasLeader = flagStates((_slot, { up, node }) => up && node.role === "leader");
+    const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
     // What is settled bears the losses that may still come.
     const stable = findStableStates(graph, hasLeader, {
       restless: edgeLabelBits.campaign | edgeLabelBits.deposition,
@@ -110,7 +110,7 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
     }
     const all = stable.reduce((sum, flag) => sum + flag, 0);
     // The reduction always allows for the whole loss budget, even once it is spent.
-    const least = (regime.loss ?? 0) > 0 ? 1 / 3 : 0.85;
+    const least = (searchConfig.loss ?? 0) > 0 ? 1 / 3 : 0.85;
     assert.ok(told > least * all, `${variant}: ${told} of ${all}`);
   }
 });
@@ -118,14 +118,14 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
 slowTest(
   "after a cluster is told to be settled nobody campaigns, on slow networks either",
   async () => {
-    for (const [variant, electionTick, regime] of [
+    for (const [variant, electionTick, searchConfig] of [
       ["etcd-3.4", 5, { delay: 1 }],
       ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
 
       ["etcd-3.5", 5, { delay: 0, loss: 1 }],
       ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
     ] as const) {
-      const question = asked(variant, electionTick, regime);
+      const question = asked(variant, electionTick, searchConfig);
       const limits = { ...noLimits, maxStates: 600_000 };
       const { graph, states, stateAt } = await exploring(createCluster(question), {
         keepsGraph: true,
@@ -185,11 +185,11 @@ slowTest(
       ["etcd-3.4", { delay: "sync", loss: 1 }],
       ["etcd-3.1.4", { delay: "sync" }],
     ] as const) {
-      const views = async (regime: ConfigOverrides): Promise<ReadonlySet<string>> => {
+      const views = async (searchConfig: ConfigOverrides): Promise<ReadonlySet<string>> => {
         const { states, stateAt } = await exploring(
-          createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...regime })),
+          createCluster(asked(variant, "loss" in bounds ? 4 : 3, { ...bounds, ...searchConfig })),
         );
-        const all = Array.from({ length: states }, (_, at) => stateAt(at).parts);
+        const all = Array.from({ length: states }, (_, at) => stateAt(at).localStates);
         return new Set(all.filter(isLeaderless).map(viewOf));
       };
       const reduced = await views({ abstraction: "safety", symmetry: true });
@@ -203,9 +203,9 @@ slowTest(
 async function violatedWith(
   bug: MutationName,
   variant: string,
-  regime: ConfigOverrides,
+  searchConfig: ConfigOverrides,
 ): Promise<readonly string[]> {
-  const system = createCluster(asked(variant, 4, { delay: "sync", ...regime }));
+  const system = createCluster(asked(variant, 4, { delay: "sync", ...searchConfig }));
   (system.rules as { bug: MutationName | null }).bug = bug;
   const { violations } = await exploring(system, { properties: safetyProperties });
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
@@ -253,7 +253,7 @@ test("a member that is dead from the start to the end is not numbered, and no an
   const explored = (abstraction: "none" | "progress") => {
     const asked = {
       scenario: { ...header, electionTick: 3, cluster },
-      regime: { delay: "sync", abstraction },
+      searchConfig: { delay: "sync", abstraction },
     } as const;
     return exploring(createCluster(resolveSetup("etcd-3.4", asked)), { keepsGraph: true });
   };
@@ -273,10 +273,10 @@ slowTest(
     const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
       (name) => findProgressProperty(name) ?? [],
     );
-    const regime = { delay: 1, order: "any", loss: 1 } as const;
+    const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
     const traces: Trace[] = [];
     const run = createSilentContext({ ...noLimits, maxStates: 36_000 });
-    const setup = resolveSetup("etcd-3.4", { regime });
+    const setup = resolveSetup("etcd-3.4", { searchConfig });
     const keep = (trace: Trace): string => String(traces.push(trace));
     const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);
     assert.deepEqual(

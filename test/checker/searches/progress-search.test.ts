@@ -40,7 +40,7 @@ for (const reason of ["time", "interrupted"]) {
     const setup = resolveSetup("etcd-3.4+prevote", {
       scenario: "partition",
       electionTick: 4,
-      regime: { delay: "sync" },
+      searchConfig: { delay: "sync" },
     });
     const silent = createSilentContext({ ...noLimits, maxSeconds: 1 });
     let analyses = 0;

@@ -39,7 +39,7 @@ const never = (
   name,
   description: "",
   source: "",
-  checkState: ({ parts }) => (shows(parts) ? "it is so" : null),
+  checkState: ({ localStates }) => (shows(localStates) ? "it is so" : null),
   checkTransition: null,
   relevant: () => true,
 });
@@ -158,16 +158,16 @@ const absoluteOf = (question: ModelSetup): Cluster =>
 function leadless(cluster: Cluster): Cluster {
   const { canonical } = cluster;
   if (canonical === null) return cluster;
-  const forget = (part: State["parts"][number]) =>
-    ({ ...part, node: { ...part.node, lead: 0 } }) as State["parts"][number];
+  const forget = (localState: State["localStates"][number]) =>
+    ({ ...localState, node: { ...localState.node, lead: 0 } }) as State["localStates"][number];
   return {
     ...cluster,
     canonical: {
       ...canonical,
       relabelling: (signatures) => {
         const own = canonical.relabelling(signatures);
-        const apply = (slot: number, part: State["parts"][number]) =>
-          forget(own === null ? part : own.apply(slot, part));
+        const apply = (processIndex: number, localState: State["localStates"][number]) =>
+          forget(own === null ? localState : own.apply(processIndex, localState));
         return { key: `${own?.key ?? ""} forgets`, hit: own?.hit ?? null, apply };
       },
     },
@@ -175,7 +175,7 @@ function leadless(cluster: Cluster): Cluster {
 }
 
 test("a canonical form that drops a field which a step reads is caught", async () => {
-  const question = resolveSetup("etcd-3.1.4", { budgets: noFaults, regime: comparable });
+  const question = resolveSetup("etcd-3.1.4", { budgets: noFaults, searchConfig: comparable });
   const planted = leadless(createCluster(question));
   const found = await canonicalDepths(planted, planted);
   const expected = await canonicalDepths(absoluteOf(question), planted);
@@ -186,7 +186,7 @@ test("a planted bug that gives old entries other indexes is found as soon with c
   const question = resolveSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...noFaults, transfers: 1 },
-    regime: { delay: "sync", maxCampaigns: 1, por: false },
+    searchConfig: { delay: "sync", maxCampaigns: 1, por: false },
   });
   const found = await seen(question, 4000);
   assert.equal(
@@ -230,15 +230,18 @@ async function isAsWithout(question: ModelSetup): Promise<boolean> {
 }
 
 test("deliveries: the same properties are broken, none sooner, with the same worst cases", async (context) => {
-  const regime = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
+  const searchConfig = { maxCampaigns: 1, capacity: 8, skew: 1, loss: 0, dup: 0 };
   const options = { electionTick: 2, budgets: noFaults };
-  const fixed = resolveSetup("etcd-3.1.4", { ...options, regime: { ...regime, delay: "sync" } });
+  const fixed = resolveSetup("etcd-3.1.4", {
+    ...options,
+    searchConfig: { ...searchConfig, delay: "sync" },
+  });
   assert.ok(await isAsWithout(fixed), "too many states");
   let compared = 0;
   await forRandomSetups(context, times(8), async (given) => {
-    const delay = given.regime.network.delay === 1 ? 1 : "sync";
+    const delay = given.searchConfig.network.delay === 1 ? 1 : "sync";
     const scenario = { ...given.scenario, ...options };
-    const question = withOverrides({ ...given, scenario }, { ...regime, delay });
+    const question = withOverrides({ ...given, scenario }, { ...searchConfig, delay });
     if (await isAsWithout(question)) compared += 1;
   });
   context.diagnostic(`${compared} of ${times(8)} questions searched to their end`);

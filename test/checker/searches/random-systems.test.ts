@@ -32,7 +32,7 @@ async function forRandomTables(
   );
 }
 
-const statesOf = (explored: SearchResult<State["parts"][number], number>): readonly State[] =>
+const statesOf = (explored: SearchResult<State["localStates"][number], number>): readonly State[] =>
   Array.from({ length: explored.states }, (_, number) => explored.stateAt(number));
 
 const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<string, number>> =>
@@ -40,9 +40,9 @@ const nonZero = (counts: Readonly<Record<string, number>>): Readonly<Record<stri
 
 /** Every state's successors by the plain rules, in canonical form, with the marks of the steps. */
 function successorsOf(system: RandomSystem, state: State): readonly (readonly [string, number])[] {
-  return reducedSuccessors(system, state).steps.map(({ after, marks }) => [
+  return reducedSuccessors(system, state).steps.map(({ after, edgeLabels }) => [
     stateKey(system, canonicalize(system, after)),
-    marks,
+    edgeLabels,
   ]);
 }
 
@@ -52,7 +52,7 @@ function tally(system: RandomSystem, states: readonly State[]): Readonly<Record<
     counts[name] = (counts[name] ?? 0) + 1;
   };
   for (const state of states) {
-    for (const { move } of reducedSuccessors(system, state).steps) add(move.kind);
+    for (const { transition } of reducedSuccessors(system, state).steps) add(transition.kind);
   }
   return counts;
 }
@@ -116,7 +116,10 @@ test("the graph holds each state's plain successors, in order", async (context) 
     assert.equal(graph.states, states.length);
     assert.equal(graph.targets.length, explored.transitions);
     states.forEach((state, number) => {
-      const edges = edgesFrom(graph, number).map(([target, marks]) => [keys[target], marks]);
+      const edges = edgesFrom(graph, number).map(([target, edgeLabels]) => [
+        keys[target],
+        edgeLabels,
+      ]);
       assert.deepEqual(edges, successorsOf(system, state));
     });
   });
@@ -138,8 +141,10 @@ const stateProperty = (divisor: number, rest: number): RandomProperty => ({
   name: `state ${divisor} ${rest}`,
   description: "",
   source: "",
-  checkState: ({ parts, shared }) =>
-    parts.reduce((sum, place) => 3 * sum + place, shared) % divisor === rest ? "broken" : null,
+  checkState: ({ localStates, shared }) =>
+    localStates.reduce((sum, place) => 3 * sum + place, shared) % divisor === rest
+      ? "broken"
+      : null,
   checkTransition: null,
   relevant: () => true,
 });
@@ -164,14 +169,16 @@ function leastBreach(
   states: readonly State[],
   { depths }: PlainCounts,
 ): number | null {
-  const places = ({ parts }: GlobalState<{ readonly place: number }, number>): readonly number[] =>
-    parts.map(({ place }) => place);
+  const places = ({
+    localStates,
+  }: GlobalState<{ readonly place: number }, number>): readonly number[] =>
+    localStates.map(({ place }) => place);
   const found = states.flatMap((state) => {
     const depth = depths.get(stateKey(system, state)) ?? 0;
-    const isBroken = checkState?.({ parts: places(state), shared: state.shared }) ?? null;
+    const isBroken = checkState?.({ localStates: places(state), shared: state.shared }) ?? null;
     const broken = reducedSuccessors(system, state).steps.filter(({ after }) =>
-      places(state).some((place, slot) => {
-        const next = places(after)[slot] ?? place;
+      places(state).some((place, processIndex) => {
+        const next = places(after)[processIndex] ?? place;
         return place !== next && (checkTransition?.(place, next) ?? null) !== null;
       }),
     );

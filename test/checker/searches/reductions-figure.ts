@@ -47,11 +47,11 @@ export interface ReductionsQuestion {
 const asked = (
   variant: string,
   scenario: string,
-  regime: ConfigOverrides,
+  searchConfig: ConfigOverrides,
   more: Partial<SetupOptions> = {},
 ): ReductionsQuestion => ({
   variant,
-  options: { scenario, electionTick: 2, budgets: {}, regime, ...more },
+  options: { scenario, electionTick: 2, budgets: {}, searchConfig, ...more },
 });
 
 const withoutCrashes = { crashes: 0, restarts: 0 };
@@ -85,24 +85,24 @@ export interface ReductionsRow {
 }
 
 export async function countedRow({ variant, options }: ReductionsQuestion): Promise<ReductionsRow> {
-  const { scenario, regime } = resolveSetup(variant, options);
+  const { scenario, searchConfig } = resolveSetup(variant, options);
   const counted: Record<string, Counted> = {};
   for (const [name, reductions] of Object.entries(settings)) {
     const question = resolveSetup(variant, {
       ...options,
-      regime: { ...options.regime, ...reductions },
+      searchConfig: { ...options.searchConfig, ...reductions },
     });
     const found = await exploring(createCluster(question), { properties: safetyProperties });
     const isBroken = found.violations.some((violation) => violation !== null);
     const { states, transitions } = found;
     counted[name] = { states, transitions, verdict: isBroken ? "violated" : "holds" };
   }
-  const bound = `campaigns ${regime.bounds.maxCampaigns ?? "any"}`;
+  const bound = `campaigns ${searchConfig.bounds.maxCampaigns ?? "any"}`;
   return {
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    regime: `${summarizeNetwork(regime)}, ${bound}`,
+    regime: `${summarizeNetwork(searchConfig)}, ${bound}`,
     counted,
   };
 }

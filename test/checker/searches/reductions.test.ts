@@ -14,10 +14,10 @@ import type { ConfigOverrides } from "../../../model/cluster/config.ts";
 import { countedRow, reductionsQuestions, storedRows } from "./reductions-figure.ts";
 import { isSlowSuite, slowTest } from "../../support/suite.ts";
 
-const asked = (electionTick: number, regime: ConfigOverrides): SetupOptions => ({
+const asked = (electionTick: number, searchConfig: ConfigOverrides): SetupOptions => ({
   electionTick,
   budgets: {},
-  regime,
+  searchConfig,
 });
 
 async function progress(
@@ -71,10 +71,10 @@ for (const variant of variants) {
 }
 
 slowTest("with free interleaving the reductions change no answer either", async () => {
-  const regime = { maxCampaigns: 1, delay: 0 } as const;
-  const reduced = await progress("etcd-3.4", asked(2, regime));
+  const searchConfig = { maxCampaigns: 1, delay: 0 } as const;
+  const reduced = await progress("etcd-3.4", asked(2, searchConfig));
   for (const unreduced of [{ termNormalization: false }, { por: false }] as const) {
-    const full = await progress("etcd-3.4", asked(2, { ...regime, ...unreduced }));
+    const full = await progress("etcd-3.4", asked(2, { ...searchConfig, ...unreduced }));
     assert.deepEqual(
       answersOf(full.progress),
       answersOf(reduced.progress),
@@ -101,13 +101,17 @@ slowTest("a smaller bound never makes a proof of what is violated or unbounded",
     ...[1, 2].map((capacity) => [{ capacity }, Infinity] as [ConfigOverrides, number]),
     ...limits.map((maxStates) => [{}, maxStates] as [ConfigOverrides, number]),
   ];
-  for (const [regime, maxStates] of smaller) {
-    const cut = await progress("etcd-3.1.4", asked(3, { delay: "sync", ...regime }), maxStates);
+  for (const [searchConfig, maxStates] of smaller) {
+    const cut = await progress(
+      "etcd-3.1.4",
+      asked(3, { delay: "sync", ...searchConfig }),
+      maxStates,
+    );
     for (const { name, worst } of cut.progress.worst) {
       if (refuted.includes(name)) assert.ok(worst === null || worst === "unbounded", name);
     }
     for (const { name, verdict } of cut.progress.liveness) {
-      if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(regime));
+      if (refuted.includes(name)) assert.notEqual(verdict, "holds", JSON.stringify(searchConfig));
     }
   }
 });

@@ -66,20 +66,23 @@ const lost = (before: Log, after: Log, to: number): boolean =>
 
 const leads = ({ up, node }: Member): boolean => up && node.role === "leader";
 
-const somePair = ({ parts }: State, shows: (one: Member, other: Member) => boolean): boolean =>
-  parts.some((one) => parts.some((other) => other !== one && shows(one, other)));
+const somePair = (
+  { localStates }: State,
+  shows: (one: Member, other: Member) => boolean,
+): boolean =>
+  localStates.some((one) => localStates.some((other) => other !== one && shows(one, other)));
 
 const someStep =
   (shows: (was: Member, is: Member) => boolean): Broken =>
   (before, after) =>
-    before.parts.some((was, slot) => {
-      const is = after.parts[slot];
+    before.localStates.some((was, processIndex) => {
+      const is = after.localStates[processIndex];
       return is !== undefined && is !== was && shows(was, is);
     });
 
 const safety: Readonly<Record<string, Broken>> = {
   ElectionSafety: (_, state) => {
-    const terms = state.parts.filter(leads).map(({ node }) => node.term);
+    const terms = state.localStates.filter(leads).map(({ node }) => node.term);
     return new Set(terms).size < terms.length;
   },
   LeaderAppendOnly: someStep(
@@ -111,7 +114,7 @@ const safety: Readonly<Record<string, Broken>> = {
   TermMonotonic: someStep((was, is) => is.node.term < was.node.term),
   CommitMonotonic: someStep((was, is) => is.node.commit < was.node.commit),
   CommittedEntriesSurvive: someStep((was, is) => lost(was.node.log, is.node.log, was.node.commit)),
-  NoPanic: (_, { parts }) => parts.some(({ panic }) => panic !== null),
+  NoPanic: (_, { localStates }) => localStates.some(({ panic }) => panic !== null),
 };
 
 /** Does a log lack something, up to `to`, of what the other holds? */
@@ -129,10 +132,11 @@ function isAsGood(a: Log, b: Log): boolean {
  * Did a member disturb, that could not be elected by its log, where a majority that could be was up
  * and reachable?
  */
-function isDisturbance({ parts }: State, sender: number): boolean {
-  const majority = Math.floor(parts.length / 2) + 1;
-  const electable = parts.filter(
-    ({ node }) => parts.filter((voter) => isAsGood(node.log, voter.node.log)).length >= majority,
+function isDisturbance({ localStates }: State, sender: number): boolean {
+  const majority = Math.floor(localStates.length / 2) + 1;
+  const electable = localStates.filter(
+    ({ node }) =>
+      localStates.filter((voter) => isAsGood(node.log, voter.node.log)).length >= majority,
   );
   const inContact = electable.filter(({ up, cut }) => up && !cut);
   const isElectable = electable.some(({ node }) => node.id === sender);
@@ -145,10 +149,10 @@ test("each property, told twice, is broken by the same states and steps", (conte
       const isBroken = checkStepViolation(system, property, before, after) !== null;
       assert.equal(brokenOf(property.name)?.(before, after), isBroken, property.name);
     }
-    for (const { node } of after.parts) {
+    for (const { node } of after.localStates) {
       assert.equal(
         isDisturbance(after, node.id),
-        isDisruptiveServer(after.parts, node.id),
+        isDisruptiveServer(after.localStates, node.id),
         "Disruptions",
       );
     }
@@ -156,12 +160,12 @@ test("each property, told twice, is broken by the same states and steps", (conte
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   fc.assert(
     fc.property(anySetup, fc.constantFrom(...mutationNames), choices, (question, bug, some) => {
-      const { variant, regime, scenario } = question;
+      const { variant, searchConfig, scenario } = question;
       const budgets = { ...scenario.budgets, crashes: 2, restarts: 2, proposals: 2 };
       const system = createCluster({
         variant: { ...variant, rules: { ...variant.rules, bug } },
         scenario: { ...scenario, budgets },
-        regime: overrideConfig(regime, { maxCampaigns: null }),
+        searchConfig: overrideConfig(searchConfig, { maxCampaigns: null }),
       });
       let state: State | undefined = system.initial[0];
       for (const choice of some) {
@@ -180,7 +184,8 @@ test("each property, told twice, is broken by the same states and steps", (conte
 function after(system: Cluster, ...kinds: readonly string[]): State {
   return kinds.reduce<State>((state, kind) => {
     const step = computeSuccessors(system, state).steps.find(
-      ({ move }) => (move as { readonly action: { readonly kind: string } }).action.kind === kind,
+      ({ transition }) =>
+        (transition as { readonly action: { readonly kind: string } }).action.kind === kind,
     );
     assert.ok(step !== undefined, `no ${kind} is possible`);
     return step.after;
@@ -193,22 +198,22 @@ const faults = {
 } as const;
 
 test("what was under way to a member that crashes is lost", () => {
-  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, regime: {} }));
-  const crashed = after(system, "propose", "crash").parts.find(({ up }) => !up);
+  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig: {} }));
+  const crashed = after(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);
 });
 
 test("a server of etcd 3.4 that restarts is given electionTick - 2 ticks once peers connect", () => {
   const system = createCluster(
-    resolveSetup("etcd-3.4", { ...faults, electionTick: 10, regime: {} }),
+    resolveSetup("etcd-3.4", { ...faults, electionTick: 10, searchConfig: {} }),
   );
-  const owed = after(system, "crash", "restart").parts.map(({ owedTicks }) => owedTicks);
+  const owed = after(system, "crash", "restart").localStates.map(({ owedTicks }) => owedTicks);
   assert.equal(Math.max(...owed), 8);
 });
 
 test("a channel holds no more messages than its capacity", () => {
-  const regime = { capacity: 2, delay: "async", skew: "async" } as const;
-  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, regime }));
+  const searchConfig = { capacity: 2, delay: "async", skew: "async" } as const;
+  const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig }));
   const refusedAfter = (...proposals: readonly string[]): readonly string[] =>
     computeSuccessors(system, after(system, ...proposals)).refused;
   assert.deepEqual(refusedAfter("propose"), []);

@@ -36,7 +36,7 @@ async function forTables(
 
 /** The same text for a state and every renaming of it. */
 function orbitOf(system: SymmetricSystem, state: State): string {
-  const keys = permutations(system.slots).map((to) =>
+  const keys = permutations(system.processCount).map((to) =>
     stateKey(system, applyRelabelling(state, renaming(to))),
   );
   return keys.sort()[0] ?? "";
@@ -95,13 +95,13 @@ const property = (name: string, checkState: ToyProperty["checkState"]): ToyPrope
 
 /** One that compares slots with each other, and one that names a slot, for which the reduction is not. */
 const symmetric = [0, 1, 2].map((place) =>
-  property(`all at ${place}`, ({ parts }) =>
-    parts.every((seen) => seen.startsWith(String(place))) ? "broken" : null,
+  property(`all at ${place}`, ({ localStates }) =>
+    localStates.every((seen) => seen.startsWith(String(place))) ? "broken" : null,
   ),
 );
 const naming = [0, 1, 2].map((place) =>
-  property(`the first is at ${place}`, ({ parts }) =>
-    parts[0]?.startsWith(String(place)) === true ? "broken" : null,
+  property(`the first is at ${place}`, ({ localStates }) =>
+    localStates[0]?.startsWith(String(place)) === true ? "broken" : null,
   ),
 );
 
@@ -127,7 +127,7 @@ const forgetful = (system: SymmetricSystem): SymmetricSystem => ({
     signature: () => "",
     relabelling: () => ({
       key: "forget",
-      apply: (_slot, part) => ({ ...part, peer: -1 }),
+      apply: (_processIndex, localState) => ({ ...localState, peer: -1 }),
       hit: null,
     }),
   },
@@ -143,8 +143,8 @@ test("a canonical form that drops what a step may ask is caught", async (context
     const places = async (system: SymmetricSystem): Promise<string> => {
       const explored = await exploring(system, { keepsGraph: true });
       const seen = Array.from({ length: explored.states }, (_, at) => {
-        const { parts, shared } = canonicalize(reduced, explored.stateAt(at));
-        return JSON.stringify([parts.map(({ place }) => place), shared]);
+        const { localStates, shared } = canonicalize(reduced, explored.stateAt(at));
+        return JSON.stringify([localStates.map(({ place }) => place), shared]);
       });
       return JSON.stringify([...new Set(seen)].sort());
     };

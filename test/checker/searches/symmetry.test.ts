@@ -56,9 +56,9 @@ function offered(
   renamed: (state: State) => State = (after) => after,
 ): readonly string[] {
   const { steps, refused } = computeSuccessors(cluster, state);
-  const led = steps.map(({ move, marks, after }) => {
-    const flags = marks - (decodeSenderLabel(marks) << 5);
-    return `${move.kind} ${flags} ${stateKey(cluster, renamed(after))}`;
+  const led = steps.map(({ transition, edgeLabels, after }) => {
+    const flags = edgeLabels - (decodeSenderLabel(edgeLabels) << 5);
+    return `${transition.kind} ${flags} ${stateKey(cluster, renamed(after))}`;
   });
   // Which of several bounds refuses a step first is a matter of order.
   return [...led.sort(), `refused ${refused.length}`];
@@ -93,23 +93,23 @@ test("renaming members commutes with every step of every variant, mutant, scenar
 type OrbitOf = (state: State) => string;
 
 /** The same text for a state and every renaming of it; the key of each part is made once. */
-function orbitsIn(cluster: Cluster, { regime, scenario }: ModelSetup): OrbitOf {
-  const unchanged = cluster.initial[0].parts.map((_, slot) => slot);
-  const classes = computeSymmetryClasses(cluster.slots, scenario);
-  const renamings = [unchanged, ...listSymmetryPermutations(cluster.slots, classes)];
-  const renamers = renamings.map((to) => createMemberPermuter(to, regime));
-  const keys = renamings.map(() => new Map<State["parts"][number], string>());
-  const keyOf = (part: State["parts"][number], at: number): string => {
-    const known = keys[at]?.get(part);
+function orbitsIn(cluster: Cluster, { searchConfig, scenario }: ModelSetup): OrbitOf {
+  const unchanged = cluster.initial[0].localStates.map((_, processIndex) => processIndex);
+  const classes = computeSymmetryClasses(cluster.processCount, scenario);
+  const renamings = [unchanged, ...listSymmetryPermutations(cluster.processCount, classes)];
+  const renamers = renamings.map((to) => createMemberPermuter(to, searchConfig));
+  const keys = renamings.map(() => new Map<State["localStates"][number], string>());
+  const keyOf = (localState: State["localStates"][number], at: number): string => {
+    const known = keys[at]?.get(localState);
     if (known !== undefined) return known;
-    const key = cluster.partKey(renamers[at]?.(part) ?? part);
-    keys[at]?.set(part, key);
+    const key = cluster.localStateKey(renamers[at]?.(localState) ?? localState);
+    keys[at]?.set(localState, key);
     return key;
   };
-  return ({ parts, shared }) => {
+  return ({ localStates, shared }) => {
     const texts = renamings.map((to, at) => {
-      const placed = parts.map((_, slot) =>
-        keyOf(parts[to.indexOf(slot)] as State["parts"][number], at),
+      const placed = localStates.map((_, processIndex) =>
+        keyOf(localStates[to.indexOf(processIndex)] as State["localStates"][number], at),
       );
       return [...placed, cluster.sharedKey(permuteEnvironment(shared, to))].join("|");
     });
@@ -205,9 +205,13 @@ function saysTheSame(
 ): boolean {
   const shared = { campaigns: 1, stepDowns: 1 };
   const says = (of: readonly MemberObservation[], then: readonly MemberObservation[]): unknown => [
-    checkState === null || checkState({ parts: of, shared }) === null,
-    relevant({ parts: of, shared }),
-    of.map((member, slot) => checkTransition?.(member, then[slot] ?? member) == null).sort(),
+    checkState === null || checkState({ localStates: of, shared }) === null,
+    relevant({ localStates: of, shared }),
+    of
+      .map(
+        (member, processIndex) => checkTransition?.(member, then[processIndex] ?? member) == null,
+      )
+      .sort(),
   ];
   const placed = (members: readonly MemberObservation[]): readonly MemberObservation[] =>
     members.map((member) => renamedSeen(member, to)).sort((a, b) => a.id - b.id);
@@ -220,7 +224,7 @@ const seenSteps = fc
   .tuple(fc.tuple(seenMember, seenMember, seenMember), fc.tuple(seenMember, seenMember, seenMember))
   .map(([before, after]) => {
     const asMembers = (drawn: readonly object[]): readonly MemberObservation[] =>
-      drawn.map((one, slot) => ({ ...one, id: slot + 1 }) as MemberObservation);
+      drawn.map((one, processIndex) => ({ ...one, id: processIndex + 1 }) as MemberObservation);
     return [asMembers(before), asMembers(after)] as const;
   });
 
@@ -230,8 +234,8 @@ const firstLeads: ClusterProperty = {
   name: "The first member leads only in term 2",
   description: "",
   source: "",
-  checkState: ({ parts }) =>
-    parts[0]?.role === "leader" && parts[0].term !== 2 ? "it leads" : null,
+  checkState: ({ localStates }) =>
+    localStates[0]?.role === "leader" && localStates[0].term !== 2 ? "it leads" : null,
   checkTransition: null,
   relevant: () => true,
 };
@@ -239,10 +243,10 @@ const firstLeads: ClusterProperty = {
 /** The symmetry of the searches for these properties. */
 const symmetryFor = (
   properties: readonly ClusterProperty[],
-  regime: SearchConfig = defaultSearchConfig,
+  searchConfig: SearchConfig = defaultSearchConfig,
 ): string =>
-  planSearches({ properties, progress: [] }, regime)
-    .map(({ regime: own }) => own.reductions.symmetry)
+  planSearches({ properties, progress: [] }, searchConfig)
+    .map(({ searchConfig: own }) => own.reductions.symmetry)
     .join();
 
 test("every property for which symmetry is used says the same of renamed members", (context) => {
@@ -275,13 +279,14 @@ const bootstrap = (variant: string): ModelSetup =>
     scenario: "bootstrap",
     electionTick: 2,
     budgets: { crashes: 0, restarts: 0 },
-    regime: { delay: "sync", maxCampaigns: 2 },
+    searchConfig: { delay: "sync", maxCampaigns: 2 },
   });
 
-const leadsFirst = (slot: number): ClusterProperty => ({
+const leadsFirst = (processIndex: number): ClusterProperty => ({
   ...firstLeads,
-  name: `Member ${slot + 1} never leads`,
-  checkState: ({ parts }) => (parts[slot]?.role === "leader" ? "it leads" : null),
+  name: `Member ${processIndex + 1} never leads`,
+  checkState: ({ localStates }) =>
+    localStates[processIndex]?.role === "leader" ? "it leads" : null,
 });
 
 test("symmetry would hide what a property that names a member asks, so it is refused there", async () => {
@@ -314,7 +319,7 @@ test("symmetry would hide what a property that names a member asks, so it is ref
     );
     assert.ok(
       planSearches(asked, defaultSearchConfig).every(
-        ({ regime }) => regime.reductions.symmetry === false,
+        ({ searchConfig }) => searchConfig.reductions.symmetry === false,
       ),
     );
   }
@@ -333,7 +338,7 @@ for (const { name, caughtBy } of mutants.filter(({ scenario }) => scenario === "
     assert.ok(property !== null, caughtBy);
     const asked = (symmetry: boolean) =>
       evaluateInvariants(
-        withOverrides(resolveSetup(name, { scenario: "bootstrap", regime: { por: false } }), {
+        withOverrides(resolveSetup(name, { scenario: "bootstrap", searchConfig: { por: false } }), {
           symmetry,
         }),
         [property],

@@ -36,11 +36,11 @@ interface Cluster {
 export function generateRandomHistory(variant: string, seed: number, steps: number): History {
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 3);
-  for (const [slot, id] of ids.slice(0, 3).entries()) {
+  for (const [processIndex, id] of ids.slice(0, 3).entries()) {
     const none = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
-    print(cluster, slot, `${id} became follower at term 0`);
-    print(cluster, slot, `newRaft ${id} [${none}]`);
-    print(cluster, slot, `${id} became follower at term 1`);
+    print(cluster, processIndex, `${id} became follower at term 0`);
+    print(cluster, processIndex, `newRaft ${id} [${none}]`);
+    print(cluster, processIndex, `${id} became follower at term 1`);
   }
   return runCluster(cluster, steps, () => randomStep(cluster, random));
 }
@@ -52,25 +52,30 @@ export function generateMembershipHistory(variant: string, seed: number, steps: 
   const random = createSeededRandom(seed);
   const cluster = createCluster(variant, 5);
   const restart: Input = { kind: "restart", advance: 0, draws: "open" };
-  for (const slot of cluster.nodes.keys()) applyInput(cluster, slot, restart, random);
+  for (const processIndex of cluster.nodes.keys())
+    applyInput(cluster, processIndex, restart, random);
   const randomInt = (count: number): number => Math.floor(random() * count);
   return runCluster(cluster, steps, () => {
-    const slot = randomInt(5);
-    const node = cluster.nodes[slot];
+    const processIndex = randomInt(5);
+    const node = cluster.nodes[processIndex];
     if (node === undefined) return;
     const waiting = node.progress.find(({ state }) => state === "snapshot");
     const choice = random();
-    if (random() < 0.01) cluster.defersApply[slot] = cluster.defersApply[slot] !== true;
-    if (choice < 0.003) applyInput(cluster, slot, restart, random);
+    if (random() < 0.01)
+      cluster.defersApply[processIndex] = cluster.defersApply[processIndex] !== true;
+    if (choice < 0.003) applyInput(cluster, processIndex, restart, random);
     else if (choice < 0.02) {
-      cluster.nodes[slot] = { ...node, log: compactLog(node.log, node.applied ?? node.commit) };
+      cluster.nodes[processIndex] = {
+        ...node,
+        log: compactLog(node.log, node.applied ?? node.commit),
+      };
     } else if (choice < 0.03 && waiting !== undefined) {
       const message = createSnapshotStatusMessage(node, waiting.id, false);
-      applyInput(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+      applyInput(cluster, processIndex, { kind: "deliver", message, draws: "open" }, random);
     } else if (choice < 0.04 && node.role === "leader") {
       const kind = (["addVoter", "addLearner", "remove"] as const)[randomInt(3)] ?? "remove";
       const change = { kind, member: asNodeId(randomInt(5) + 1) };
-      applyInput(cluster, slot, { kind: "propose", change, draws: "open" }, random);
+      applyInput(cluster, processIndex, { kind: "propose", change, draws: "open" }, random);
     } else randomStep(cluster, random);
   });
 }
@@ -80,7 +85,9 @@ function runCluster(cluster: Cluster, steps: number, next: () => void): History 
     cluster.now += 1;
     next();
   }
-  const members = cluster.lines.map((lines, slot) => toMemberHistory(ids[slot] ?? "", lines));
+  const members = cluster.lines.map((lines, processIndex) =>
+    toMemberHistory(ids[processIndex] ?? "", lines),
+  );
   return { product: "etcd", members, absent: [], clusterSize: members.length, sources: [] };
 }
 
@@ -110,8 +117,8 @@ export function createSeededRandom(seed: number): () => number {
 /** Creates a cluster in which the first three members vote. Any others have yet to join. */
 function createCluster(variant: string, size: 3 | 5): Cluster {
   const { rules: version } = getVariant(variant);
-  const slots = Array.from({ length: size }, (_, slot) => slot);
-  const members = slots.map((slot) => asNodeId(slot + 1));
+  const processIndexes = Array.from({ length: size }, (_, processIndex) => processIndex);
+  const members = processIndexes.map((processIndex) => asNodeId(processIndex + 1));
   const rules: Rules = {
     ...version,
     members,
@@ -133,26 +140,26 @@ function createCluster(variant: string, size: 3 | 5): Cluster {
       ...createNode(id, id > 3 ? fresh : old, rules, "open"),
       electionElapsed: advance,
     })),
-    inboxes: slots.map(() => []),
-    isolated: slots.map(() => false),
-    lines: slots.map(() => []),
-    starts: slots.map(() => 0),
-    defersApply: slots.map(() => false),
+    inboxes: processIndexes.map(() => []),
+    isolated: processIndexes.map(() => false),
+    lines: processIndexes.map(() => []),
+    starts: processIndexes.map(() => 0),
+    defersApply: processIndexes.map(() => false),
     now: 0,
   };
 }
 
-function print({ lines, now, starts }: Cluster, slot: number, text: string): void {
+function print({ lines, now, starts }: Cluster, processIndex: number, text: string): void {
   const parsed = parseRaftLine(text);
   if (parsed === null) throw new Error(`cannot parse the Raft line: ${text}`);
-  const memberLines = lines[slot] ?? [];
-  const place = { file: ids[slot] ?? "", line: memberLines.length + 1 };
+  const memberLines = lines[processIndex] ?? [];
+  const place = { file: ids[processIndex] ?? "", line: memberLines.length + 1 };
   const timestamp = { ms: now, resolutionMs: 1, aheadMs: 0, basis: "instant" } as const;
   memberLines.push({
     source: "raft",
     place,
     timestamp,
-    process: starts[slot] ?? 0,
+    process: starts[processIndex] ?? 0,
     order: memberLines.length,
     text,
     parsed,
@@ -161,37 +168,43 @@ function print({ lines, now, starts }: Cluster, slot: number, text: string): voi
 
 function randomStep(cluster: Cluster, random: () => number): void {
   const { nodes, inboxes, isolated } = cluster;
-  const slot = Math.floor(random() * nodes.length);
-  if (random() < 0.002) isolated[slot] = isolated[slot] !== true;
+  const processIndex = Math.floor(random() * nodes.length);
+  if (random() < 0.002) isolated[processIndex] = isolated[processIndex] !== true;
   const choice = random();
-  if (choice < 0.25) return applyInput(cluster, slot, tick(random() < 0.25), random);
-  if (choice < 0.28 && nodes[slot]?.role === "leader") {
-    return applyInput(cluster, slot, { kind: "propose", draws: "open" }, random);
+  if (choice < 0.25) return applyInput(cluster, processIndex, tick(random() < 0.25), random);
+  if (choice < 0.28 && nodes[processIndex]?.role === "leader") {
+    return applyInput(cluster, processIndex, { kind: "propose", draws: "open" }, random);
   }
-  const inbox = inboxes[slot] ?? [];
+  const inbox = inboxes[processIndex] ?? [];
   const [message] = inbox.splice(random() < 0.9 ? 0 : Math.floor(random() * inbox.length), 1);
   if (message === undefined) return;
-  applyInput(cluster, slot, { kind: "deliver", message, draws: "open" }, random);
+  applyInput(cluster, processIndex, { kind: "deliver", message, draws: "open" }, random);
 }
 
 const tick = (fires: boolean): Input => ({ kind: "tick", fires, draws: "open" });
 
-function applyInput(cluster: Cluster, slot: number, input: Input, random: () => number): void {
+function applyInput(
+  cluster: Cluster,
+  processIndex: number,
+  input: Input,
+  random: () => number,
+): void {
   const { nodes, inboxes, isolated, rules } = cluster;
-  const node = nodes[slot];
-  if (node === undefined) throw new Error(`no member ${slot}`);
-  const result = step(node, input, rules, cluster.defersApply[slot]);
+  const node = nodes[processIndex];
+  if (node === undefined) throw new Error(`no member ${processIndex}`);
+  const result = step(node, input, rules, cluster.defersApply[processIndex]);
   if (result.panic !== null) return;
-  nodes[slot] = result.node;
-  if (input.kind === "restart") cluster.starts[slot] = (cluster.starts[slot] ?? 0) + 1;
+  nodes[processIndex] = result.node;
+  if (input.kind === "restart")
+    cluster.starts[processIndex] = (cluster.starts[processIndex] ?? 0) + 1;
   const idOf = (id: NodeId): string => ids[id - 1] ?? "0";
   for (const event of result.events) {
     const line = formatRaftEvent(event, rules.wording, idOf);
-    if (line !== null && line.level !== "D") print(cluster, slot, line.text);
+    if (line !== null && line.level !== "D") print(cluster, processIndex, line.text);
   }
   for (const message of result.sent) {
     const to = message.to - 1;
-    const isLost = isolated[slot] === true || isolated[to] === true || random() < 0.05;
+    const isLost = isolated[processIndex] === true || isolated[to] === true || random() < 0.05;
     if (!isLost) inboxes[to]?.push(message);
   }
 }

@@ -145,8 +145,11 @@ test("fault budgets apply to every member unless targets are given", async () =>
 
 test("client reads add no hidden bound on timeouts", async () => {
   const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };
-  const { scenario, regime } = resolveModel(config.variant, { reads: 1, network: "async" });
-  assert.deepEqual([scenario.budgets.expiries, regime.network.timers], [undefined, undefined]);
+  const { scenario, searchConfig } = resolveModel(config.variant, { reads: 1, network: "async" });
+  assert.deepEqual(
+    [scenario.budgets.expiries, searchConfig.network.timers],
+    [undefined, undefined],
+  );
   const budgeted = { ...config, network: "async", crashes: 0, reads: 0 } as const;
   assert.equal(await verdicts({ ...budgeted, expiries: 2 }, "ElectionSafety"), "violated");
   const { checks, results } = await check(
@@ -212,8 +215,8 @@ test("every registered reduction is used by some search, and its option disables
         null,
       ),
     ].flatMap(({ setup, asked }) =>
-      planSearches(asked, setup.regime).flatMap(({ regime }): string[] =>
-        listAppliedReductions({ ...setup, regime }),
+      planSearches(asked, setup.searchConfig).flatMap(({ searchConfig }): string[] =>
+        listAppliedReductions({ ...setup, searchConfig }),
       ),
     );
   for (const [name, { option }] of Object.entries(reductionRegistry)) {

@@ -169,14 +169,16 @@ export async function linksJudge({
   rmSync(folder, { recursive: true });
   if (code === 2) return 0;
   const row = (JSON.parse(out) as LinksTable).rows[0] ?? assert.fail("no row");
-  const regime = withProgressReductions(overrideConfig(defaultSearchConfig, { delay: "sync" }));
+  const searchConfig = withProgressReductions(
+    overrideConfig(defaultSearchConfig, { delay: "sync" }),
+  );
   const start = { scenario: "leader-crash", budgets: noFaults, electionTick, broken } as const;
-  const setup = { ...resolveSetup(variant, start), regime };
+  const setup = { ...resolveSetup(variant, start), searchConfig };
   const cluster = createCluster(setup);
   const limits = { ...noLimits, maxStates: 5000 };
   const found = [];
-  for (const parts of endsOfRounds(cluster.initial[0].parts, electionTick)) {
-    const initial: Cluster["initial"] = [{ ...cluster.initial[0], parts }];
+  for (const localStates of endsOfRounds(cluster.initial[0].localStates, electionTick)) {
+    const initial: Cluster["initial"] = [{ ...cluster.initial[0], localStates }];
     const explored = await exploring({ ...cluster, initial }, { keepsGraph: true, limits });
     if (explored.stopReason !== null) return 0;
     found.push(analyzeProgress(explored));
@@ -206,9 +208,9 @@ function endsOfRounds(
   electionTick: number,
 ): readonly (readonly Member[])[] {
   const elapsedIn = (at: number): readonly Member[] =>
-    members.map((member, slot) => {
+    members.map((member, processIndex) => {
       const isLeader = member.node.role === "leader";
-      const electionElapsed = isLeader ? at >> members.length : (at >> slot) & 1;
+      const electionElapsed = isLeader ? at >> members.length : (at >> processIndex) & 1;
       return { ...member, node: { ...member.node, electionElapsed } };
     });
   const leader = members.findIndex(({ node }) => node.role === "leader");

@@ -146,9 +146,9 @@ test("in a cluster of one's own that operators may change, the logs say who is a
   const setup = resolveSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
   });
-  const [{ parts }] = createCluster(setup).initial;
+  const [{ localStates }] = createCluster(setup).initial;
   const membership = { voters: [1, 2, 3], learners: [] };
-  for (const { node } of parts) assert.deepEqual(node.log.base.membership, membership);
+  for (const { node } of localStates) assert.deepEqual(node.log.base.membership, membership);
 });
 
 test("odds draw each member's timeout from its own range", () => {

@@ -49,14 +49,14 @@ export function simulated(
 ): Sampled {
   const random = randomFrom(seed);
   const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
-  const bySlot = resolveMemberRules(rules, scenario);
+  const memberRules = resolveMemberRules(rules, scenario);
   const start = createInitialState(
     rules,
     { ...scenario, budgets: noFaults },
     defaultSearchConfig,
-  ).parts;
-  const quiet = patience * 2 * Math.max(...bySlot.map(({ electionTick }) => electionTick));
-  return Array.from({ length: runs }, () => lastElection(start, bySlot, random, quiet));
+  ).localStates;
+  const quiet = patience * 2 * Math.max(...memberRules.map(({ electionTick }) => electionTick));
+  return Array.from({ length: runs }, () => lastElection(start, memberRules, random, quiet));
 }
 
 /** After so many quiet times without a stable leader there will be none. */
@@ -64,35 +64,35 @@ const patiencesMax = 12;
 
 function lastElection(
   start: readonly Member[],
-  bySlot: readonly Rules[],
+  memberRules: readonly Rules[],
   random: () => number,
   quiet: number,
 ): number {
-  const drawFor = (slot: number): number => {
-    const { electionTick = 0 } = bySlot[slot] ?? {};
+  const drawFor = (processIndex: number): number => {
+    const { electionTick = 0 } = memberRules[processIndex] ?? {};
     return electionTick + Math.floor(random() * electionTick);
   };
-  const members = start.map((member, slot): Member => ({
+  const members = start.map((member, processIndex): Member => ({
     ...member,
-    node: { ...member.node, timeout: drawFor(slot), timeoutOpen: false },
+    node: { ...member.node, timeout: drawFor(processIndex), timeoutOpen: false },
   }));
   const order = members
-    .map((_, slot) => [random(), slot] as const)
+    .map((_, processIndex) => [random(), processIndex] as const)
     .sort(([one], [other]) => one - other);
   let [now, last, disturbed] = [1, 0, 0];
   const sent: Message[] = [];
-  const take = (slot: number, input: Undrawn): void => {
-    const member = members[slot];
-    const rules = bySlot[slot];
+  const take = (processIndex: number, input: Undrawn): void => {
+    const member = members[processIndex];
+    const rules = memberRules[processIndex];
     if (member === undefined || rules === undefined || !member.up) return;
-    const draws = Array.from({ length: 4 }, () => drawFor(slot));
+    const draws = Array.from({ length: 4 }, () => drawFor(processIndex));
     const {
       node,
       events,
       sent: own,
       panic,
     } = step(member.node, { ...input, draws } as Input, rules);
-    members[slot] = panic === null ? { ...member, node } : { ...member, up: false };
+    members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
     if (member.node.role === "leader" && node.role !== "leader") disturbed = now;
     if (panic === null) sent.push(...own.filter(({ from, to }) => isLinkUp(member, from, to)));
@@ -105,15 +105,16 @@ function lastElection(
         take(to - 1, { kind: "deliver", message });
     }
   };
-  for (const [slot, { owedTicks, cut }] of members.entries()) {
+  for (const [processIndex, { owedTicks, cut }] of members.entries()) {
     if (cut) continue;
-    for (let tick = 0; tick < owedTicks; tick += 1) take(slot, { kind: "tick", fires: false });
-    members[slot] = { ...(members[slot] as Member), owedTicks: 0 };
+    for (let tick = 0; tick < owedTicks; tick += 1)
+      take(processIndex, { kind: "tick", fires: false });
+    members[processIndex] = { ...(members[processIndex] as Member), owedTicks: 0 };
     deliverAll();
   }
   for (; now <= patiencesMax * quiet; now += 1) {
-    for (const [, slot] of order) {
-      take(slot, { kind: "tick", fires: false });
+    for (const [, processIndex] of order) {
+      take(processIndex, { kind: "tick", fires: false });
       deliverAll();
     }
     if (now - disturbed > quiet && hasLeaderWithQuorum(members)) return last;

@@ -28,7 +28,7 @@ const deliver = (name: string, message: string): Move => ({
 const both = (name: string, from: string): readonly Move[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
 /** What is committed stays unapplied. */
-const slowly = (move: Move): Move => ({ ...move, hold: true });
+const slowly = (transition: Move): Move => ({ ...transition, hold: true });
 
 /** Member 1 stands for election, and the second one's vote makes it the leader. */
 const elected: readonly Move[] = [
@@ -54,7 +54,7 @@ function schedule(
   name: string,
   members: number,
   voters: number,
-  moves: readonly Move[],
+  transitions: readonly Move[],
   { logs = [], oneEntryPerAppend = false }: Own = {},
 ): MembersWalk {
   const rules: Rules = {
@@ -70,8 +70,8 @@ function schedule(
     voters: rules.members.slice(0, voters),
     learners: rules.members.slice(voters),
   };
-  const nodes = rules.members.map((id, slot) => {
-    const { base = { term: 0, last: 0 }, terms = [] } = logs[slot] ?? {};
+  const nodes = rules.members.map((id, processIndex) => {
+    const { base = { term: 0, last: 0 }, terms = [] } = logs[processIndex] ?? {};
     const entries = terms.map((own, at) => ({
       term: asTerm(own),
       last: asIndex(base.last + at + 1),
@@ -81,7 +81,7 @@ function schedule(
     const disk = { term: lastTerm(log), vote: noNode, commit: log.base.last, log };
     return createNode(id, disk, rules, id === 1 ? 3 : 5);
   });
-  return { start: { name, nodes, inFlight: [] }, moves, rules };
+  return { start: { name, nodes, inFlight: [] }, transitions, rules };
 }
 
 const short: OwnLog = { base: { term: 2, last: 3 }, terms: [2] };

@@ -31,7 +31,9 @@ function runOnLibrary(requests: readonly object[]): DriverResponse[] {
 
 /** Asserts that model and library agree on every step, and returns the library's recording. */
 function assertAgreement(walks: readonly MembersWalk[]): DriverResponse[] {
-  const requests = walks.map(({ start, moves, rules }) => rendered(start, moves, rules).lines);
+  const requests = walks.map(
+    ({ start, transitions, rules }) => rendered(start, transitions, rules).lines,
+  );
   const recording = runOnLibrary(requests.flat());
   assert.equal(
     recording.find((line) => "refused" in line),

@@ -14,7 +14,7 @@ import type { Move, Start } from "./schedule.ts";
 
 export interface MembersWalk {
   readonly start: Start;
-  readonly moves: readonly Move[];
+  readonly transitions: readonly Move[];
   readonly rules: Rules;
 }
 
@@ -49,21 +49,21 @@ export function membersWalk(seed: number, steps: number, hasReads = false): Memb
   const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
   const nodes = rules.members.map((id) => createNode(id, disk, rules, timeout()));
   const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
-  const moves: Move[] = [];
+  const transitions: Move[] = [];
   let state: Schedule = { nodes, flying: [] };
-  while (moves.length < steps) {
-    const name = String(moves.length);
+  while (transitions.length < steps) {
+    const name = String(transitions.length);
     const draws = [timeout(), timeout(), timeout()];
     // Half a walk is with slow servers, which apply what is committed at one step in eight.
-    const holds = random.below(8) < (Math.floor(moves.length / 40) % 2 === 0 ? 1 : 7);
+    const holds = random.below(8) < (Math.floor(transitions.length / 40) % 2 === 0 ? 1 : 7);
     const common = { name, draws, ...(holds ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;
-    const move = reads ? readIn(rules, common, random) : moveIn(state, common, rules, random);
-    if (move === null) continue;
-    moves.push(move);
-    state = after(state, move, rules);
+    const transition = reads ? readIn(rules, common, random) : moveIn(state, common, rules, random);
+    if (transition === null) continue;
+    transitions.push(transition);
+    state = after(state, transition, rules);
   }
-  return { start, moves, rules };
+  return { start, transitions, rules };
 }
 
 const readIn = (
@@ -125,22 +125,24 @@ function moveIn(
 }
 
 /** What a move leads to, by way of the schedule that it is a part of. */
-function after({ nodes, flying }: Schedule, move: Move, rules: Rules): Schedule {
+function after({ nodes, flying }: Schedule, transition: Move, rules: Rules): Schedule {
   const inFlight = flying.map(({ message }) => message);
-  const named = "message" in move ? flying.findIndex(({ name }) => name === move.message) : -1;
-  const own: Move = "message" in move ? { ...move, message: startName(named) } : move;
+  const named =
+    "message" in transition ? flying.findIndex(({ name }) => name === transition.message) : -1;
+  const own: Move =
+    "message" in transition ? { ...transition, message: startName(named) } : transition;
   const made = rendered({ name: "", nodes, inFlight }, [own], rules);
   const next = made.after[0];
-  if (move.type === "duplicate") {
+  if (transition.type === "duplicate") {
     const { message } = flying[named] ?? { message: null };
-    const copies = message === null ? [] : [{ name: copyName(move.name), message }];
+    const copies = message === null ? [] : [{ name: copyName(transition.name), message }];
     return { nodes, flying: [...flying, ...copies] };
   }
   return {
     nodes: nodes.map((node) => (next?.id === node.id ? next : node)),
     flying: [
       ...flying.filter((_, at) => at !== named),
-      ...made.sent.map((message, at) => ({ name: sentName(move.name, at), message })),
+      ...made.sent.map((message, at) => ({ name: sentName(transition.name, at), message })),
     ],
   };
 }

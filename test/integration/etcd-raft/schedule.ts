@@ -55,9 +55,10 @@ export type Move = { readonly name: string; readonly hold?: boolean } & (
   | { readonly type: "drop" | "duplicate"; readonly message: string }
 );
 
-export const sentName = (move: string, position: number): string => `${move}.${position}`;
+export const sentName = (transition: string, position: number): string =>
+  `${transition}.${position}`;
 /** The message that a duplicate puts in flight. */
-export const copyName = (move: string): string => `${move}.copy`;
+export const copyName = (transition: string): string => `${transition}.copy`;
 /** A message that is in flight at the start. */
 export const startName = (position: number): string => sentName("start", position);
 
@@ -71,7 +72,7 @@ export interface Rendered {
   /** As the driver takes them, in order: the trace's header first. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
   /** The moves of the lines after the header; those passed over are not among them. */
-  readonly moves: readonly Move[];
+  readonly transitions: readonly Move[];
   /** The model's nodes after each of these; null where the library is to panic. */
   readonly after: readonly (NodeState | null)[];
   /** What the last of them sent. */
@@ -84,7 +85,7 @@ interface Sent {
 }
 
 /** Runs the moves through the model, which numbers the messages and counts the draws. */
-export function rendered(start: Start, moves: readonly Move[], rules: Rules): Rendered {
+export function rendered(start: Start, transitions: readonly Move[], rules: Rules): Rendered {
   const nodes = new Map(start.nodes.map((node) => [node.id, node]));
   const bag = new Map<string, Sent>();
   let last = 0;
@@ -100,39 +101,40 @@ export function rendered(start: Start, moves: readonly Move[], rules: Rules): Re
   const taken: Move[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
-  for (const move of moves) {
-    const found = "message" in move ? bag.get(move.message) : null;
+  for (const transition of transitions) {
+    const found = "message" in transition ? bag.get(transition.message) : null;
     if (found === undefined) continue;
-    if (move.type === "compact") {
-      const forgetful = forgetting(nodes.get(move.node), move.to);
+    if (transition.type === "compact") {
+      const forgetful = forgetting(nodes.get(transition.node), transition.to);
       if (forgetful === null) continue;
-      nodes.set(move.node, forgetful);
-      taken.push(move);
+      nodes.set(transition.node, forgetful);
+      taken.push(transition);
       after.push(forgetful);
-      lines.push({ action: { type: "compact", node: move.node, index: move.to } });
+      lines.push({ action: { type: "compact", node: transition.node, index: transition.to } });
       continue;
     }
-    taken.push(move);
-    if ("message" in move && move.type !== "duplicate") bag.delete(move.message);
-    if (isBagMove(move)) {
-      lines.push({ action: bagAction(move.type, found?.id ?? 0) });
-      if (move.type === "duplicate" && found !== null) put(copyName(move.name), found.message);
+    taken.push(transition);
+    if ("message" in transition && transition.type !== "duplicate") bag.delete(transition.message);
+    if (isBagMove(transition)) {
+      lines.push({ action: bagAction(transition.type, found?.id ?? 0) });
+      if (transition.type === "duplicate" && found !== null)
+        put(copyName(transition.name), found.message);
       after.push(null);
       continue;
     }
-    const { id, input } = inputOf(move, found, nodes);
+    const { id, input } = inputOf(transition, found, nodes);
     const node = nodeIn(nodes, id);
-    const { drawn } = step(node, input, rules, move.hold);
-    const draws = drawsOf(move.draws, drawn, rules);
-    const made = step(node, { ...input, draws }, rules, move.hold);
+    const { drawn } = step(node, input, rules, transition.hold);
+    const draws = drawsOf(transition.draws, drawn, rules);
+    const made = step(node, { ...input, draws }, rules, transition.hold);
     nodes.set(id, made.node);
     sent = made.sent;
-    for (const [at, message] of made.sent.entries()) put(sentName(move.name, at), message);
-    lines.push({ action: nodeAction(move, found?.id ?? 0, id, draws) });
+    for (const [at, message] of made.sent.entries()) put(sentName(transition.name, at), message);
+    lines.push({ action: nodeAction(transition, found?.id ?? 0, id, draws) });
     after.push(made.panic === null ? made.node : null);
     if (made.panic !== null) break;
   }
-  return { lines, moves: taken, after, sent };
+  return { lines, transitions: taken, after, sent };
 }
 
 function nodeIn(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
@@ -157,32 +159,42 @@ export const mayForget = ({ log, commit, applied = commit }: NodeState, to: Inde
 const forgetting = (node: NodeState | undefined, to: Index): NodeState | null =>
   node !== undefined && mayForget(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
 
-const isBagMove = (move: Move): move is BagMove =>
-  move.type === "drop" || move.type === "duplicate";
+const isBagMove = (transition: Move): transition is BagMove =>
+  transition.type === "drop" || transition.type === "duplicate";
 
 function inputOf(
-  move: NodeMove,
+  transition: NodeMove,
   found: Sent | null,
   nodes: ReadonlyMap<NodeId, NodeState>,
 ): { readonly id: NodeId; readonly input: Input } {
-  const { draws } = move;
-  switch (move.type) {
+  const { draws } = transition;
+  switch (transition.type) {
     case "tick":
-      return { id: move.node, input: { kind: "tick", fires: false, draws } };
+      return { id: transition.node, input: { kind: "tick", fires: false, draws } };
     case "propose":
-      return { id: move.node, input: { kind: "propose", draws } };
+      return { id: transition.node, input: { kind: "propose", draws } };
     case "proposeChange":
-      return { id: move.node, input: { kind: "propose", change: move.change, draws } };
+      return { id: transition.node, input: { kind: "propose", change: transition.change, draws } };
     case "reportSnapshot": {
-      const message = createSnapshotStatusMessage(nodeIn(nodes, move.node), move.of, move.reject);
-      return { id: move.node, input: { kind: "deliver", message, draws } };
+      const message = createSnapshotStatusMessage(
+        nodeIn(nodes, transition.node),
+        transition.of,
+        transition.reject,
+      );
+      return { id: transition.node, input: { kind: "deliver", message, draws } };
     }
     case "transferLeader":
-      return { id: move.node, input: { kind: "transferLeader", to: move.to, draws } };
+      return { id: transition.node, input: { kind: "transferLeader", to: transition.to, draws } };
     case "restart":
-      return { id: move.node, input: { kind: "restart", advance: move.advance, draws } };
+      return {
+        id: transition.node,
+        input: { kind: "restart", advance: transition.advance, draws },
+      };
     case "readIndex":
-      return { id: move.node, input: { kind: "readIndex", context: move.context, draws } };
+      return {
+        id: transition.node,
+        input: { kind: "readIndex", context: transition.context, draws },
+      };
     case "deliver":
       if (found === null) throw new Error("a delivery without its message");
       return { id: found.message.to, input: { kind: "deliver", message: found.message, draws } };
@@ -193,36 +205,36 @@ const bagAction = (type: "drop" | "duplicate", id: number): JsonObject =>
   type === "drop" ? { type, msgIds: [id] } : { type, msgId: id };
 
 function nodeAction(
-  move: NodeMove,
+  transition: NodeMove,
   msgId: number,
   node: number,
   draws: readonly number[],
 ): JsonObject {
-  const action = heldAction(move, msgId, node, draws);
-  return move.hold === true ? { ...action, hold: true } : action;
+  const action = heldAction(transition, msgId, node, draws);
+  return transition.hold === true ? { ...action, hold: true } : action;
 }
 
 function heldAction(
-  move: NodeMove,
+  transition: NodeMove,
   msgId: number,
   node: number,
   draws: readonly number[],
 ): JsonObject {
-  const { type } = move;
+  const { type } = transition;
   switch (type) {
     case "proposeChange":
-      return { type, node, change: toRecordedChange(move.change), draws };
+      return { type, node, change: toRecordedChange(transition.change), draws };
     case "reportSnapshot":
-      return { type, node, of: move.of, reject: move.reject, draws };
+      return { type, node, of: transition.of, reject: transition.reject, draws };
     case "tick":
     case "propose":
       return { type, node, draws };
     case "transferLeader":
-      return { type, node, to: move.to, draws };
+      return { type, node, to: transition.to, draws };
     case "restart":
-      return { type, node, advance: move.advance, draws };
+      return { type, node, advance: transition.advance, draws };
     case "readIndex":
-      return { type, node, context: move.context, draws };
+      return { type, node, context: transition.context, draws };
     case "deliver":
       return { type, node, msgId, draws };
   }

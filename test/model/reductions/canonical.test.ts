@@ -33,7 +33,7 @@ function setUp(overrides: ConfigOverrides = {}, options: Partial<CanonicalizerOp
   const canonicalizer = createCanonicalizer(3, {
     numbers: true,
     classes: overrides.symmetry ? [[0, 1, 2]] : [],
-    regime: config,
+    searchConfig: config,
     settling: overrides.abstraction ? createStableLeaderReduction(rules, config, noFaults) : null,
     areTermsFar: false,
     isDownForGood: false,
@@ -103,14 +103,18 @@ test("sorts an inbox again only if the network is unordered", () => {
 });
 
 test("rounds the indexes that clients know up to an index of the state", () => {
-  const clients = { committed: 3, floors: [0, 2, 3], stale: { slot: 1, index: 1, floor: 2 } };
+  const clients = {
+    committed: 3,
+    floors: [0, 2, 3],
+    stale: { processIndex: 1, index: 1, floor: 2 },
+  };
   const { relabelling } = setUp({}, { hasClients: true })({}, {}, {});
   assert.deepEqual(relabelling!.applyShared!({ ...environment, clients: clients as never }), {
     ...environment,
     clients: {
       committed: far + 1,
       floors: [0, far + 1, far + 1],
-      stale: { slot: 1, index: 0, floor: far + 1 },
+      stale: { processIndex: 1, index: 0, floor: far + 1 },
     },
   });
 });
@@ -171,7 +175,7 @@ test("symmetry sorts the members together with their clocks", () => {
     { id: 1, term: 5 },
     { id: 2, term: 6 },
   ]);
-  assertFields(relabelling, { slots: [2, 0, 1], hit: null, other: undefined });
+  assertFields(relabelling, { processIndexes: [2, 0, 1], hit: null, other: undefined });
   assert.deepEqual(
     relabelling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
     [0, 0, 1],
@@ -180,12 +184,12 @@ test("symmetry sorts the members together with their clocks", () => {
 
 test("commit indexes break ties between members only for safety and reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
-  assert.equal(setUp({ symmetry: true })(...members).relabelling!.slots, undefined);
+  assert.equal(setUp({ symmetry: true })(...members).relabelling!.processIndexes, undefined);
   assert.deepEqual(
-    setUp({ symmetry: true }, { hasClients: true })(...members).relabelling!.slots,
+    setUp({ symmetry: true }, { hasClients: true })(...members).relabelling!.processIndexes,
     [1, 0, 2],
   );
-  assert.deepEqual(setUp(safety)(...members).relabelling!.slots, [1, 0, 2]);
+  assert.deepEqual(setUp(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });
 
 test("a safety search drops the timers of a stable cluster, and on FIFO links its clocks", () => {
@@ -268,5 +272,5 @@ test("a bound that the numbering hits is reported after every further reduction"
 
 test("timers order the members of a cluster that is not stable", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
-  assert.deepEqual(setUp(safety)(...members).relabelling!.slots, [1, 0, 2]);
+  assert.deepEqual(setUp(safety)(...members).relabelling!.processIndexes, [1, 0, 2]);
 });

@@ -34,7 +34,7 @@ const receiving = (node: MemberFields, ...args: Parameters<typeof inFlight>) => 
   inbox: [inFlight(...args)],
 });
 const hasAmple = (fields: MemberFields, cluster = createCluster()) =>
-  cluster.moves(0, buildMember(fields)).ample !== null;
+  cluster.transitions(0, buildMember(fields)).ample !== null;
 const leader = buildLeader();
 const oldVote = receiving({}, "MsgVote", { term: 4 });
 const acknowledgement = receiving(leader, "MsgHeartbeatResp");
@@ -169,7 +169,7 @@ test("a cluster reports the abstraction that it really uses", () => {
     const member = buildMember(oldVote);
     assert.equal(cluster.abstraction, "safety");
     assert.equal(
-      cluster.unreduced!.receive(0, member, oldVote.inbox[0]!.message).outcomes[0]!.part.inbox
+      cluster.unreduced!.receive(0, member, oldVote.inbox[0]!.message).outcomes[0]!.localState.inbox
         .length,
       2,
     );
@@ -184,7 +184,7 @@ test("a cluster reports the abstraction that it really uses", () => {
 });
 
 const receive = (config: ConfigOverrides, fields: MemberFields, message: Message) =>
-  createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.part;
+  createCluster(config).receive(0, buildMember(fields), message).outcomes[0]!.localState;
 
 test("abstractions consume an ignored message on arrival", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;

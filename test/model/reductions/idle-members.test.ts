@@ -121,9 +121,12 @@ test("clearIrrelevantTimer anticipates exactly the reset that a message will cau
 
 test("a stable member takes its first delivery before other transitions", () => {
   const select = (kinds: string[], timeout: number, ample: number | null = null) => {
-    const moves = kinds.map((kind) => ({ kind }) as MemberTransition);
-    return prioritizeFirstDelivery({ moves, ample, refused: [] }, buildMember({ timeout }), rules)
-      .ample;
+    const transitions = kinds.map((kind) => ({ kind }) as MemberTransition);
+    return prioritizeFirstDelivery(
+      { transitions, ample, refused: [] },
+      buildMember({ timeout }),
+      rules,
+    ).ample;
   };
   assert.equal(select(["tick", "deliver", "deliver"], 10), 1);
   assert.equal(select(["tick", "deliver", "deliver"], 10, 2), 2);
@@ -133,19 +136,23 @@ test("a stable member takes its first delivery before other transitions", () => 
 
 test("ample deliveries are chained, and cached, until one affects another member", () => {
   for (const effect of [
-    { demand: emptySharedEffect(0) },
+    { sharedEffect: emptySharedEffect(0) },
     { messages: [{ to: 1, message: heartbeat.message }] },
   ]) {
     let calls = 0;
     const deliverAll = withAmpleDeliveries((_, { node: { term } }) => {
       calls += 1;
-      const move: Partial<MemberTransition> = {
-        part: buildMember({ term: term + 1 }),
-        demand: null,
+      const transition: Partial<MemberTransition> = {
+        localState: buildMember({ term: term + 1 }),
+        sharedEffect: null,
         messages: [],
         ...(term === 7 && effect),
       };
-      return { moves: [move as MemberTransition], ample: term < 9 ? 0 : null, refused: [] };
+      return {
+        transitions: [transition as MemberTransition],
+        ample: term < 9 ? 0 : null,
+        refused: [],
+      };
     }, memberKey);
     assert.deepEqual(
       [5, 6, 8].map((term) => deliverAll(0, buildMember({ term })).node.term),

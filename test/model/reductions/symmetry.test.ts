@@ -84,7 +84,7 @@ test("lists every permutation within the classes except the identity", () => {
     listSymmetryPermutations(5, [
       [0, 1],
       [3, 4],
-    ]).map((slots) => slots.join("")),
+    ]).map((processIndexes) => processIndexes.join("")),
     ["01243", "10234", "10243"],
   );
   assert.equal(listSymmetryPermutations(3, [[0, 1, 2]]).length, 5);

@@ -26,14 +26,14 @@ interface Message {
 interface MoveRow {
   readonly place: number;
   readonly turns: number;
-  readonly demand: number | null;
+  readonly sharedEffect: number | null;
   readonly messages: readonly { readonly to: number; readonly text: number }[];
-  readonly marks: number;
+  readonly edgeLabels: number;
   readonly kind: number;
 }
 
 interface Offer {
-  readonly moves: readonly MoveRow[];
+  readonly transitions: readonly MoveRow[];
   /** Chooses an ample move among those that have no guard, if there are any; null: none. */
   readonly ample: number | null;
   readonly refused: readonly string[];
@@ -42,18 +42,18 @@ interface Offer {
 interface OutcomeRow {
   readonly place: number;
   readonly turns: number;
-  readonly demand: number | null;
+  readonly sharedEffect: number | null;
 }
 
 export interface Tables {
-  readonly slots: number;
+  readonly processCount: number;
   readonly places: number;
   readonly turns: number;
   readonly shareds: number;
   readonly starts: readonly (readonly number[])[];
   readonly offers: readonly Offer[];
   readonly receives: readonly (readonly OutcomeRow[])[];
-  readonly grants: readonly { readonly shared: number | null; readonly marks: number }[];
+  readonly grants: readonly { readonly shared: number | null; readonly edgeLabels: number }[];
   readonly views: readonly number[];
   /** The slot whose turn the canonical form makes 0. */
   readonly anchor: number;
@@ -76,19 +76,19 @@ const orNull = <Value>(value: fc.Arbitrary<Value>, nulls: number): fc.Arbitrary<
     { arbitrary: fc.constant(null), weight: nulls },
   );
 
-const demand = orNull(fc.nat(3), 6);
+const sharedEffect = orNull(fc.nat(3), 6);
 
 const moveRow: fc.Arbitrary<MoveRow> = fc.record({
   place: fc.nat(3),
   turns: fc.nat(2),
-  demand,
+  sharedEffect,
   messages: fc.array(fc.record({ to: fc.nat(2), text: fc.nat(1) }), { maxLength: 3 }),
-  marks: fc.nat(255),
+  edgeLabels: fc.nat(255),
   kind: fc.nat(2),
 });
 
 const offer: fc.Arbitrary<Offer> = fc.record({
-  moves: fc.array(moveRow, { minLength: 1, maxLength: 4 }),
+  transitions: fc.array(moveRow, { minLength: 1, maxLength: 4 }),
   ample: orNull(fc.nat(3), 9),
   refused: fc.array(fc.constantFrom("own", "both"), { maxLength: 2 }),
 });
@@ -96,7 +96,7 @@ const offer: fc.Arbitrary<Offer> = fc.record({
 const outcomeRow: fc.Arbitrary<OutcomeRow> = fc.record({
   place: fc.nat(3),
   turns: fc.nat(2),
-  demand,
+  sharedEffect,
 });
 
 const outcomes: fc.Arbitrary<readonly OutcomeRow[]> = fc.oneof(
@@ -105,7 +105,7 @@ const outcomes: fc.Arbitrary<readonly OutcomeRow[]> = fc.oneof(
 );
 
 export const tables: fc.Arbitrary<Tables> = fc.record({
-  slots: fc.integer({ min: 1, max: 3 }),
+  processCount: fc.integer({ min: 1, max: 3 }),
   places: fc.integer({ min: 1, max: 4 }),
   turns: fc.integer({ min: 1, max: 3 }),
   shareds: fc.integer({ min: 1, max: 3 }),
@@ -115,7 +115,7 @@ export const tables: fc.Arbitrary<Tables> = fc.record({
   }),
   offers: fc.array(offer, { minLength: 3, maxLength: 12 }),
   receives: fc.array(outcomes, { minLength: 3, maxLength: 30 }),
-  grants: fc.array(fc.record({ shared: orNull(fc.nat(2), 2), marks: fc.nat(255) }), {
+  grants: fc.array(fc.record({ shared: orNull(fc.nat(2), 2), edgeLabels: fc.nat(255) }), {
     minLength: 3,
     maxLength: 12,
   }),
@@ -131,84 +131,94 @@ function cyclic<Row>(rows: readonly Row[], at: number): Row {
 
 /** `isReduced`: with the canonical form. */
 export function systemOf(given: Tables, isReduced: boolean): RandomSystem {
-  const { slots, places, shareds } = given;
+  const { processCount, places, shareds } = given;
   return {
     name: "random",
-    slots,
+    processCount,
     initial: given.starts.map((numbers) => ({
-      parts: numbers.slice(0, slots).map((place) => ({ place: place % places, turn: 0 })),
+      localStates: numbers
+        .slice(0, processCount)
+        .map((place) => ({ place: place % places, turn: 0 })),
       shared: cyclic(numbers, 3) % shareds,
     })),
-    partKey: ({ place, turn }) => `${place} ${turn}`,
+    localStateKey: ({ place, turn }) => `${place} ${turn}`,
     sharedKey: String,
     messageKey: ({ text, turn }) => `${text} ${turn}`,
-    demandKey: String,
-    moves: (slot, part) => movesOf(slot, part, given),
+    sharedEffectKey: String,
+    transitions: (processIndex, localState) => listTransitions(processIndex, localState, given),
     guard: (shared, asked) => {
-      const { shared: after, marks } = cyclic(given.grants, shared * 4 + asked);
+      const { shared: after, edgeLabels } = cyclic(given.grants, shared * 4 + asked);
       if (after === null) return { shared: null, refusedBy: "both" };
-      return { shared: after % shareds, marks, refusedBy: null };
+      return { shared: after % shareds, edgeLabels, refusedBy: null };
     },
     view: (shared) => cyclic(given.views, shared),
-    receive: (slot, part, message, view) => received(slot, part, message, view, given),
+    receive: (processIndex, localState, message, view) =>
+      received(processIndex, localState, message, view, given),
     canonical: isReduced ? canonicalOf(given) : null,
-    observe: (_slot, { place }) => place,
+    observe: (_processIndex, { place }) => place,
     observeShared: (shared) => shared,
     actionKinds: ["a", "b", "c"],
     bounds: ["own", "both", "message"],
   };
 }
 
-function movesOf(
-  slot: number,
-  part: LocalState,
+function listTransitions(
+  processIndex: number,
+  localState: LocalState,
   given: Tables,
 ): EnabledTransitions<LocalState, string, Message, number> {
-  const { slots, places, turns } = given;
-  const offered = cyclic(given.offers, slot * places + part.place);
-  const moves = offered.moves.map((row, at): Transition<LocalState, string, Message, number> => ({
-    action: `move ${at}`,
-    kind: cyclic(["a", "b", "c"], row.kind),
-    part: { place: row.place % places, turn: (part.turn + row.turns) % turns },
-    demand: row.demand,
-    messages: row.messages.map(({ to, text }) => ({
-      to: to % slots,
-      message: { text, turn: part.turn },
-    })),
-    marks: row.marks,
-  }));
-  const mayBeAmple = moves.flatMap((move, at) => (move.demand === null ? [at] : []));
+  const { processCount, places, turns } = given;
+  const offered = cyclic(given.offers, processIndex * places + localState.place);
+  const transitions = offered.transitions.map(
+    (row, at): Transition<LocalState, string, Message, number> => ({
+      action: `move ${at}`,
+      kind: cyclic(["a", "b", "c"], row.kind),
+      localState: { place: row.place % places, turn: (localState.turn + row.turns) % turns },
+      sharedEffect: row.sharedEffect,
+      messages: row.messages.map(({ to, text }) => ({
+        to: to % processCount,
+        message: { text, turn: localState.turn },
+      })),
+      edgeLabels: row.edgeLabels,
+    }),
+  );
+  const mayBeAmple = transitions.flatMap((transition, at) =>
+    transition.sharedEffect === null ? [at] : [],
+  );
   const isAmple = offered.ample !== null && mayBeAmple.length > 0;
   const ample = isAmple ? cyclic(mayBeAmple, offered.ample) : null;
-  return { moves, ample, refused: offered.refused };
+  return { transitions, ample, refused: offered.refused };
 }
 
 function received(
-  slot: number,
-  part: LocalState,
+  processIndex: number,
+  localState: LocalState,
   { text, turn }: Message,
   view: number,
   { places, turns, receives }: Tables,
 ): ReceiveResult<LocalState, number> {
-  const ahead = (turn - part.turn + turns) % turns;
-  const at = (((slot * places + part.place) * 2 + text) * turns + ahead) * 3 + view;
+  const ahead = (turn - localState.turn + turns) % turns;
+  const at = (((processIndex * places + localState.place) * 2 + text) * turns + ahead) * 3 + view;
   const outcomes = cyclic(receives, at).map((row) => ({
-    part: { place: row.place % places, turn: (part.turn + row.turns) % turns },
-    demand: row.demand,
+    localState: { place: row.place % places, turn: (localState.turn + row.turns) % turns },
+    sharedEffect: row.sharedEffect,
   }));
   return { outcomes, refusedBy: outcomes.length === 0 ? "message" : null };
 }
 
-function canonicalOf({ slots, turns, anchor }: Tables): RandomSystem["canonical"] {
-  const anchored = anchor % slots;
+function canonicalOf({ processCount, turns, anchor }: Tables): RandomSystem["canonical"] {
+  const anchored = anchor % processCount;
   return {
-    signature: (slot, { turn }) => (slot === anchored ? String(turn) : ""),
+    signature: (processIndex, { turn }) => (processIndex === anchored ? String(turn) : ""),
     relabelling: (signatures) => {
       const turned = Number(signatures[anchored]);
       if (turned === 0) return null;
       return {
         key: String(turned),
-        apply: (_slot, { place, turn }) => ({ place, turn: (turn - turned + turns) % turns }),
+        apply: (_processIndex, { place, turn }) => ({
+          place,
+          turn: (turn - turned + turns) % turns,
+        }),
         hit: null,
       };
     },
@@ -222,8 +232,10 @@ export const withDoubt = (system: RandomSystem): RandomSystem => {
   const relabelling: typeof canonical.relabelling = (profiles) => {
     const found = canonical.relabelling(profiles);
     if (found === null) return null;
-    const apply: typeof found.apply = (slot, part) =>
-      slot === 0 ? { ...found.apply(slot, part), place: 0 } : found.apply(slot, part);
+    const apply: typeof found.apply = (processIndex, localState) =>
+      processIndex === 0
+        ? { ...found.apply(processIndex, localState), place: 0 }
+        : found.apply(processIndex, localState);
     return { ...found, other: { key: `${found.key} in place 0`, apply, hit: null } };
   };
   return { ...system, canonical: { ...canonical, relabelling } };
@@ -232,15 +244,16 @@ export const withDoubt = (system: RandomSystem): RandomSystem => {
 /** The same system, but a step changes each slot at most once, and so shows all its changes. */
 export const withSinglePosts = (system: RandomSystem): RandomSystem => ({
   ...system,
-  moves: (slot, part) => {
-    const offered = system.moves(slot, part);
-    const moves = offered.moves.map((move) => ({
-      ...move,
-      messages: move.messages.filter(
+  transitions: (processIndex, localState) => {
+    const offered = system.transitions(processIndex, localState);
+    const transitions = offered.transitions.map((transition) => ({
+      ...transition,
+      messages: transition.messages.filter(
         ({ to }, at) =>
-          to !== slot && move.messages.findIndex((message) => message.to === to) === at,
+          to !== processIndex &&
+          transition.messages.findIndex((message) => message.to === to) === at,
       ),
     }));
-    return { ...offered, moves };
+    return { ...offered, transitions };
   },
 });

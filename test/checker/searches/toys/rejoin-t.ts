@@ -94,28 +94,33 @@ const sizeOf = (set: number): number => nodes.filter((node) => (set & bit(node))
 export function rejoinT(bounds: RejoinTBounds): RejoinT {
   return {
     name: "rejoin-t",
-    slots: 3,
-    initial: [{ parts: initialParts(bounds), shared: { ticked: 0, inFlight: 0 } }],
-    partKey: ({ node, inbox }) => `${nodeKey(node)}|${inbox.map(channelKey).join("|")}`,
-    partName,
+    processCount: 3,
+    initial: [{ localStates: initialParts(bounds), shared: { ticked: 0, inFlight: 0 } }],
+    localStateKey: ({ node, inbox }) => `${nodeKey(node)}|${inbox.map(channelKey).join("|")}`,
+    compactLocalStateKey,
     sharedKey: ({ ticked, inFlight }) => `${ticked} ${inFlight}`,
     messageKey: (message) => `${message.from} ${messageKey(message)}`,
-    demandKey: (demand) => (demand.kind === "tick" ? `tick ${demand.node}` : demand.kind),
-    moves: (slot, part) => ({ moves: movesOf(slot, part, bounds), ample: null, refused: [] }),
-    guard: (shared, demand) => guard(shared, demand),
+    sharedEffectKey: (sharedEffect) =>
+      sharedEffect.kind === "tick" ? `tick ${sharedEffect.node}` : sharedEffect.kind,
+    transitions: (processIndex, localState) => ({
+      transitions: listTransitions(processIndex, localState, bounds),
+      ample: null,
+      refused: [],
+    }),
+    guard: (shared, sharedEffect) => guard(shared, sharedEffect),
     view: ({ inFlight }) => (inFlight >= bounds.inFlightMax ? 1 : 0),
-    receive: (_slot, part, message, isFull) => {
-      const channel = part.inbox[message.from] ?? [];
+    receive: (_processIndex, localState, message, isFull) => {
+      const channel = localState.inbox[message.from] ?? [];
       const isDropped = isFull === 1 || channel.length >= bounds.capacity;
-      if (isDropped) return { outcomes: [{ part, demand: null }], refusedBy: null };
-      const inbox = part.inbox.with(message.from, [...channel, message]);
+      if (isDropped) return { outcomes: [{ localState, sharedEffect: null }], refusedBy: null };
+      const inbox = localState.inbox.with(message.from, [...channel, message]);
       return {
-        outcomes: [{ part: { ...part, inbox }, demand: { kind: "send" } }],
+        outcomes: [{ localState: { ...localState, inbox }, sharedEffect: { kind: "send" } }],
         refusedBy: null,
       };
     },
     canonical: null,
-    observe: (_slot, { node }) => ({ role: node.role, term: node.term }),
+    observe: (_processIndex, { node }) => ({ role: node.role, term: node.term }),
     observeShared: () => null,
     actionKinds: ["tick", "deliver", "drop"],
     bounds: ["clocks"],
@@ -136,7 +141,7 @@ const roles: readonly Node["role"][] = ["follower", "candidate", "leader"];
 const types: readonly MessageType[] = ["vote", "voteResponse", "heartbeat", "heartbeatResponse"];
 
 /** The key's fields as numbers, a character each. */
-function partName({ node, inbox }: LocalState): string {
+function compactLocalStateKey({ node, inbox }: LocalState): string {
   const { role, term, vote, lead, elapsed, timeout, granted, rejected, lastTerm, lastIndex } = node;
   const answers = [granted, rejected];
   const fields = [
@@ -167,46 +172,52 @@ function initialParts({ electionTick }: RejoinTBounds): readonly LocalState[] {
   ].map((node) => ({ node, inbox: [[], [], []] }));
 }
 
-function guard({ ticked, inFlight }: Shared, demand: SharedEffect): ReturnType<RejoinT["guard"]> {
-  switch (demand.kind) {
+function guard(
+  { ticked, inFlight }: Shared,
+  sharedEffect: SharedEffect,
+): ReturnType<RejoinT["guard"]> {
+  switch (sharedEffect.kind) {
     case "tick": {
-      if ((ticked & bit(demand.node)) !== 0) return { shared: null, refusedBy: "clocks" };
-      const after = sizeOf(ticked) === 2 ? 0 : ticked | bit(demand.node);
-      return { shared: { ticked: after, inFlight }, marks: 0, refusedBy: null };
+      if ((ticked & bit(sharedEffect.node)) !== 0) return { shared: null, refusedBy: "clocks" };
+      const after = sizeOf(ticked) === 2 ? 0 : ticked | bit(sharedEffect.node);
+      return { shared: { ticked: after, inFlight }, edgeLabels: 0, refusedBy: null };
     }
     case "take":
-      return { shared: { ticked, inFlight: inFlight - 1 }, marks: 0, refusedBy: null };
+      return { shared: { ticked, inFlight: inFlight - 1 }, edgeLabels: 0, refusedBy: null };
     case "send":
-      return { shared: { ticked, inFlight: inFlight + 1 }, marks: 0, refusedBy: null };
+      return { shared: { ticked, inFlight: inFlight + 1 }, edgeLabels: 0, refusedBy: null };
   }
 }
 
-function movesOf(
+function listTransitions(
   self: number,
-  part: LocalState,
+  localState: LocalState,
   bounds: RejoinTBounds,
 ): Transition<LocalState, Action, Message, SharedEffect>[] {
-  const move =
-    (kind: Action["kind"], demand: SharedEffect, inbox: LocalState["inbox"]) =>
+  const transition =
+    (kind: Action["kind"], sharedEffect: SharedEffect, inbox: LocalState["inbox"]) =>
     (outcome: Outcome) => ({
       action: { kind, node: self },
       kind,
-      part: { node: outcome.node, inbox },
-      demand,
+      localState: { node: outcome.node, inbox },
+      sharedEffect,
       messages: outcome.messages,
-      marks: 0,
+      edgeLabels: 0,
     });
-  const ticks = tick(self, part.node, bounds).map(
-    move("tick", { kind: "tick", node: self }, part.inbox),
+  const ticks = tick(self, localState.node, bounds).map(
+    transition("tick", { kind: "tick", node: self }, localState.inbox),
   );
-  const taken = part.inbox.flatMap((channel, from) => {
+  const taken = localState.inbox.flatMap((channel, from) => {
     const [head, ...rest] = channel;
     if (head === undefined) return [];
-    const inbox = part.inbox.with(from, rest);
-    const delivered = deliver(self, part.node, head, bounds).map(
-      move("deliver", { kind: "take" }, inbox),
+    const inbox = localState.inbox.with(from, rest);
+    const delivered = deliver(self, localState.node, head, bounds).map(
+      transition("deliver", { kind: "take" }, inbox),
     );
-    return [...delivered, move("drop", { kind: "take" }, inbox)({ node: part.node, messages: [] })];
+    return [
+      ...delivered,
+      transition("drop", { kind: "take" }, inbox)({ node: localState.node, messages: [] }),
+    ];
   });
   return [...ticks, ...taken];
 }

@@ -44,7 +44,7 @@ interface OutcomeRow {
 }
 
 export interface SymmetricTables {
-  readonly slots: number;
+  readonly processCount: number;
   readonly places: number;
   readonly starts: readonly number[];
   readonly offers: readonly (readonly Row[])[];
@@ -62,7 +62,7 @@ export type SymmetricSystem = TransitionSystem<
 >;
 
 export const symmetricTables: fc.Arbitrary<SymmetricTables> = fc.record({
-  slots: fc.integer({ min: 2, max: 3 }),
+  processCount: fc.integer({ min: 2, max: 3 }),
   places: fc.integer({ min: 2, max: 3 }),
   starts: fc.array(fc.nat(1), { minLength: 3, maxLength: 3 }),
   offers: fc.array(
@@ -98,31 +98,35 @@ function cyclic<Value>(rows: readonly Value[], at: number): Value {
 }
 
 export function symmetricSystem(given: SymmetricTables, isReduced: boolean): SymmetricSystem {
-  const { slots, places } = given;
-  const all = Array.from({ length: slots }, (_, slot) => slot);
+  const { processCount, places } = given;
+  const all = Array.from({ length: processCount }, (_, processIndex) => processIndex);
   return {
     name: "symmetric",
-    slots,
+    processCount,
     initial: [
       {
-        parts: all.map((self) => ({ self, place: cyclic(given.starts, self) % places, peer: -1 })),
+        localStates: all.map((self) => ({
+          self,
+          place: cyclic(given.starts, self) % places,
+          peer: -1,
+        })),
         shared: all.map(() => 1),
       },
     ],
-    partKey: ({ self, place, peer }) => `${self} ${place} ${peer}`,
+    localStateKey: ({ self, place, peer }) => `${self} ${place} ${peer}`,
     sharedKey: (purses) => purses.join(),
     messageKey: ({ from, text }) => `${from} ${text}`,
-    demandKey: String,
-    moves: (_slot, part) => movesOf(part, given),
-    guard: (purses, slot) => {
-      const left = purses[slot] ?? 0;
+    sharedEffectKey: String,
+    transitions: (_processIndex, localState) => listTransitions(localState, given),
+    guard: (purses, processIndex) => {
+      const left = purses[processIndex] ?? 0;
       if (left === 0) return { shared: null, refusedBy: "purse" };
-      return { shared: purses.with(slot, left - 1), marks: 1, refusedBy: null };
+      return { shared: purses.with(processIndex, left - 1), edgeLabels: 1, refusedBy: null };
     },
     view: () => 0,
-    receive: (_slot, part, message) => received(part, message, given),
-    canonical: isReduced ? sorted(slots) : null,
-    observe: (_slot, { self, place, peer }) =>
+    receive: (_processIndex, localState, message) => received(localState, message, given),
+    canonical: isReduced ? sorted(processCount) : null,
+    observe: (_processIndex, { self, place, peer }) =>
       `${place} ${peer === -1 ? "none" : peer === self ? "self" : "other"}`,
     observeShared: (purses) => purses.reduce((sum, left) => sum + left, 0),
     actionKinds: ["move"],
@@ -130,25 +134,30 @@ export function symmetricSystem(given: SymmetricTables, isReduced: boolean): Sym
   };
 }
 
-function movesOf(part: LocalState, { slots, places, offers }: SymmetricTables) {
-  const { self, peer } = part;
-  const others = Array.from({ length: slots }, (_, slot) => slot).filter((slot) => slot !== self);
+function listTransitions(
+  localState: LocalState,
+  { processCount, places, offers }: SymmetricTables,
+) {
+  const { self, peer } = localState;
+  const others = Array.from({ length: processCount }, (_, processIndex) => processIndex).filter(
+    (processIndex) => processIndex !== self,
+  );
   const isOwn = peer === self ? 2 : peer === -1 ? 1 : 0;
-  const moves = cyclic(offers, 3 * part.place + isOwn).map((row) => ({
+  const transitions = cyclic(offers, 3 * localState.place + isOwn).map((row) => ({
     action: JSON.stringify(row),
     kind: "move",
-    part: {
+    localState: {
       self,
       place: row.place % places,
       peer: row.peer === "self" ? self : row.peer === "none" ? -1 : peer,
     },
-    demand: row.spends ? self : null,
+    sharedEffect: row.spends ? self : null,
     messages: (row.to === "others" ? others : row.to === "peer" && peer !== -1 ? [peer] : []).map(
       (to) => ({ to, message: { from: self, text: row.text } }),
     ),
-    marks: 0,
+    edgeLabels: 0,
   }));
-  return { moves, ample: null, refused: [] } satisfies EnabledTransitions<
+  return { transitions, ample: null, refused: [] } satisfies EnabledTransitions<
     LocalState,
     string,
     Message,
@@ -163,40 +172,40 @@ function received(
 ): ReceiveResult<LocalState, number> {
   const isPeer = peer === from ? 1 : 0;
   const outcomes = cyclic(receives, 4 * place + 2 * text + isPeer).map((row) => ({
-    part: {
+    localState: {
       self,
       place: row.place % places,
       peer: row.peer === "sender" ? from : row.peer === "none" ? -1 : peer,
     },
-    demand: row.spends ? self : null,
+    sharedEffect: row.spends ? self : null,
   }));
   return { outcomes, refusedBy: null };
 }
 
 /** By place alone, so that slots of one place stay as they are: not always the same representative. */
-function sorted(slots: number): Canonicalizer<LocalState, Purses> {
+function sorted(processCount: number): Canonicalizer<LocalState, Purses> {
   return {
-    signature: (_slot, { place }) => String(place),
+    signature: (_processIndex, { place }) => String(place),
     relabelling: (signatures) => {
-      const order = signatures.map((_, slot) => slot);
+      const order = signatures.map((_, processIndex) => processIndex);
       order.sort((a, b) => Number(signatures[a]) - Number(signatures[b]) || a - b);
-      const to = order.map((_, slot) => order.indexOf(slot));
-      return to.every((target, slot) => target === slot) ? null : renaming(to);
+      const to = order.map((_, processIndex) => order.indexOf(processIndex));
+      return to.every((target, processIndex) => target === processIndex) ? null : renaming(to);
     },
-    symmetries: permutations(slots).map(renaming),
+    symmetries: permutations(processCount).map(renaming),
   };
 }
 
 export const renaming = (to: readonly number[]): Relabelling<LocalState, Purses> => ({
   key: to.join(),
-  apply: (_slot, { self, place, peer }) => ({
+  apply: (_processIndex, { self, place, peer }) => ({
     self: to[self] ?? self,
     place,
     peer: peer === -1 ? -1 : (to[peer] ?? peer),
   }),
   hit: null,
-  slots: to,
-  applyShared: (purses) => purses.map((_, slot) => purses[to.indexOf(slot)] ?? 0),
+  processIndexes: to,
+  applyShared: (purses) => purses.map((_, processIndex) => purses[to.indexOf(processIndex)] ?? 0),
 });
 
 /** Every order of so many slots, the unchanged one too. */
