@@ -11,6 +11,8 @@ export default defineConfig(
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { project: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
+      // An async function without await is the simplest way to implement an asynchronous interface.
+      "@typescript-eslint/require-await": "off",
       "@typescript-eslint/no-floating-promises": [
         "error",
         {

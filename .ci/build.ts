@@ -1,6 +1,6 @@
 /**
- * Builds what `npm pack` packs (it runs this as `prepack`), in `dist/`: bundles for Node that need no
- * other package, scripts of pages, types, schemas, and the licences of what is bundled.
+ * Builds the package in `dist/`: Node bundles, browser scripts, type declarations, JSON Schemas and
+ * the licences of the bundled packages. `npm pack` runs this as `prepack`.
  */
 
 import { execFileSync } from "node:child_process";
@@ -26,18 +26,18 @@ import { renderFileDropPage, writeBundles } from "../traces/viewer/page.tsx";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const dist = join(root, "dist");
 
-/** The entries of worker threads lie beside the chunk that looks for them: worker-entry.ts. */
+/** Entry points of worker threads. worker-entry.ts expects their bundles directly in `dist/`. */
 const workers = readdirSync(join(root, "checker"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith("-worker.ts"))
   .map((name) => join("checker", name));
 
-/** What users install themselves, if they want a queue; and what only the sources ask for. */
+/** These packages are not bundled: BullMQ is optional, and esbuild has a native binary. */
 const external = ["bullmq", "esbuild"];
 
-/** Bundled packages that are CommonJS ask for parts of Node by `require`. */
+/** Bundled CommonJS packages need `require` to load Node's built-in modules. */
 const banner = `import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);`;
 
-/** The programs, in chunks, so that the command line reads only what a command needs. */
+/** Bundles the entry points with code splitting, so that each command loads only what it needs. */
 export async function bundle(outdir: string): Promise<Metafile> {
   const { metafile } = await build({
     absWorkingDir: root,
@@ -64,14 +64,14 @@ export async function bundle(outdir: string): Promise<Metafile> {
   return metafile;
 }
 
-/** What quorate.html shows to whoever has no logs at hand. */
-const example = (): { readonly name: string; readonly text: string } => ({
+/** Reads the sample log that quorate.html offers. */
+const readSampleLog = (): { readonly name: string; readonly text: string } => ({
   name: "incident.txt",
   text: readFileSync(join(root, "test", "traces", "logs", "samples", "incident.txt"), "utf8"),
 });
 
-/** Licences that ask for no more than to be passed on with the code. */
-const allowed = [
+/** Permissive licences, which require only that their text is distributed with the code. */
+const allowedLicences = [
   "MIT",
   "ISC",
   "Apache-2.0",
@@ -91,7 +91,7 @@ function writeLicences({ inputs }: Metafile): void {
     const { license } = JSON.parse(readFileSync(join(root, folder, "package.json"), "utf8")) as {
       license: string;
     };
-    if (!allowed.includes(license))
+    if (!allowedLicences.includes(license))
       throw new Error(`${folder} is bundled and has the licence ${license}`);
     const [file] = readdirSync(join(root, folder)).filter((name) => /^licen[cs]e/i.test(name));
     if (file === undefined) throw new Error(`${folder} is bundled and has no licence`);
@@ -105,9 +105,9 @@ export async function buildPackage(): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicences(await bundle(dist));
   await writeBundles(dist);
-  writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(example()));
-  // `quorate incident` reads it.
-  writeFileSync(join(dist, example().name), example().text);
+  writeFileSync(join(dist, "quorate.html"), await renderFileDropPage(readSampleLog()));
+  // `quorate incident` reads this log.
+  writeFileSync(join(dist, readSampleLog().name), readSampleLog().text);
   execFileSync("npx", ["tsc", "--project", ".ci/tsconfig.types.json"], {
     cwd: root,
     stdio: "inherit",

@@ -61,7 +61,7 @@ function print(text: string): void {
 
 /** Leaves out defaults that say nothing: false, and an empty list. */
 function withoutPlainDefault(option: Option): string {
-  const { defaultValue } = option;
+  const defaultValue: unknown = option.defaultValue;
   const isPlain =
     defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
   return isPlain ? option.description : new Help().optionDescription(option);

@@ -194,7 +194,7 @@ export function resolveServerSettings(
 async function rowsFor(
   asked: readonly (DrillTask & { readonly name: FaultName })[],
   program: EtcdBinary,
-  hasMachines: boolean,
+  usesNamespaces: boolean,
   { runs: count, out, clients: hasClients }: DrillOptions,
   progress: ProgressReporter,
 ): Promise<readonly DrillRow[]> {
@@ -203,15 +203,15 @@ async function rowsFor(
     const all = await runDrillTasks(asked, {
       program,
       runs: count,
-      hasMachines,
+      usesNamespaces,
       hasClients,
       started,
-      say: progress.note,
+      onProgress: progress.note,
     });
     for (const one of asked) {
       const { name, fault, setting } = one;
       const { variant, preVote, tickAdvance, logger } = setting;
-      const own = all.filter((cluster) => cluster.asked === one);
+      const own = all.filter((cluster) => cluster.task === one);
       progress.note(`${name}, ${variant}: reading the logs`);
       const logs = [];
       for (const [at, one] of own.entries()) {

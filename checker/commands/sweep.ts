@@ -1,6 +1,6 @@
 /** `quorate sweep`: takes known answers, asks the other questions of a plan, and prints all. */
 
-import type { PropertyResult, Verdict } from "../../traces/schema/documents.ts";
+import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { SweepReport, JobResult, SweepCell } from "../../traces/schema/sweep.ts";
 import { createProgressReporter } from "../check/search-context.ts";
 import { safetyProperties } from "../properties/properties.ts";
@@ -52,7 +52,7 @@ export async function runWorkerCommand({
       );
     }
   }
-  await runQueueWorker({ url, rules: getSourceVersion(), say }, jobs, signalled());
+  await runQueueWorker({ url, sourceVersion: getSourceVersion(), log: say }, jobs, signalled());
 }
 
 /** Aborted by the first Ctrl-C or SIGTERM; a second one ends the process as usual. */
@@ -101,7 +101,11 @@ async function answered(
   const ask =
     queue === undefined
       ? createThreadPoolExecutor(jobs)
-      : createQueueExecutor({ url: queue, rules, say: quiet ? () => undefined : say });
+      : createQueueExecutor({
+          url: queue,
+          sourceVersion: rules,
+          log: quiet ? () => undefined : say,
+        });
   let hasUsageError = false;
   const onOutcome: Parameters<typeof ask>[1] = ({ id }, { isUsageError = false, ...outcome }) => {
     hasUsageError ||= isUsageError;
@@ -206,5 +210,5 @@ function measuresOf(answer: JobResult): Found {
   }
 }
 
-const worstCase = ({ verdict, worst }: PropertyResult): Verdict | string =>
+const worstCase = ({ verdict, worst }: PropertyResult): string =>
   verdict === "unknown" || worst === undefined ? verdict : String(worst);

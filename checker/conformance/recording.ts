@@ -1,4 +1,4 @@
-/** The lines of a recording of etcd's raft library, each with its type and schema from one definition. */
+/** Defines and parses the JSON Lines format of recordings of etcd's Raft library. */
 
 import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream";
@@ -32,12 +32,12 @@ export interface JsonObject {
   readonly [field: string]: Json;
 }
 
-const whole = Type.Integer({ minimum: 0, description: "a whole number from 0" });
+const nonNegative = Type.Integer({ minimum: 0, description: "a whole number from 0" });
 const positive = Type.Integer({ minimum: 1, description: "a whole number from 1" });
-const term = Type.Unsafe<Term>(whole);
-const index = Type.Unsafe<Index>(whole);
+const term = Type.Unsafe<Term>(nonNegative);
+const index = Type.Unsafe<Index>(nonNegative);
 const node = Type.Unsafe<NodeId>(positive);
-const nodeOrNone = Type.Unsafe<NodeId>(whole);
+const nodeOrNone = Type.Unsafe<NodeId>(nonNegative);
 const flag = Type.Boolean();
 const text = Type.String();
 /** Fields that are only compared need no schema. */
@@ -51,7 +51,7 @@ const changeTypes = [
 const change = Type.Object({ type: stringEnum(...changeTypes), node });
 export type RecordedChange = InferReadonly<typeof change>;
 
-/** [term, index], and a third value if the entry changes the membership. */
+/** A log entry: its term, its index and, if it has one, its configuration change. */
 export type RecordedEntry = readonly [Term, Index, RecordedChange?];
 const entry = Type.Unsafe<RecordedEntry>({
   type: "array",
@@ -69,13 +69,13 @@ const progress = Type.Object({
   paused: flag,
   recentActive: flag,
   inflights: Type.Array(index),
-  /** From 3.6 on. */
+  /** Present in 3.6 and later. */
   sentCommit: Type.Optional(index),
   pendingSnapshot: Type.Optional(index),
 });
 export type RecordedProgress = InferReadonly<typeof progress>;
 
-/** Only of recordings with reads. */
+/** The fields of a ReadIndex request. */
 const request = { context: text, from: nodeOrNone };
 const reads = Type.Object({
   pending: Type.Array(Type.Object({ ...request, index, acks: Type.Array(node) })),
@@ -89,21 +89,21 @@ const stateFields = {
   applied: index,
   lead: nodeOrNone,
   state: text,
-  electionElapsed: whole,
-  heartbeatElapsed: whole,
-  randomizedElectionTimeout: whole,
+  electionElapsed: nonNegative,
+  heartbeatElapsed: nonNegative,
+  randomizedElectionTimeout: nonNegative,
   votes: Type.Record(Type.String(), flag),
   leadTransferee: nodeOrNone,
   base: entry,
   log: Type.Array(entry),
-  /** From 3.4 on. */
+  /** Present in 3.4 and later. */
   pendingConfIndex: Type.Optional(index),
-  /** Where the membership can change: as applied, and at the log's base. */
+  /** The applied configuration, if membership can change. `baseConf` is that of the snapshot. */
   conf: Type.Optional(conf),
   baseConf: Type.Optional(conf),
-  /** While it leads. */
+  /** The progress of each member, present only on a leader. */
   prs: Type.Optional(Type.Record(Type.String(), progress)),
-  /** Absent: it has none to answer. */
+  /** Absent if no read is pending or postponed. */
   reads: Type.Optional(reads),
 };
 const state = Type.Object(stateFields);
@@ -124,9 +124,9 @@ const message = Type.Object({
   reject: flag,
   rejectHint: index,
   entries: Type.Array(entry),
-  /** Of a MsgReadIndex and its answer it is the request's id, which the library has as an entry. */
+  /** For ReadIndex messages this is the request id, which the library stores as an entry. */
   context: text,
-  /** Of a MsgSnap. */
+  /** Present only in a MsgSnap. */
   snapshot: Type.Optional(Type.Object({ term, index, conf })),
 });
 export type RecordedMessage = InferReadonly<typeof message>;
@@ -142,19 +142,19 @@ const header = Type.Object({
     checkQuorum: flag,
     preVote: flag,
     maxInflight: positive,
-    /** null: no limit; 0: at most one entry per MsgApp. */
+    /** Null means unlimited, and 0 means at most one entry per MsgApp. */
     maxSizePerMsg: Type.Unsafe<0 | null>({ type: ["integer", "null"] }),
-    /** Absent: "safe". */
+    /** Defaults to "safe". */
     readOnly: Type.Optional(stringEnum("safe", "leaseBased")),
   }),
   initial: Type.Array(initial),
-  /** Messages in flight at the start, numbered from 1; the oracle's recordings have none. */
+  /** The messages that are initially in flight, numbered from 1. */
   inFlight: Type.Optional(Type.Array(message)),
 });
 /** The first line of a trace. */
 export type RecordingHeader = InferReadonly<typeof header>;
 
-/** What an action did to a node. After a panic there is no state, and nothing was sent. */
+/** The result of an action on a node. After a panic, `after` and `sent` are absent. */
 const outcome = {
   step: positive,
   node: positive,
@@ -167,7 +167,7 @@ const outcome = {
   panic: Type.Optional(text),
 };
 
-const onNode = <const Name extends string, Fields extends TProperties>(
+const nodeActionSchema = <const Name extends string, Fields extends TProperties>(
   type: Name,
   fields: Fields,
 ) =>
@@ -176,39 +176,41 @@ const onNode = <const Name extends string, Fields extends TProperties>(
     action: Type.Object({
       type: Type.Literal(type),
       node: positive,
-      draws: Type.Optional(Type.Array(whole)),
-      /** Committed entries stay unapplied. */
+      draws: Type.Optional(Type.Array(nonNegative)),
+      /** If set, committed entries are not applied in this step. */
       hold: Type.Optional(flag),
       ...fields,
     }),
   });
 
-/** These change no node. */
-const onBag = <const Name extends string, Fields extends TProperties>(type: Name, fields: Fields) =>
-  Type.Object({ step: positive, action: Type.Object({ type: Type.Literal(type), ...fields }) });
+/** Builds the schema of a network action, which changes no node. */
+const networkActionSchema = <const Name extends string, Fields extends TProperties>(
+  type: Name,
+  fields: Fields,
+) => Type.Object({ step: positive, action: Type.Object({ type: Type.Literal(type), ...fields }) });
 
 const nodeLines = {
-  tick: onNode("tick", {}),
-  deliver: onNode("deliver", { msgId: positive, msg: compared }),
-  propose: onNode("propose", {}),
-  transferLeader: onNode("transferLeader", { to: positive }),
-  restart: onNode("restart", { advance: whole }),
-  readIndex: onNode("readIndex", { context: text }),
-  proposeChange: onNode("proposeChange", { change }),
+  tick: nodeActionSchema("tick", {}),
+  deliver: nodeActionSchema("deliver", { msgId: positive, msg: compared }),
+  propose: nodeActionSchema("propose", {}),
+  transferLeader: nodeActionSchema("transferLeader", { to: positive }),
+  restart: nodeActionSchema("restart", { advance: nonNegative }),
+  readIndex: nodeActionSchema("readIndex", { context: text }),
+  proposeChange: nodeActionSchema("proposeChange", { change }),
   /** Compacts the log up to this index. */
-  compact: onNode("compact", { index: positive }),
-  /** Tells a leader whether a snapshot was sent. */
-  reportSnapshot: onNode("reportSnapshot", { of: positive, reject: Type.Optional(flag) }),
+  compact: nodeActionSchema("compact", { index: positive }),
+  /** Reports the outcome of a snapshot transfer to the leader. */
+  reportSnapshot: nodeActionSchema("reportSnapshot", { of: positive, reject: Type.Optional(flag) }),
 };
-const bagLines = {
-  drop: onBag("drop", { msgIds: Type.Array(positive) }),
-  duplicate: onBag("duplicate", { msgId: positive, newId: positive }),
-  partition: onBag("partition", { node: positive }),
-  heal: onBag("heal", { node: positive }),
+const networkLines = {
+  drop: networkActionSchema("drop", { msgIds: Type.Array(positive) }),
+  duplicate: networkActionSchema("duplicate", { msgId: positive, newId: positive }),
+  partition: networkActionSchema("partition", { node: positive }),
+  heal: networkActionSchema("heal", { node: positive }),
 };
 
 export type RecordedNodeAction = InferReadonly<(typeof nodeLines)[keyof typeof nodeLines]>;
-export type RecordedNetworkAction = InferReadonly<(typeof bagLines)[keyof typeof bagLines]>;
+export type RecordedNetworkAction = InferReadonly<(typeof networkLines)[keyof typeof networkLines]>;
 export type RecordedAction = RecordedNodeAction | RecordedNetworkAction;
 
 export const isNodeAction = (line: RecordedAction): line is RecordedNodeAction =>
@@ -218,7 +220,7 @@ export type RecordingLine =
   | { readonly kind: "header"; readonly header: RecordingHeader }
   | { readonly kind: "action"; readonly line: RecordedAction };
 
-const schemas: Readonly<Record<string, TSchema>> = { header, ...nodeLines, ...bagLines };
+const schemas: Readonly<Record<string, TSchema>> = { header, ...nodeLines, ...networkLines };
 let ajv: Ajv2020 | undefined;
 
 /** Compiles a schema on first use; ajv caches the result. */
@@ -227,42 +229,54 @@ function findValidator(kind: string): ValidateFunction | undefined {
   return Object.hasOwn(schemas, kind) ? ajv.compile(schemas[kind]!) : undefined;
 }
 
-/** Reads one line, or says what is wrong with it and how to fix it; `where` is its file and number. */
+/**
+ * Parses and validates one line of a recording.
+ *
+ * @param where - The file and line number, for error messages.
+ * @throws UsageError if the line is malformed or uses settings that are not modelled.
+ */
 export function parseRecordingLine(line: string, where: string): RecordingLine {
-  const wrong = (why: string): UsageError => new UsageError(`${where}: ${why}`);
+  const createError = (why: string): UsageError => new UsageError(`${where}: ${why}`);
   const parsed = parseJson(line);
-  if (!parsed.ok) throw wrong(parsed.error);
+  if (!parsed.ok) throw createError(parsed.error);
   const value = parsed.value as {
     readonly config?: unknown;
     readonly action?: { readonly type?: unknown };
   };
   const kind = value?.config === undefined ? value?.action?.type : "header";
   if (kind === undefined) {
-    throw wrong("neither a header (with config) nor an action (with action). Is this a recording?");
+    throw createError(
+      "neither a header (with config) nor an action (with action). Is this a recording?",
+    );
   }
-  const validate = findValidator(String(kind));
+  const validate = typeof kind === "string" ? findValidator(kind) : undefined;
   if (validate === undefined) {
-    const known = Object.keys({ ...nodeLines, ...bagLines }).join(", ");
-    throw wrong(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);
+    const known = Object.keys({ ...nodeLines, ...networkLines }).join(", ");
+    throw createError(`action type ${formatValueForError(kind)} is not known. Known: ${known}.`);
   }
   if (!validate(value)) {
     const [error] = validate.errors ?? [];
     if (error === undefined) throw new Error("ajv refused a line and gave no error");
-    throw wrong(`${describeSchemaError(error, value)} Restore the line, or record again.`);
+    throw createError(`${describeSchemaError(error, value)} Restore the line, or record again.`);
   }
   if (kind !== "header")
-    return { kind: "action", line: wholeAction(value as RecordedAction, wrong) };
-  return { kind, header: modelled(value as unknown as RecordingHeader, wrong) };
+    return { kind: "action", line: validateAction(value as RecordedAction, createError) };
+  return { kind, header: validateHeader(value as unknown as RecordingHeader, createError) };
 }
 
-function wholeAction(line: RecordedAction, wrong: (why: string) => UsageError): RecordedAction {
+function validateAction(
+  line: RecordedAction,
+  createError: (why: string) => UsageError,
+): RecordedAction {
   const hasOutcome = !isNodeAction(line) || line.after !== undefined || line.panic !== undefined;
   if (!hasOutcome)
-    throw wrong("it lacks after, the member's state. Restore the line, or record again.");
+    throw createError(
+      "the field after (the member's state) is missing. Restore the line, or record again.",
+    );
   return line;
 }
 
-/** The variant with the rules of a library's version; null: unknown. */
+/** Returns the rules of a library version, or null if it is not modelled. */
 export function rulesForLibraryVersion(version: string): VersionRules | null {
   const known = [
     [/^3\.1\.4$/, etcd314Rules],
@@ -273,17 +287,20 @@ export function rulesForLibraryVersion(version: string): VersionRules | null {
   return known.find(([pattern]) => pattern.test(version))?.[1] ?? null;
 }
 
-/** What a schema cannot check in a header. */
-function modelled(given: RecordingHeader, wrong: (why: string) => UsageError): RecordingHeader {
+/** Checks the constraints on a header that the schema cannot express. */
+function validateHeader(
+  given: RecordingHeader,
+  createError: (why: string) => UsageError,
+): RecordingHeader {
   const { raft, config, initial: members } = given;
   if (rulesForLibraryVersion(raft) === null) {
-    throw wrong(
+    throw createError(
       `raft version ${formatValueForError(raft)} is not modelled. Known: 3.1.4, and every 3.4, 3.5 and 3.6.`,
     );
   }
   const size: number | null = config.maxSizePerMsg;
   if (size !== null && size !== 0) {
-    throw wrong(
+    throw createError(
       `config.maxSizePerMsg ${size} is not modelled. ` +
         "Record with null (no limit) or 0 (one entry per MsgApp).",
     );
@@ -291,12 +308,14 @@ function modelled(given: RecordingHeader, wrong: (why: string) => UsageError): R
   const ids = config.ids.join();
   const isAscending = config.ids.toSorted((a, b) => a - b).join() === ids;
   if (!isAscending || members.map(({ id }) => id).join() !== ids) {
-    throw wrong(`config.ids (${ids}) must ascend, and initial must hold a state for each in turn.`);
+    throw createError(
+      `config.ids (${ids}) must ascend, and initial must hold a state for each in turn.`,
+    );
   }
   for (const { id, base, log } of members) {
     const gap = log.findIndex(([, index], at) => index !== base[1] + at + 1);
     if (gap >= 0) {
-      throw wrong(
+      throw createError(
         `the initial log of ${id} has a gap before its entry ${gap + 1}. ` +
           "Its indexes must follow base one by one.",
       );
@@ -305,13 +324,15 @@ function modelled(given: RecordingHeader, wrong: (why: string) => UsageError): R
   return given;
 }
 
-/* Finds recordings, and reads them line by line, so that memory stays small. */
-
 const endings = [".jsonl", ".jsonl.gz"] as const;
 
-/** The recordings at these paths: files, and everything in folders, in the order of their names. */
+/**
+ * Lists the recordings at the given paths. Folders are searched recursively, in name order.
+ *
+ * @throws UsageError if a path is unreadable or contains no recording.
+ */
 export function findRecordingFiles(paths: readonly string[]): readonly string[] {
-  const files = paths.flatMap(recordingsAt);
+  const files = paths.flatMap(listRecordings);
   if (files.length > 0) return files;
   throw new UsageError(
     `${paths.join(", ")}: no recordings. ` +
@@ -319,29 +340,29 @@ export function findRecordingFiles(paths: readonly string[]): readonly string[] 
   );
 }
 
-function recordingsAt(path: string): readonly string[] {
-  const found = filesAt(path).filter((file) => endings.some((ending) => file.endsWith(ending)));
+function listRecordings(path: string): readonly string[] {
+  const found = listFiles(path).filter((file) => endings.some((ending) => file.endsWith(ending)));
   if (found.length > 0 || path.endsWith(".txt")) return found;
   throw new UsageError(
     `${path}: not a recording, nor a folder of them. Give one that ends in ${endings.join(" or ")}.`,
   );
 }
 
-function filesAt(path: string): readonly string[] {
+function listFiles(path: string): readonly string[] {
   try {
     return listFilesRecursively(path);
   } catch (error) {
-    throw unreadable(path, error, "Give the path of a file or folder that you may read.");
+    throw createReadError(path, error, "Give the path of a file or folder that you may read.");
   }
 }
 
 export interface NumberedLine {
   readonly text: string;
-  /** The file and the number of the line in it, from 1. */
+  /** The location, as `FILE:LINE`. */
   readonly where: string;
 }
 
-/** The lines of a file that are not blank. */
+/** Streams the non-blank lines of a file, decompressing it if its name ends in `.gz`. */
 export async function* readNonBlankLines(path: string): AsyncGenerator<NumberedLine> {
   let rest = "";
   let number = 0;
@@ -350,26 +371,26 @@ export async function* readNonBlankLines(path: string): AsyncGenerator<NumberedL
     return { text, where: `${path}:${number}` };
   };
   try {
-    for await (const chunk of textOf(path)) {
+    for await (const chunk of openTextStream(path)) {
       const lines = `${rest}${String(chunk)}`.split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines.map(numbered)) if (line.text.trim() !== "") yield line;
     }
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw unreadable(`${path}:${number + 1}`, error, "Is it whole? Fetch or record it again.");
+    throw createReadError(`${path}:${number + 1}`, error, "The file may be truncated.");
   }
   if (rest.trim() !== "") yield numbered(rest);
 }
 
-function textOf(path: string): Readable {
+function openTextStream(path: string): Readable {
   const file = createReadStream(path);
   if (!path.endsWith(".gz")) return file.setEncoding("utf8");
   const unzipped = createGunzip();
-  /** An error of the file also ends the stream that unzips it, where it is caught. */
+  /** A read error propagates to the decompressing stream, whose consumer reports it. */
   pipeline(file, unzipped, () => undefined);
   return unzipped.setEncoding("utf8");
 }
 
-const unreadable = (where: string, error: unknown, mend: string): UsageError =>
-  new UsageError(`${where}: cannot be read (${describeSystemError(error)}). ${mend}`);
+const createReadError = (where: string, error: unknown, advice: string): UsageError =>
+  new UsageError(`${where}: cannot be read (${describeSystemError(error)}). ${advice}`);

@@ -38,46 +38,50 @@ import { mergeEntryRuns, expandEntryTerms } from "../../model/raft/log.ts";
 import { etcd314Rules, etcd36Rules } from "../../model/cluster/variants.ts";
 
 export interface RecordingMismatch {
-  /** The path to it, such as `after.prs["2"].next`. */
+  /** The path of the field, such as `after.prs["2"].next`. */
   readonly field: string;
-  /** undefined: absent. */
+  /** Undefined if the field is absent. */
   readonly recorded: Json | undefined;
   readonly computed: Json | undefined;
 }
 
 export interface RecordingReplayer {
-  /** Replays one action; the first field that differs, or null. */
+  /** Replays one action. Returns the first mismatch, or null if the model agrees. */
   readonly replay: (line: RecordedAction) => RecordingMismatch | null;
-  /** Differences between the initial states and fresh followers. */
+  /** The first mismatch in the initial states, or null. */
   readonly initial: RecordingMismatch | null;
 }
 
-/** The state of the recording's scheduler: the nodes, and the messages in flight by id, from 1 on. */
-interface World {
+/** The state of the replayed cluster. Message ids count from 1. */
+interface ReplayState {
   readonly nodes: Map<number, NodeState>;
   readonly inFlight: Map<number, Message>;
   lastMessage: number;
 }
 
-/** Adds a message; returns its id. */
-function put(world: World, message: Message): number {
+/** Puts a message in flight and returns its id. */
+function addMessage(world: ReplayState, message: Message): number {
   world.lastMessage += 1;
   world.inFlight.set(world.lastMessage, message);
   return world.lastMessage;
 }
 
-/** Tests pass other rules than the recorded version's, to show that they are told apart. */
+/**
+ * Creates a replayer for the trace that begins with `header`.
+ *
+ * @param rules - Defaults to those of the recorded version.
+ */
 export function createRecordingReplayer(
   header: RecordingHeader,
   rules: Rules = rulesForRecording(header),
 ): RecordingReplayer {
   const nodes = header.initial.map((recorded) => fromRecordedInitialState(recorded, rules));
-  const world: World = {
+  const world: ReplayState = {
     nodes: new Map(nodes.map((node) => [node.id, node])),
     inFlight: new Map(),
     lastMessage: 0,
   };
-  for (const message of header.inFlight ?? []) put(world, fromRecordedMessage(message));
+  for (const message of header.inFlight ?? []) addMessage(world, fromRecordedMessage(message));
   const states = nodes.map((node) => ({
     id: node.id,
     ...toRecordedState(node, header.raft, rules),
@@ -93,14 +97,14 @@ export function createRecordingReplayer(
       if (misplaced !== null) return misplaced;
       return isNodeAction(line)
         ? replayOnNode(line, world, rules, header.raft)
-        : replayOnBag(line.action, world);
+        : replayOnNetwork(line.action, world);
     },
   };
 }
 
-function replayOnBag(
+function replayOnNetwork(
   action: RecordedNetworkAction["action"],
-  world: World,
+  world: ReplayState,
 ): RecordingMismatch | null {
   switch (action.type) {
     case "drop": {
@@ -110,7 +114,7 @@ function replayOnBag(
     case "duplicate": {
       const message = world.inFlight.get(action.msgId);
       if (message === undefined) return notInFlight("action.msgId", action.msgId);
-      return findFirstMismatch(action.newId, put(world, message), "action.newId");
+      return findFirstMismatch(action.newId, addMessage(world, message), "action.newId");
     }
     case "partition":
     case "heal":
@@ -126,7 +130,7 @@ const notInFlight = (field: string, id: number): RecordingMismatch => ({
 
 function replayOnNode(
   line: RecordedNodeAction,
-  world: World,
+  world: ReplayState,
   rules: Rules,
   version: string,
 ): RecordingMismatch | null {
@@ -139,9 +143,9 @@ function replayOnNode(
   if (action.type === "compact") {
     const after = { ...node, log: compactLog(node.log, asIndex(action.index)) };
     world.nodes.set(action.node, after);
-    return outcomeDifference(line, stepWithoutOutput(after), [], rules, version);
+    return compareOutcome(line, stepWithoutOutput(after), [], rules, version);
   }
-  const input = inputOf(action, node, world);
+  const input = toInput(action, node, world);
   if (input === null) return notInFlight("action.msgId", "msgId" in action ? action.msgId : 0);
   if (input.kind === "deliver" && action.type === "deliver") {
     const { message } = input;
@@ -152,15 +156,17 @@ function replayOnNode(
   }
   const taken = step(node, input, rules, action.hold);
   world.nodes.set(action.node, taken.node);
-  const sent = taken.sent.map((message) => toRecordedMessage(message, put(world, message), rules));
-  return outcomeDifference(line, taken, sent, rules, version);
+  const sent = taken.sent.map((message) =>
+    toRecordedMessage(message, addMessage(world, message), rules),
+  );
+  return compareOutcome(line, taken, sent, rules, version);
 }
 
-/** null: the message to deliver is not in flight. */
-function inputOf(
+/** Converts an action to a model input. Returns null if its message is not in flight. */
+function toInput(
   action: Exclude<RecordedNodeAction["action"], { readonly type: "compact" }>,
   node: NodeState,
-  { inFlight }: World,
+  { inFlight }: ReplayState,
 ): Input | null {
   const { draws = [] } = action;
   switch (action.type) {
@@ -192,8 +198,8 @@ function inputOf(
   }
 }
 
-/** Everything that a recording says about an action, in the order that is easiest to understand. */
-function outcomeDifference(
+/** Compares a recorded result with the model's, starting with the most informative fields. */
+function compareOutcome(
   line: RecordedNodeAction,
   { events, node, panic, error, drawn, readStates = [] }: Step,
   sent: readonly JsonObject[],
@@ -215,7 +221,7 @@ function outcomeDifference(
     ["sent", line.sent ?? [], sent],
     ["readStates", line.readStates ?? [], readStates.map((state) => ({ ...state }))],
     ["nodeLog", line.nodeLog ?? [], ofNode.map(({ text }) => text)],
-    // A process that ends does not need its last timeout.
+    // Timeouts drawn before a panic have no effect, so they are not compared.
     ["draws", panic === null ? (line.action.draws?.length ?? 0) : drawn, drawn],
   ];
   for (const [field, recorded, computed] of compared) {
@@ -225,7 +231,7 @@ function outcomeDifference(
   return null;
 }
 
-/** The first field in which recorded and computed values differ. */
+/** Returns the first difference, with its path prefixed by `field`, or null if there is none. */
 export function findFirstMismatch(
   recorded: Json | undefined,
   computed: Json | undefined,
@@ -237,7 +243,7 @@ export function findFirstMismatch(
   return { field: `${field}${found.path}`, recorded: left, computed: right };
 }
 
-/* The model's states and messages in the form of recordings, and back. */
+/* Conversions between the model's types and the recording format. */
 
 export function rulesForRecording({
   raft,
@@ -248,14 +254,11 @@ export function rulesForRecording({
   return { ...version, ...settings, members: ids, oneEntryPerAppend: maxSizePerMsg === 0 };
 }
 
-/**
- * A recorded member before its first action: a fresh follower in the oracle's recordings, any state in
- * recordings of single steps.
- */
+/** Converts a recorded initial state to a node of the model. */
 export function fromRecordedInitialState(recorded: RecordedInitialState, rules: Rules): NodeState {
   const { id, term, vote, commit, lead, electionElapsed, heartbeatElapsed, leadTransferee } =
     recorded;
-  const disk = { term, vote, commit, log: logOf(recorded) };
+  const disk = { term, vote, commit, log: fromRecordedLog(recorded) };
   const fresh = createNode(id, disk, rules, recorded.randomizedElectionTimeout);
   return {
     ...fresh,
@@ -269,18 +272,23 @@ export function fromRecordedInitialState(recorded: RecordedInitialState, rules: 
       granted,
     })),
     pendingConfIndex: recorded.pendingConfIndex ?? noIndex,
-    progress: Object.entries(recorded.prs ?? {}).map(([of, peer]) => initialProgress(of, peer)),
-    ...(recorded.reads && { reads: readsOf(recorded.reads) }),
+    progress: Object.entries(recorded.prs ?? {}).map(([of, peer]) =>
+      fromRecordedProgress(of, peer),
+    ),
+    ...(recorded.reads && { reads: fromRecordedReads(recorded.reads) }),
   };
 }
 
-const readsOf = ({ pending, postponed }: NonNullable<RecordedState["reads"]>): ReadOnlyState => ({
+const fromRecordedReads = ({
+  pending,
+  postponed,
+}: NonNullable<RecordedState["reads"]>): ReadOnlyState => ({
   pending: pending.map((read) => ({ ...read, number: 0 })),
   postponed,
   count: 0,
 });
 
-const recordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => ({
+const toRecordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => ({
   pending: pending.map(({ context, from, index: at, acks }) => ({
     context,
     from,
@@ -290,12 +298,12 @@ const recordedReads = ({ pending, postponed }: ReadOnlyState): JsonObject => ({
   postponed: postponed.map((read) => ({ ...read })),
 });
 
-const logOf = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
+const fromRecordedLog = ({ base: [term, last], baseConf, log }: RecordedState): Log => ({
   base: { term, last, ...(baseConf === undefined ? {} : { membership: baseConf }) },
-  runs: runsOf(log),
+  runs: toEntryRuns(log),
 });
 
-const runsOf = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
+const toEntryRuns = (entries: readonly RecordedEntry[]): readonly EntryRun[] =>
   mergeEntryRuns(
     entries.map(([term, last, change]) => ({
       term,
@@ -317,7 +325,7 @@ export function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
   return { kind, member: node };
 }
 
-const initialProgress = (
+const fromRecordedProgress = (
   id: string,
   { state, pendingSnapshot, ...peer }: RecordedProgress,
 ): Progress => ({
@@ -327,7 +335,7 @@ const initialProgress = (
   ...(pendingSnapshot === undefined || pendingSnapshot === noIndex ? {} : { pendingSnapshot }),
 });
 
-/** A message that is in flight from the start. */
+/** Converts a recorded message to a message of the model. */
 export const fromRecordedMessage = ({
   id,
   entries,
@@ -335,7 +343,7 @@ export const fromRecordedMessage = ({
   ...fields
 }: RecordedMessage): Message => ({
   ...fields,
-  entries: runsOf(entries).filter(({ last, change }) => last > 0 || change !== undefined),
+  entries: toEntryRuns(entries).filter(({ last, change }) => last > 0 || change !== undefined),
   ...(snapshot && { logTerm: snapshot.term, index: snapshot.index, membership: snapshot.conf }),
 });
 
@@ -355,7 +363,7 @@ const progressNames = {
 } as const;
 const progressStates = Object.keys(progressNames) as readonly Progress["state"][];
 
-/** A state as recorded. */
+/** Converts a node to the recording format of the given library version. */
 export function toRecordedState(
   node: NodeState,
   version: string,
@@ -387,14 +395,16 @@ export function toRecordedState(
     log: entriesAsPairs(log.runs, last),
     ...(role === "leader"
       ? {
-          prs: Object.fromEntries(progress.map((peer) => [peer.id, recordedProgress(peer, rules)])),
+          prs: Object.fromEntries(
+            progress.map((peer) => [peer.id, toRecordedProgress(peer, rules)]),
+          ),
         }
       : {}),
-    ...(reads && { reads: recordedReads(reads) }),
+    ...(reads && { reads: toRecordedReads(reads) }),
   };
 }
 
-function recordedProgress(peer: Progress, version: VersionRules | null): JsonObject {
+function toRecordedProgress(peer: Progress, version: VersionRules | null): JsonObject {
   const { id, state, pendingSnapshot = 0, sentCommit = 0, ...fields } = peer;
   return {
     ...fields,
@@ -417,7 +427,7 @@ export const toRecordedChange = ({ kind, member }: ConfChange): RecordedChange =
   node: member,
 });
 
-/** A message as recorded; a proposal carries one entry that has no place in a log yet. */
+/** Converts a message to the recording format. The entry of a proposal has term and index 0. */
 export function toRecordedMessage(
   message: Message,
   id: number,

@@ -1,4 +1,4 @@
-/** Compares a drill with the model's answer: do the measured times and the members' logs fit? */
+/** Compares the measurements and logs of a drill with the model's prediction. */
 
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
@@ -35,16 +35,17 @@ import type { DrillFault } from "./faults.ts";
 import { electionTickOf } from "./servers.ts";
 import type { ServerSettings } from "./servers.ts";
 
-/** A search finds early that a start has no bound, but must finish to prove one. */
+/** A livelock is found early, whereas verifying a bound needs a complete search. */
 const maxStates = { unbounded: 400_000, bounded: 3_000_000 } as const;
 /** A bound that takes longer to find is reported as unknown. */
 const maxSeconds = 60;
 
 /**
- * The model's answer to the same fault. If a member restarts one term ahead, with its timer at zero, the
- * odds are exact too. With pre-vote its term is unchanged, and `partition` covers its way there. Bounds hold
- * if messages arrive before their receiver's next tick, as on loopback; odds, and the bounds beside them, if
- * they arrive before any tick.
+ * Predicts the outcome of a fault by exploring its scenario in the model.
+ *
+ * Worst cases assume that each message arrives before its receiver's next tick, as on loopback. The
+ * recovery time distribution assumes a synchronous network, and is computed only for a restart
+ * without PreVote.
  */
 export async function predictDrillOutcome(
   fault: DrillFault,
@@ -71,10 +72,10 @@ export async function predictDrillOutcome(
         { ...run, limits },
       )
     ).explored;
-  const within = worstIn(await explored(setupUnder({ delay: 0 })));
-  const prompt = await explored(setupUnder({ delay: "sync" }));
+  const within = createWorstCaseLookup(await explored(setupUnder({ delay: 0 })));
+  const syncResult = await explored(setupUnder({ delay: "sync" }));
   const mayStay = canKeepInitialLeader(
-    prompt,
+    syncResult,
     ({ localStates, shared }) =>
       shared.left.partitions === 0 && localStates.every(({ paused }) => paused === undefined),
   );
@@ -86,32 +87,32 @@ export async function predictDrillOutcome(
     ticksMax: within("TimeToStableLeader"),
     electionsMin: mayStay === null ? null : Number(!mayStay),
     electionsMax: within("Elections"),
-    maxStepDownsSync: worstIn(prompt)("StepDowns"),
+    maxStepDownsSync: createWorstCaseLookup(syncResult)("StepDowns"),
   };
 }
 
-function worstIn(
+function createWorstCaseLookup(
   explored: ClusterSearchResult,
 ): (name: WorstCaseMetric) => DrillPrediction["ticksMax"] {
   const { worst } = analyzeProgress(explored);
   return (asked) => worst.find(({ name }) => name === asked)?.worst ?? null;
 }
 
-/** Real members do not tick at the same moments, so a time may be so much shorter or longer. */
-const ticksApart = 1;
-/** Below this probability the model is wrong, not the measurement unlucky. */
-const likelyMin = 1e-5;
+/** The tolerance of a measured time, in ticks. The clocks of real members are not in phase. */
+const toleranceTicks = 1;
+/** A measurement with a lower probability than this is taken to contradict the model. */
+const minProbability = 1e-5;
 
 export const drillAssumptions = [
-  "Bounds are those of a network where a message arrives before its receiver's next tick; odds, of one where it " +
-    "arrives before anyone's.",
-  `A time may differ from the model's by ${ticksApart} tick, as real members do not tick at the same moments. ` +
-    `Within that, each must have a probability above ${likelyMin}.`,
+  "Bounds assume that a message arrives before its receiver's next tick. Probabilities assume that it " +
+    "arrives before any member's next tick.",
+  `A time may differ from the model's by ${toleranceTicks} tick, as real members do not tick at the same moments. ` +
+    `Within that, each must have a probability above ${minProbability}.`,
   `From ${minRunsForKsTest} runs on, all times together are compared with the odds (Kolmogorov-Smirnov test, level ` +
     `${significanceLevel * 100} %).`,
 ] as const;
 
-/** Each possible comparison, as a sentence that is true or not. */
+/** Evaluates every check that applies to the drill. */
 export function compareDrillWithModel(
   { fault, preVote, runs, logs, model, clients }: Omit<DrillRow, "checks">,
   tickMs: number,
@@ -127,22 +128,22 @@ export function compareDrillWithModel(
   });
   const atMost = (
     what: string,
-    most: DrillPrediction["ticksMax"],
+    max: DrillPrediction["ticksMax"],
     of: (run: DrillRun) => number,
   ): readonly DrillCheck[] =>
-    typeof most === "number" ? [check(`${what}: at most ${most}`, (run) => of(run) <= most)] : [];
+    typeof max === "number" ? [check(`${what}: at most ${max}`, (run) => of(run) <= max)] : [];
   const { odds, ticksMax, campaignsMax, maxStepDowns, electionsMin, electionsMax } = model;
-  const latestMs = ticksMax === 0 ? 0 : (Number(ticksMax) + ticksApart) * tickMs;
+  const latestMs = ticksMax === 0 ? 0 : (Number(ticksMax) + toleranceTicks) * tickMs;
   return [
-    ofLogs("every line of raft is explained", ({ verdict }) => verdict === "explained"),
+    ofLogs("every Raft line conforms to the model", ({ verdict }) => verdict === "explained"),
     ofLogs(
-      "every line is read, and no safety rule broken",
+      "every line is parsed, and no invariant is violated",
       ({ unparsed, brokenChecks }) => unparsed === 0 && brokenChecks.length === 0,
     ),
     ofLogs("every episode has a cause", ({ withoutCause }) => withoutCause === 0),
-    ofLogs("the logs tell the variant", ({ variantTold, variant }) => variantTold === variant),
+    ofLogs("the logs identify the variant", ({ variantTold, variant }) => variantTold === variant),
     ...(electionsMin === 1
-      ? [check("the leader loses its place", ({ elections }) => elections > 0)]
+      ? [check("the leader is replaced", ({ elections }) => elections > 0)]
       : []),
     ...atMost("elections", electionsMax, ({ elections }) => elections),
     ...atMost("campaigns", campaignsMax, ({ campaigns }) => campaigns),
@@ -155,7 +156,7 @@ export function compareDrillWithModel(
           ),
         ]
       : []),
-    ...(odds === null ? [] : withinOdds(comparable, odds)),
+    ...(odds === null ? [] : checkDistribution(comparable, odds)),
     ...(clients === undefined || hasInconclusiveClients({ clients })
       ? []
       : [
@@ -167,22 +168,22 @@ export function compareDrillWithModel(
   ];
 }
 
-function withinOdds({ runs, isTypical }: ComparableRuns, odds: Odds): readonly DrillCheck[] {
+function checkDistribution({ runs, isTypical }: ComparableRuns, odds: Odds): readonly DrillCheck[] {
   const { distribution, tickMs } = odds;
   const likely = (ms: number): number =>
     distribution.reduce(
-      (sum, [at, share]) => sum + (at >= ms / tickMs - ticksApart ? share : 0),
+      (sum, [at, share]) => sum + (at >= ms / tickMs - toleranceTicks ? share : 0),
       0,
     );
   const first = distribution[0]?.[0] ?? 0;
   const isPossible = ({ timeToStableMs }: DrillRun): boolean =>
-    timeToStableMs >= (first - ticksApart) * tickMs && likely(timeToStableMs) > likelyMin;
+    timeToStableMs >= (first - toleranceTicks) * tickMs && likely(timeToStableMs) > minProbability;
   return [
-    { description: "each time is one that the model has", holds: runs.every(isPossible) },
+    { description: "each time is possible in the model", holds: runs.every(isPossible) },
     ...(isTypical
       ? [
           {
-            description: "the times are spread as in the model's odds",
+            description: "the times follow the model's distribution",
             holds: passesKsTest(runKsTest(runs, odds)),
           },
         ]
@@ -190,10 +191,10 @@ function withinOdds({ runs, isTypical }: ComparableRuns, odds: Odds): readonly D
   ];
 }
 
-/** Validation that takes longer is cut, and its remaining lines count as unexplained. */
-const searchMsMax = 60_000;
+/** Validation stops after this time, and the remaining lines count as unexplained. */
+const maxValidationMs = 60_000;
 
-/** The results of `explain` and `validate` on the members' logs. */
+/** Runs `explain` and `validate` on the members' logs and summarizes the results. */
 export async function analyzeDrillLogs(
   logFiles: readonly string[],
   setting: ServerSettings,
@@ -201,7 +202,7 @@ export async function analyzeDrillLogs(
   const history = unwrap(await readHistory(logFiles, { members: [] }), "drill");
   const { variant } = setting;
   const asked = { variant: resolveVariant(variant), electionTick: electionTickOf(setting) };
-  const endMs = performance.now() + searchMsMax;
+  const endMs = performance.now() + maxValidationMs;
   const { verdict, lines, firstUnexplained } = validateHistory(
     history,
     asked,

@@ -1,6 +1,6 @@
 /**
- * Clients that write one key and read it at every member while a drill goes on. etcd answers with revisions,
- * so two operations prove a stale read: somebody had been told a later revision before it was asked.
+ * Clients that write and read one key at every member during a drill. A read is stale if any client
+ * had observed a later revision before the read was invoked.
  */
 
 import { request } from "node:http";
@@ -9,28 +9,28 @@ import type { DrillRow, ReadStatistics } from "../../traces/schema/drill.ts";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName } from "./network.ts";
 
-/** With Jepsen's fields first. An operation has an entry when it is invoked, and one when it ends. */
+/** An entry of a Jepsen-style history. Each operation has an invocation and a completion. */
 export interface ClientOperation {
   readonly process: number;
-  /** "info": nobody knows whether the write was done. */
+  /** As in Jepsen, "info" means that the outcome of a write is unknown. */
   readonly type: "invoke" | "ok" | "fail" | "info";
   readonly f: "read" | "write";
   readonly value: number | null;
-  /** ns */
+  /** Nanoseconds since the start of the history. */
   readonly time: number;
   readonly member: DrillMemberName;
-  /** A serializable read is answered by the member alone. */
+  /** A serializable read is served locally, without a quorum. */
   readonly isSerializable: boolean;
-  /** Of the key, once it is known; 0: it was never written. */
+  /** The key's revision: 0 if it was never written, null unless the operation succeeded. */
   readonly revision: number | null;
 }
 
-type Question = Pick<ClientOperation, "process" | "f" | "member" | "isSerializable">;
+type ClientRequest = Pick<ClientOperation, "process" | "f" | "member" | "isSerializable">;
 
 export interface OperationRecorder {
   readonly history: readonly ClientOperation[];
-  /** Asks a server, and returns how the operation ended. */
-  readonly ask: (question: Question) => Promise<ClientOperation>;
+  /** Performs and records an operation. Returns its completion. */
+  readonly perform: (question: ClientRequest) => Promise<ClientOperation>;
 }
 
 export function createOperationRecorder(
@@ -40,7 +40,7 @@ export function createOperationRecorder(
   const history: ClientOperation[] = [];
   const beganMs = performance.now();
   let written = 0;
-  const noted = (operation: Omit<ClientOperation, "time">): ClientOperation => {
+  const record = (operation: Omit<ClientOperation, "time">): ClientOperation => {
     const { process, type, f, value, ...more } = operation;
     const time = Math.round((performance.now() - beganMs) * 1e6);
     const made = { process, type, f, value, time, ...more };
@@ -49,23 +49,23 @@ export function createOperationRecorder(
   };
   return {
     history,
-    ask: async (question) => {
-      const { f, member, isSerializable } = question;
+    perform: async (request) => {
+      const { f, member, isSerializable } = request;
       const value = f === "write" ? (written += 1) : null;
-      noted({ ...question, type: "invoke", value, revision: null });
-      const found = await asked(socketOf(member), { value, isSerializable }, timeoutMs);
+      record({ ...request, type: "invoke", value, revision: null });
+      const found = await sendRequest(socketOf(member), { value, isSerializable }, timeoutMs);
       const type = found !== null ? "ok" : f === "read" ? "fail" : "info";
-      return noted({ ...question, type, value, revision: null, ...found });
+      return record({ ...request, type, value, revision: null, ...found });
     },
   };
 }
 
-/** Clients at the servers with these sockets, until they are stopped. */
+/** Starts a writer and two readers for each member. `stop` returns their combined history. */
 export function startClients(
   socketOf: (member: DrillMemberName) => string,
   timeoutMs: number,
 ): { readonly stop: () => Promise<readonly ClientOperation[]> } {
-  const { history, ask } = createOperationRecorder(socketOf, timeoutMs);
+  const { history, perform } = createOperationRecorder(socketOf, timeoutMs);
   let [isOver, processes] = [false, 0];
   const client = async (
     member: DrillMemberName,
@@ -74,8 +74,8 @@ export function startClients(
   ): Promise<void> => {
     let process = processes++;
     while (!isOver) {
-      const { type } = await ask({ process, f, member, isSerializable });
-      // In Jepsen's histories nothing follows an operation whose end is unknown.
+      const { type } = await perform({ process, f, member, isSerializable });
+      // Jepsen retires a process after an indeterminate operation.
       if (type === "info") process = processes++;
       await new Promise((over) => setTimeout(over, pauseMs));
     }
@@ -97,17 +97,17 @@ export function startClients(
 const pauseMs = 20;
 const key = btoa("read-and-written");
 
-interface Found {
+interface KeyState {
   readonly value: number | null;
   readonly revision: number;
 }
 
-/** null: the request failed, or got no answer in time. */
-function asked(
+/** Sends a read or a write. Returns null if it fails or times out. */
+function sendRequest(
   socketPath: string,
   { value, isSerializable }: { readonly value: number | null; readonly isSerializable: boolean },
   timeoutMs: number,
-): Promise<Found | null> {
+): Promise<KeyState | null> {
   const isRead = value === null;
   const body = isRead ? { key, serializable: isSerializable } : { key, value: btoa(String(value)) };
   return new Promise((done) => {
@@ -117,7 +117,7 @@ function asked(
         let text = "";
         answer.setEncoding("utf8").on("data", (part: string) => (text += part));
         answer.on("error", () => done(null));
-        answer.on("end", () => done(answer.statusCode === 200 ? foundIn(text, value) : null));
+        answer.on("end", () => done(answer.statusCode === 200 ? parseResponse(text, value) : null));
       },
     );
     const late = setTimeout(() => sent.destroy(), timeoutMs);
@@ -127,25 +127,25 @@ function asked(
   });
 }
 
-/** Numbers of 64 bits are texts in etcd's JSON. */
-interface Answer {
+/** A response of etcd's JSON gateway, which encodes 64-bit integers as strings. */
+interface GatewayResponse {
   readonly header?: { readonly revision?: string };
   readonly kvs?: readonly { readonly mod_revision: string; readonly value: string }[];
 }
 
-function foundIn(text: string, written: number | null): Found | null {
-  const { header, kvs: [entry] = [] } = JSON.parse(text) as Answer;
+function parseResponse(text: string, written: number | null): KeyState | null {
+  const { header, kvs: [entry] = [] } = JSON.parse(text) as GatewayResponse;
   if (written !== null) return { value: written, revision: Number(header?.revision) };
   if (entry === undefined) return { value: null, revision: 0 };
   return { value: Number(atob(entry.value)), revision: Number(entry.mod_revision) };
 }
 
-/** The reads of one kind in several histories, and how many are proved stale. */
+/** Counts the serializable or the linearizable reads, and how many of them were stale. */
 export function countStaleReads(
   histories: readonly (readonly ClientOperation[])[],
   isSerializable: boolean,
 ): ReadStatistics {
-  const all = histories.map((history) => readsSeen(history, isSerializable));
+  const all = histories.map((history) => analyzeReads(history, isSerializable));
   const sum = (of: (one: ReadStatistics) => number): number =>
     all.reduce((so, one) => so + of(one), 0);
   return {
@@ -155,9 +155,12 @@ export function countStaleReads(
   };
 }
 
-function readsSeen(history: readonly ClientOperation[], isSerializable: boolean): ReadStatistics {
-  /** What clients had been told, each time that it was news: ascending in both. */
-  const news: { readonly time: number; readonly revision: number }[] = [];
+function analyzeReads(
+  history: readonly ClientOperation[],
+  isSerializable: boolean,
+): ReadStatistics {
+  /** The first observation of each new highest revision, in ascending order. */
+  const observations: { readonly time: number; readonly revision: number }[] = [];
   const askedAt = new Map<number, number>();
   let [reads, stale, behindMs] = [0, 0, 0];
   for (const { process, type, f, time, revision, ...one } of history) {
@@ -165,19 +168,19 @@ function readsSeen(history: readonly ClientOperation[], isSerializable: boolean)
     if (type !== "ok" || revision === null) continue;
     if (f === "read" && one.isSerializable === isSerializable) {
       const asked = askedAt.get(process) ?? time;
-      const newer = news.find((told) => told.revision > revision);
+      const newer = observations.find((observation) => observation.revision > revision);
       reads += 1;
       if (newer !== undefined && newer.time < asked) {
         stale += 1;
         behindMs = Math.max(behindMs, (asked - newer.time) / 1e6);
       }
     }
-    if (revision > (news.at(-1)?.revision ?? 0)) news.push({ time, revision });
+    if (revision > (observations.at(-1)?.revision ?? 0)) observations.push({ time, revision });
   }
   return { reads, stale, behindMs: Math.round(behindMs) };
 }
 
-/** As Knossos, Elle or Porcupine can read it: all writes, and the reads of one kind. */
+/** Formats all writes and one kind of read as JSON Lines, for Knossos, Elle or Porcupine. */
 export const formatClientHistory = (
   history: readonly ClientOperation[],
   isSerializable: boolean,

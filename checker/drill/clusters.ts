@@ -1,4 +1,4 @@
-/** Gets the runs of a drill done: several in the life of each cluster, and several clusters at once. */
+/** Distributes the runs of a drill over several concurrent clusters. */
 
 import { availableParallelism } from "node:os";
 
@@ -11,50 +11,50 @@ import { runFault } from "./nemesis.ts";
 import { createDrillCluster } from "./servers.ts";
 import type { DrillCluster, EtcdBinary, ServerSettings } from "./servers.ts";
 
-/** What all clusters of a row do. */
+/** A fault and the server settings to test it with. It becomes one row of the report. */
 export interface DrillTask {
   readonly fault: DrillFault;
   readonly setting: ServerSettings;
 }
 
-/** What one cluster did. Its logs are there until it is closed. */
+/** The runs of one cluster. Its log files exist until the cluster is closed. */
 export interface DrillTaskResult {
-  readonly asked: DrillTask;
+  readonly task: DrillTask;
   readonly runs: readonly DrillRun[];
   readonly cluster: DrillCluster;
-  /** What its clients did; without clients nothing. */
+  /** The client history, which is empty if there were no clients. */
   readonly history: readonly ClientOperation[];
 }
 
 export interface DrillClusterOptions {
   readonly program: EtcdBinary;
-  /** For each row. */
+  /** The number of runs per task. */
   readonly runs: number;
-  readonly hasMachines: boolean;
+  readonly usesNamespaces: boolean;
   readonly hasClients: boolean;
   /** All clusters that were started; the caller closes them. */
   readonly started: Set<DrillCluster>;
-  readonly say: (what: string) => void;
+  readonly onProgress: (what: string) => void;
 }
 
-/** Three servers take a few percent of a core, but they must never wait for it. */
+/** A cluster uses a few percent of a core. This leaves enough headroom for timely heartbeats. */
 const clustersPerCore = 4;
-/** Clients wait longer than an election takes. */
+/** The request timeout, in election timeouts. It is longer than an election. */
 const clientTimeouts = 4;
-/** Longer logs take long to judge. */
+/** This limits the length of the logs, and so the time that validation takes. */
 const runsPerCluster = 20;
 
 export async function runDrillTasks(
   rows: readonly DrillTask[],
   options: DrillClusterOptions,
 ): Promise<readonly DrillTaskResult[]> {
-  const { runs: wanted, say } = options;
+  const { runs: wanted, onProgress } = options;
   const clustersAtOnce = clustersPerCore * availableParallelism();
-  const most = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
+  const batchSize = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
   const waiting = rows.flatMap((asked) =>
-    Array.from({ length: Math.ceil(wanted / most) }, (_, at) => ({
+    Array.from({ length: Math.ceil(wanted / batchSize) }, (_, at) => ({
       asked,
-      count: Math.min(most, wanted - at * most),
+      count: Math.min(batchSize, wanted - at * batchSize),
     })),
   );
   const done: DrillTaskResult[] = [];
@@ -62,7 +62,11 @@ export async function runDrillTasks(
   const serve = async (): Promise<void> => {
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       const { asked, count } = next;
-      const cluster = await createDrillCluster(options.program, asked.setting, options.hasMachines);
+      const cluster = await createDrillCluster(
+        options.program,
+        asked.setting,
+        options.usesNamespaces,
+      );
       options.started.add(cluster);
       for (const name of drillMemberNames) cluster.start(name);
       const timeoutMs = clientTimeouts * asked.setting.electionMs;
@@ -71,11 +75,11 @@ export async function runDrillTasks(
       while (runs.length < count) {
         runs.push(await runFault(asked.fault, cluster, asked.setting));
         runsDone += 1;
-        say(`${runsDone} of ${wanted * rows.length} runs done`);
+        onProgress(`${runsDone} of ${wanted * rows.length} runs done`);
       }
       const history = (await clients?.stop()) ?? [];
       await cluster.stop();
-      done.push({ asked, runs, cluster, history });
+      done.push({ task: asked, runs, cluster, history });
     }
   };
   await Promise.all(Array.from({ length: clustersAtOnce }, serve));

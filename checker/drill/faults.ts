@@ -1,19 +1,18 @@
-/**
- * The faults of a drill, as data: what breaks, for how long, how it ends, and the start of the same fault
- * in the model. The default is the reference incident, in seconds.
- */
+/** The faults that a drill can inject, each with its equivalent scenario in the model. */
 
 import type { ScenarioFileMember, ScenarioFile } from "../../traces/schema/documents.ts";
 
 export interface DrillFault {
   readonly description: string;
-  /** All links of a follower, only its link with the leader, or the leader's process, which is stopped. */
+  /** Whether to isolate a follower, cut its link to the leader, or pause the leader. */
   readonly breaks: "follower" | "link" | "leader";
-  /** In ticks, given the election timeout in ticks; or until the follower has campaigned alone. */
+  /**
+   * Either until the follower campaigns, or a number of ticks derived from the election timeout.
+   */
   readonly lasts: "untilCampaign" | ((electionTick: number) => number);
-  /** "restarts": the follower is killed, and restarts when the network is whole again. */
+  /** With "restarts", the follower is killed, and restarted after the network has healed. */
   readonly ends: "restarts" | "heals" | "never";
-  /** A scenario of the model: its name, or its contents. */
+  /** Returns the model's scenario, as a name or as the contents of a file. */
   readonly start: (preVote: boolean, electionTick: number) => string | ScenarioFile;
 }
 
@@ -27,8 +26,8 @@ const header = {
   extends: "rejoin",
 } as const;
 
-/** mn-1 is the follower, sn-2 leads. */
-const startWith = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
+/** Builds a scenario in which sn-2 leads and mn-1 is the affected follower. */
+const createScenario = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
   const member = { term: 5, log: [{ term: 5, last: 10 }], commit: 10 };
   const [one, leader] = [
     { ...member, name: "mn-0" },
@@ -37,41 +36,40 @@ const startWith = (follower: Partial<ScenarioFileMember>): ScenarioFile => {
   return { ...header, cluster: [one, { ...member, name: "mn-1", ...follower }, leader] };
 };
 
-const stalled = (pauseTicks: number): ScenarioFile => ({
-  ...startWith({}),
+const createPauseScenario = (pauseTicks: number): ScenarioFile => ({
+  ...createScenario({}),
   pauseTicks,
   targets: ["sn-2"],
   budgets: { partitions: 1 },
 });
 
-/** A follower hears from its leader at every tick, so after half a timeout it does not campaign. */
-const shortStall = (electionTick: number): number => Math.floor(electionTick / 2);
-/** Longer than any random timeout. */
-const longStall = (electionTick: number): number => 2 * electionTick;
+/** Followers receive a heartbeat every tick, so a pause of half a timeout causes no campaign. */
+const shortPauseTicks = (electionTick: number): number => Math.floor(electionTick / 2);
+/** This pause exceeds every randomized election timeout. */
+const longPauseTicks = (electionTick: number): number => 2 * electionTick;
 
 export const drillFaults: Readonly<Record<FaultName, DrillFault>> = {
   rejoin: {
-    description:
-      "a follower is cut off, campaigns alone, is killed, and comes back behind the others",
+    description: "a follower is partitioned, campaigns, is killed, and rejoins with a stale log",
     breaks: "follower",
     lasts: "untilCampaign",
     ends: "restarts",
     start: (preVote) => (preVote ? "partition" : "rejoin"),
   },
   link: {
-    description: "the link between the leader and one follower breaks, and stays so",
+    description: "the link between the leader and one follower fails permanently",
     breaks: "link",
     lasts: (electionTick) => 6 * electionTick,
     ends: "never",
-    start: () => ({ ...startWith({}), broken: ["mn-1--sn-2"] }),
+    start: () => ({ ...createScenario({}), broken: ["mn-1--sn-2"] }),
   },
   flapping: {
-    description: "that link comes back once the follower has campaigned",
+    description: "the same link fails, and heals once the follower has campaigned",
     breaks: "link",
     lasts: "untilCampaign",
     ends: "heals",
     start: (preVote) =>
-      startWith({
+      createScenario({
         lead: null,
         log: [{ term: 5, last: 9 }],
         commit: 9,
@@ -79,17 +77,17 @@ export const drillFaults: Readonly<Record<FaultName, DrillFault>> = {
       }),
   },
   pause: {
-    description: "the leader is paused for two election timeouts, as while its disk hangs",
+    description: "the leader is paused for two election timeouts, as during a disk stall",
     breaks: "leader",
-    lasts: longStall,
+    lasts: longPauseTicks,
     ends: "heals",
-    start: (_preVote, electionTick) => stalled(longStall(electionTick)),
+    start: (_preVote, electionTick) => createPauseScenario(longPauseTicks(electionTick)),
   },
   "short-pause": {
     description: "the leader is paused for half an election timeout",
     breaks: "leader",
-    lasts: shortStall,
+    lasts: shortPauseTicks,
     ends: "heals",
-    start: (_preVote, electionTick) => stalled(shortStall(electionTick)),
+    start: (_preVote, electionTick) => createPauseScenario(shortPauseTicks(electionTick)),
   },
 };

@@ -1,30 +1,30 @@
-/** Do real servers take as long as the model's odds say? A test that can fail, and what it cannot see. */
+/** Tests whether measured recovery times follow the model's distribution. */
 
 import type { Odds } from "../../traces/schema/documents.ts";
 import type { DrillRow, DrillRun } from "../../traces/schema/drill.ts";
 import { drillFaults } from "./faults.ts";
 
-/** How often the test finds a difference though there is none. */
+/** The probability of rejecting a correct model. */
 export const significanceLevel = 0.01;
 
-/** With fewer, chance alone moves a share of the runs by more than 30 percentage points. */
+/** With fewer runs, the critical value exceeds 0.3 and the test has little power. */
 export const minRunsForKsTest = 30;
 
-/** A busy machine disturbs long runs more often than short ones, so few may be left out. */
-const busyShareMax = 0.1;
+/** Overload affects long runs more often than short ones, so excluding many would bias the test. */
+const maxBusyFraction = 0.1;
 
 export interface ComparableRuns {
-  /** They began as the model does, and nothing else happened. */
+  /** The runs that match the model's initial state and were not affected by overload. */
   readonly runs: readonly DrillRun[];
-  /** How many others began so, but while the machine was busy. */
+  /** The number of runs that were excluded only because the machine was overloaded. */
   readonly busy: number;
-  /** Are the runs enough, and typical, so that the odds can be compared with them? */
+  /** Whether the sample is large and unbiased enough for the test. */
   readonly isTypical: boolean;
 }
 
 /**
- * In the model, a member that was away comes back behind the others' log and, if it campaigned, one term
- * ahead. A real one may have campaigned twice.
+ * Selects the runs that match the model's scenario, in which the partitioned member returns with a
+ * stale log and at most one term ahead. A real member may have campaigned twice.
  */
 export function selectComparableRuns({
   fault,
@@ -41,26 +41,23 @@ export function selectComparableRuns({
   return {
     runs: calm,
     busy,
-    isTypical: calm.length >= minRunsForKsTest && busy <= busyShareMax * alike.length,
+    isTypical: calm.length >= minRunsForKsTest && busy <= maxBusyFraction * alike.length,
   };
 }
 
 export interface KsTestResult {
-  /** Ticks that had begun when the stable leader was elected, of each run, ascending. */
+  /** The recovery time of each run, rounded up to ticks, in ascending order. */
   readonly ticks: readonly number[];
-  /**
-   * "Stable within t ticks" is true of a share of the runs, and has a probability in the model. This is by
-   * how much the two differ for the t where they differ most.
-   */
+  /** The largest difference between the empirical and the predicted cumulative distribution. */
   readonly difference: number;
-  /** By how much they may differ by chance. */
-  readonly byChance: number;
+  /** The critical value of `difference` at the significance level. */
+  readonly criticalValue: number;
 }
 
-export const passesKsTest = ({ difference, byChance }: KsTestResult): boolean =>
-  difference <= byChance;
+export const passesKsTest = ({ difference, criticalValue }: KsTestResult): boolean =>
+  difference <= criticalValue;
 
-/** The test of Kolmogorov and Smirnov, with the bound of Dvoretzky, Kiefer, Wolfowitz and Massart. */
+/** Runs a one-sample Kolmogorov-Smirnov test with the Dvoretzky-Kiefer-Wolfowitz bound. */
 export function runKsTest(runs: readonly DrillRun[], { distribution, tickMs }: Odds): KsTestResult {
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
   const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
@@ -74,6 +71,6 @@ export function runKsTest(runs: readonly DrillRun[], { distribution, tickMs }: O
   return {
     ticks,
     difference: Math.max(0, ...differences),
-    byChance: Math.sqrt(Math.log(2 / significanceLevel) / (2 * runs.length)),
+    criticalValue: Math.sqrt(Math.log(2 / significanceLevel) / (2 * runs.length)),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * The shortest way to a stale read that the model finds (etcd#20418), on real servers. Nothing is forged,
- * lost or reordered: what the followers send to the leader is late, and the leader is paused for a while.
+ * Reproduces the model's shortest counterexample for etcd#20418 on real servers. No message is
+ * forged, lost or reordered: messages to the leader are delayed, and the leader is paused.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,40 +13,40 @@ import { waitForStableLeader, waitUntil } from "./nemesis.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
 import type { DrillCluster, ServerSettings } from "./servers.ts";
 
-/** A server asks its leader again after that time (`readIndexRetryTime`), here once. */
-const untilAskedAgainMs = 750;
-/** Enough for a server to pass a client's read on to raft. */
-const untilReadMs = 30;
-/** Enough for the leader to take what was late. */
-const untilTakenMs = 150;
+/** Long enough for exactly one retry of the ReadIndex request (`readIndexRetryTime`). */
+const retryWaitMs = 750;
+/** Long enough for a server to pass a client's read to Raft. */
+const readWaitMs = 30;
+/** Long enough for the leader to process the released messages. */
+const deliveryWaitMs = 150;
 
-interface Waiting {
+interface HeldMessage {
   readonly atMs: number;
   readonly from: string;
   readonly send: () => void;
 }
 
-/** What some members send to one other may wait, in order. */
+/** Holds back messages to the leader, preserving their order. */
 export interface MessageDelayer {
   readonly gate: TrafficInterceptor;
-  /** From the first request to read on that `first` passes on to the leader. */
+  /** Starts to hold back messages after `first` has forwarded a ReadIndex request. */
   readonly delay: (
     first: DrillMemberName,
     leader: DrillMemberName,
     leaderId: string | null,
   ) => void;
   readonly isBegun: () => boolean;
-  /** Lets go what one member had sent by then. */
+  /** Releases the messages that `from` sent up to `untilMs`. */
   readonly release: (from: DrillMemberName, untilMs: number) => void;
-  /** Lets go all, and delays nothing any more. */
+  /** Releases all messages and stops delaying. */
   readonly end: () => void;
 }
 
 export function createMessageDelayer(): MessageDelayer {
-  let waiting: readonly Waiting[] = [];
+  let waiting: readonly HeldMessage[] = [];
   let isBegun = false;
   let late: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
-  const sent = (which: (one: Waiting) => boolean): void => {
+  const sent = (which: (one: HeldMessage) => boolean): void => {
     const free = waiting.filter(which);
     waiting = waiting.filter((one) => !free.includes(one));
     for (const { send } of free) send();
@@ -74,46 +74,46 @@ export function createMessageDelayer(): MessageDelayer {
   };
 }
 
-/** A message follows its length, in eight bytes. Its first fields are its type and its receiver. */
+/** Detects a MsgReadIndex in a stream: an 8-byte length, then the protobuf fields type and to. */
 function hasReadIndex(bytes: Buffer): boolean {
   const start = Buffer.from([0x08, 15, 0x10]);
   for (let at = bytes.indexOf(start); at !== -1; at = bytes.indexOf(start, at + 1)) {
-    if (at >= 8 && bytes.readBigUInt64BE(at - 8) < longest) return true;
+    if (at >= 8 && bytes.readBigUInt64BE(at - 8) < maxReadIndexBytes) return true;
   }
   return false;
 }
 
-/** A request to read is a few dozen bytes. */
-const longest = 1024n;
+/** An upper bound on the size of a MsgReadIndex, which is a few dozen bytes. */
+const maxReadIndexBytes = 1024n;
 
-/** What clients saw, in order. */
+/** Runs the fault once and returns the client history. */
 export async function runLateAcknowledgementFault(
   cluster: DrillCluster,
   late: MessageDelayer,
   setting: ServerSettings,
 ): Promise<readonly ClientOperation[]> {
-  const { history, ask } = createOperationRecorder(cluster.socketOf, 6 * setting.electionMs);
+  const { history, perform } = createOperationRecorder(cluster.socketOf, 6 * setting.electionMs);
   let process = 0;
-  const asked = (f: ClientOperation["f"], member: DrillMemberName): Promise<ClientOperation> =>
-    ask({ process: process++, f, member, isSerializable: false });
+  const invoke = (f: ClientOperation["f"], member: DrillMemberName): Promise<ClientOperation> =>
+    perform({ process: process++, f, member, isSerializable: false });
   const old = await waitForStableLeader(cluster, setting);
   const first = drillMemberNames.find((name) => name !== old) ?? "mn-0";
-  await asked("write", old);
+  await invoke("write", old);
   late.delay(first, old, cluster.idOf(old));
-  const early = asked("read", first);
+  const early = invoke("read", first);
   await waitUntil(cluster, setting, `${first} to ask its leader for a read`, late.isBegun);
-  await sleep(untilAskedAgainMs);
-  const stoodMs = performance.now();
+  await sleep(retryWaitMs);
+  const pausedAtMs = performance.now();
   cluster.setPaused(old, true);
   const leaderNow = (): DrillMemberName | undefined =>
-    cluster.heard.findLast(({ line }) => line.kind === "becameLeader")?.member;
+    cluster.raftLines.findLast(({ line }) => line.kind === "becameLeader")?.member;
   await waitUntil(cluster, setting, "another leader", () => leaderNow() !== old);
-  while ((await asked("write", leaderNow() ?? first)).type !== "ok") await sleep(untilReadMs);
+  while ((await invoke("write", leaderNow() ?? first)).type !== "ok") await sleep(readWaitMs);
   cluster.setPaused(old, false);
-  const read = asked("read", old);
-  await sleep(untilReadMs);
-  late.release(first, stoodMs);
-  await sleep(untilTakenMs);
+  const read = invoke("read", old);
+  await sleep(readWaitMs);
+  late.release(first, pausedAtMs);
+  await sleep(deliveryWaitMs);
   late.end();
   await Promise.all([read, early]);
   return history;

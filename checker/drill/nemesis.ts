@@ -1,4 +1,4 @@
-/** Makes the fault of a drill happen to real servers, and observes them. */
+/** Injects a fault into real servers, heals it, and measures the recovery. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -13,22 +13,22 @@ import { electionTickOf } from "./servers.ts";
 
 const nsPerMs = 1e6;
 
-/** The drill cannot go on, as the servers do what no etcd should. */
+/** Thrown when a server exits unexpectedly or the cluster stops making progress. */
 export class DrillFailure extends Error {}
 
-/** No random timeout is longer: whoever still waits for a leader campaigns within this time. */
+/** A member without a leader campaigns within this many election timeouts. */
 const quietTimeouts = 2;
-/** Nothing that takes longer will happen. */
-const patienceTimeouts = 100;
-/** Shorter than an election timeout, so that the member does not campaign again. */
+/** The drill gives up waiting after this many election timeouts. */
+const maxWaitTimeouts = 100;
+/** Time for a new term to reach the disk. It is too short for a second campaign. */
 const heartbeatsUntilStored = 2;
-/** Long enough for messages that the member sent before it was killed. */
+/** Time, in election timeouts, for the messages of a killed member to drain. */
 const absentTimeouts = 1;
-/** If the drill itself had to wait for so long, the servers probably had to wait, too. */
+/** An event loop delay of this many heartbeats indicates that the machine is overloaded. */
 const heartbeatsLate = 2;
 
-/** What happens, and to whom. */
-interface Scene {
+/** A fault and the members that it affects. */
+interface FaultContext {
   readonly fault: DrillFault;
   readonly cluster: DrillCluster;
   readonly setting: ServerSettings;
@@ -36,71 +36,81 @@ interface Scene {
   readonly follower: DrillMemberName;
 }
 
-/** May be called again with the same cluster: each time it waits for a stable leader first. */
+/**
+ * Waits for a stable leader, injects the fault and measures the result. A cluster can be reused.
+ *
+ * @throws DrillFailure if the cluster does not recover.
+ */
 export async function runFault(
   fault: DrillFault,
   cluster: DrillCluster,
   setting: ServerSettings,
 ): Promise<DrillRun> {
-  const { heard, told, network } = cluster;
+  const { raftLines, serverEvents, network } = cluster;
   await network.heal();
   const leader = await waitForStableLeader(cluster, setting);
   const followers = drillMemberNames.filter((name) => name !== leader);
   const follower = followers[Math.floor(Math.random() * followers.length)] ?? "mn-1";
-  const scene = { fault, cluster, setting, leader, follower };
-  const toldBefore = told.length;
+  const context = { fault, cluster, setting, leader, follower };
+  const eventsBefore = serverEvents.length;
   const delay = monitorEventLoopDelay();
   delay.enable();
-  const broken: Since = { at: heard.length, ms: Date.now() };
-  const meanwhile = await injectFault(scene, broken);
-  const back = fault.ends === "never" ? broken : await healFault(scene);
+  const broken: LogCursor = { at: raftLines.length, ms: Date.now() };
+  const meanwhile = await injectFault(context, broken);
+  const back = fault.ends === "never" ? broken : await healFault(context);
   delay.disable();
-  // A leader that was paused says that it was late, too.
+  // A paused leader logs late heartbeats even on an idle machine.
   const wasLate =
     fault.breaks !== "leader" &&
-    told.slice(toldBefore).some(({ kind }) => kind === "heartbeatLate");
+    serverEvents.slice(eventsBefore).some(({ kind }) => kind === "heartbeatLate");
   const wasBusy = wasLate || delay.max / nsPerMs > heartbeatsLate * setting.heartbeatMs;
   return {
-    ...measuredFrom(heard, fault.lasts === "untilCampaign" ? back : broken),
+    ...measureRecovery(raftLines, fault.lasts === "untilCampaign" ? back : broken),
     ...meanwhile,
     wasBusy,
   };
 }
 
-/** Breaks what the fault breaks, and waits for as long as it lasts. */
+/** Injects the fault and waits for its duration. */
 async function injectFault(
-  { fault, cluster, setting, leader, follower }: Scene,
-  since: Since,
+  { fault, cluster, setting, leader, follower }: FaultContext,
+  since: LogCursor,
 ): Promise<Pick<DrillRun, "soloCampaigns" | "wroteMeanwhile">> {
   const { breaks, lasts } = fault;
   const { heartbeatMs, preVote } = setting;
   const count = (kind: string): number =>
-    saidBy(follower, kind, cluster.heard.slice(since.at)).length;
+    filterLines(follower, kind, cluster.raftLines.slice(since.at)).length;
   if (breaks === "leader") cluster.setPaused(leader, true);
   else await cluster.network.breakLinks(follower, breaks === "link" ? leader : null);
   const wroteMeanwhile = breaks !== "leader" && (await cluster.put(leader));
   if (lasts === "untilCampaign") {
     const awaited = preVote ? "becamePreCandidate" : "becameCandidate";
     await waitUntil(cluster, setting, `${follower} to campaign alone`, () => count(awaited) > 0);
-    // A line is printed before its term is on disk, so the disk gets some time.
+    // etcd logs a new term before it persists it.
     await sleep(heartbeatsUntilStored * heartbeatMs);
   } else await sleep(lasts(electionTickOf(setting)) * heartbeatMs);
   return { wroteMeanwhile, soloCampaigns: breaks === "leader" ? 0 : count("becameCandidate") };
 }
 
-/** Ends the fault, and waits for a stable leader. Returns when the member that was away was back. */
-async function healFault({ fault, cluster, setting, leader, follower }: Scene): Promise<Since> {
-  const { heard, told, network } = cluster;
+/** Heals the fault and waits for a stable leader. Returns the time at which the member rejoined. */
+async function healFault({
+  fault,
+  cluster,
+  setting,
+  leader,
+  follower,
+}: FaultContext): Promise<LogCursor> {
+  const { raftLines, serverEvents, network } = cluster;
   const { heartbeatMs, electionMs } = setting;
   if (fault.ends === "restarts") {
     await cluster.kill(follower);
     await network.reboot(follower);
-    // It may come back at any moment between two ticks of the others.
+    // Randomize the phase of its clock relative to the other members.
     await sleep(absentTimeouts * electionMs + Math.random() * heartbeatMs);
   }
-  const healed: Since = { at: heard.length, ms: Date.now() };
+  const healed: LogCursor = { at: raftLines.length, ms: Date.now() };
   const begun = (): ObservedRaftLine | undefined =>
-    saidBy(follower, "newRaft", heard.slice(healed.at))[0];
+    filterLines(follower, "newRaft", raftLines.slice(healed.at))[0];
   if (fault.breaks === "leader") cluster.setPaused(leader, false);
   else await network.heal();
   if (fault.ends === "restarts") {
@@ -110,12 +120,15 @@ async function healFault({ fault, cluster, setting, leader, follower }: Scene): 
   await waitForStableLeader(cluster, setting);
   const first = begun();
   if (first === undefined) return healed;
-  // In the model, peers connect at once. Only then does a server from 3.1.13 on advance its timer.
-  const ready = told.findLast(({ kind, member }) => kind === "tickAdvance" && member === follower);
-  return { at: heard.indexOf(first), ms: Math.max(first.atMs, ready?.atMs ?? 0) };
+  // In the model, peers connect immediately. From 3.1.13 on, a server advances its timer only after
+  // they connect, so the measurement starts there.
+  const ready = serverEvents.findLast(
+    ({ kind, member }) => kind === "tickAdvance" && member === follower,
+  );
+  return { at: raftLines.indexOf(first), ms: Math.max(first.atMs, ready?.atMs ?? 0) };
 }
 
-const saidBy = (
+const filterLines = (
   name: DrillMemberName,
   kind: string,
   among: readonly ObservedRaftLine[],
@@ -140,38 +153,41 @@ export async function waitForStableLeader(
     cluster,
     setting,
     "a stable leader",
-    () => leaderIn(cluster.heard, quietMs) !== null,
+    () => findLeader(cluster.raftLines, quietMs) !== null,
   );
-  return leaderIn(cluster.heard, 0) ?? "mn-0";
+  return findLeader(cluster.raftLines, 0) ?? "mn-0";
 }
 
-/** The last leader, if it has logged no other role and no election was logged for so long. */
-function leaderIn(heard: readonly ObservedRaftLine[], quietMs: number): DrillMemberName | null {
+/** Returns the current leader, or null if there is none or an election was logged in `quietMs`. */
+function findLeader(
+  raftLines: readonly ObservedRaftLine[],
+  quietMs: number,
+): DrillMemberName | null {
   const isElection = ({ line }: ObservedRaftLine): boolean => electionLines.has(line.kind);
-  if (Date.now() - (heard.findLast(isElection)?.atMs ?? Infinity) <= quietMs) return null;
+  if (Date.now() - (raftLines.findLast(isElection)?.atMs ?? Infinity) <= quietMs) return null;
   const isLeader = (name: DrillMemberName): boolean =>
-    heard.findLast((said) => said.member === name && isElection(said))?.line.kind ===
-    "becameLeader";
+    raftLines.findLast((observed) => observed.member === name && isElection(observed))?.line
+      .kind === "becameLeader";
   return drillMemberNames.find(isLeader) ?? null;
 }
 
-/** A moment, and how many lines had arrived by then. */
-interface Since {
+/** A point in time, and the number of Raft lines received before it. */
+interface LogCursor {
   readonly at: number;
   readonly ms: number;
 }
 
-function measuredFrom(
-  heard: readonly ObservedRaftLine[],
-  { at: from, ms }: Since,
+function measureRecovery(
+  raftLines: readonly ObservedRaftLine[],
+  { at: from, ms }: LogCursor,
 ): Omit<DrillRun, "soloCampaigns" | "wroteMeanwhile" | "wasBusy"> {
-  const since = heard.slice(from);
+  const since = raftLines.slice(from);
   const count = (kind: string): number => since.filter(({ line }) => line.kind === kind).length;
   const elected = since.findLast(({ line }) => line.kind === "becameLeader");
   const leads = new Set<string>();
-  let depositions = 0;
-  for (const [at, { member, line }] of heard.entries()) {
-    if (line.kind === "becameFollower" && leads.has(member) && at >= from) depositions += 1;
+  let stepDowns = 0;
+  for (const [at, { member, line }] of raftLines.entries()) {
+    if (line.kind === "becameFollower" && leads.has(member) && at >= from) stepDowns += 1;
     if (line.kind === "becameLeader") leads.add(member);
     else if (electionLines.has(line.kind)) leads.delete(member);
   }
@@ -179,27 +195,34 @@ function measuredFrom(
     campaigns: count("becameCandidate"),
     preCampaigns: count("becamePreCandidate"),
     elections: count("becameLeader"),
-    stepDowns: depositions,
+    stepDowns: stepDowns,
     timeToStableMs: elected === undefined ? 0 : elected.atMs - ms,
   };
 }
 
-const lookEveryMs = 10;
+const pollIntervalMs = 10;
 
+/**
+ * Polls a condition until it is true.
+ *
+ * @throws DrillFailure if a server exits or the wait times out.
+ */
 export async function waitUntil(
   cluster: DrillCluster,
   { electionMs }: ServerSettings,
   what: string,
-  isSo: () => boolean,
+  condition: () => boolean,
 ): Promise<void> {
   const beganMs = performance.now();
-  while (!isSo()) {
+  while (!condition()) {
     const failure = cluster.failure();
     if (failure !== null) throw new DrillFailure(`while the drill waited for ${what}, ${failure}`);
     const waitedMs = performance.now() - beganMs;
-    if (waitedMs > patienceTimeouts * electionMs) {
-      throw new DrillFailure(`waited ${Math.round(waitedMs / 1000)} s in vain for ${what}.`);
+    if (waitedMs > maxWaitTimeouts * electionMs) {
+      throw new DrillFailure(
+        `timed out after ${Math.round(waitedMs / 1000)} s waiting for ${what}.`,
+      );
     }
-    await sleep(lookEveryMs);
+    await sleep(pollIntervalMs);
   }
 }

@@ -1,10 +1,9 @@
 /**
- * Members on machines of their own: network namespaces, each with a cable to one bridge. An interface goes
- * down and a machine reboots for real, so TCP sees what it would see then. Linux lets any user do so, unless
- * the kernel or a container forbids it.
+ * Gives each member a network namespace, connected to one bridge by a veth pair. TCP then behaves
+ * as it does in a real partition or reboot. This needs Linux with user namespaces, but not root.
  *
- * A namespace lives as long as the process that holds it. That process ends when its input does, so nothing
- * is left of a drill, however it ends.
+ * Each namespace is held by a process that exits when its standard input closes, so none outlives
+ * the drill.
  */
 
 import { execFile, spawn } from "node:child_process";
@@ -25,13 +24,13 @@ export interface NamespaceNetwork extends DrillNetwork {
   readonly setAttached: (member: string, isAttached: boolean) => Promise<void>;
 }
 
-/** Rejects, with the reason, where no namespaces can be made. */
+/** Creates the namespaces. Rejects with the system's error if that is not possible. */
 export async function createNamespaceNetwork(
   names: readonly string[] = drillMemberNames,
 ): Promise<NamespaceNetwork> {
   const held: ChildProcess[] = [];
   const hold = async (command: readonly string[], script: string): Promise<number> => {
-    const holder = await holding([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
+    const holder = await spawnHolder([...command, "sh", "-ec", `${script}\necho ready\nexec cat`]);
     held.push(holder);
     return holder.pid ?? 0;
   };
@@ -43,18 +42,23 @@ export async function createNamespaceNetwork(
       ["unshare", "--map-root-user", "--net"],
       "ip link add hub address 02:00:00:00:00:fe type bridge\nip addr add 10.0.0.254/24 dev hub\nip link set hub up",
     );
-    return { ...(await machinesAt(names, bridge, hold)), close };
+    return { ...(await createHosts(names, bridge, hold)), close };
   } catch (error) {
     close();
     throw error;
   }
 }
 
-/** A member, and the one with which it has no link; null: none with any. */
+/** The two ends of a broken link. A second element of null isolates the member completely. */
 type Broken = readonly [string, string | null];
 
-/** `bridge`: the process that holds the bridge's namespace; `hold` makes one more. */
-async function machinesAt(
+/**
+ * Creates a namespace for each member and attaches it to the bridge.
+ *
+ * @param bridge - The pid that holds the bridge's namespace.
+ * @param hold - Starts a process that holds a new namespace, and returns its pid.
+ */
+async function createHosts(
   names: readonly string[],
   bridge: number,
   hold: (command: readonly string[], script: string) => Promise<number>,
@@ -64,24 +68,24 @@ async function machinesAt(
   const addressOf = (member: string): string => `10.0.0.${numberOf(member)}`;
   const urlOf = (member: string): string => `http://${addressOf(member)}:2380`;
   const machines = new Map<string, number>();
-  /** All lines in one shell, as each process that starts holds the drill up. */
+  /** Runs all commands in one shell, because spawning a process blocks the event loop. */
   const run = (lines: readonly string[]): Promise<void> =>
-    ended([...entering(bridge), "sh", "-ec", lines.join("\n")]);
+    runCommand([...nsenterPrefix(bridge), "sh", "-ec", lines.join("\n")]);
   const on = (member: string, line: string): string =>
     `nsenter --target ${machines.get(member)} --net ${line}`;
   const plug = async (member: string, state: "up" | "down"): Promise<void> => {
-    const machine = await hold([...entering(bridge), "unshare", "--net"], "ip link set lo up");
+    const machine = await hold([...nsenterPrefix(bridge), "unshare", "--net"], "ip link set lo up");
     machines.set(member, machine);
     await run([
       `ip link add ${portOf(member)} type veth peer name eth0 netns ${machine}`,
       `ip link set ${portOf(member)} master hub up`,
-      // The address stays over a reboot, as peers remember whose it is.
+      // The MAC address must survive a reboot, because peers cache it.
       on(member, `ip link set eth0 address 02:00:00:00:00:0${numberOf(member)}`),
       on(member, `ip addr add ${addressOf(member)}/24 dev eth0`),
       on(member, `ip link set eth0 ${state}`),
     ]);
   };
-  /** An interface goes down, or the bridge passes nothing between two ports that are isolated. */
+  /** Toggles a member's interface, or the isolation of two bridge ports. */
   const setLinks = ([member, other]: Broken, isUp: boolean): Promise<void> =>
     run(
       other === null
@@ -94,12 +98,12 @@ async function machinesAt(
   await Promise.all(names.map((member) => plug(member, "up")));
   return {
     addressOf,
-    commandOnBridge: (command) => [...entering(bridge), ...command],
+    commandOnBridge: (command) => [...nsenterPrefix(bridge), ...command],
     setInterfaceUp: (member, isUp) => setLinks([member, null], isUp),
     setAttached: (member, isAttached) =>
       run([`ip link set ${portOf(member)} ${isAttached ? "master hub" : "nomaster"}`]),
     urlsOf: (member) => ({ listen: urlOf(member), peer: urlOf(member) }),
-    commandOn: (member, command) => [...entering(machines.get(member) ?? 0), ...command],
+    commandOn: (member, command) => [...nsenterPrefix(machines.get(member) ?? 0), ...command],
     breakLinks: async (member, other) => setLinks((broken = [member, other]), false),
     heal: async () => {
       if (broken !== null) await setLinks(broken, true);
@@ -113,8 +117,8 @@ async function machinesAt(
   };
 }
 
-/** Runs the command that follows in the namespaces of a process. */
-const entering = (pid: number): readonly string[] => [
+/** Returns a command prefix that enters the namespaces of a process. */
+const nsenterPrefix = (pid: number): readonly string[] => [
   "nsenter",
   "--target",
   String(pid),
@@ -123,24 +127,24 @@ const entering = (pid: number): readonly string[] => [
   "--net",
 ];
 
-/** Runs a command to its end; rejects with what it says if it fails. */
-const ended = ([program = "", ...args]: readonly string[]): Promise<void> =>
+/** Runs a command. If it fails, rejects with the first line of its standard error. */
+const runCommand = ([program = "", ...args]: readonly string[]): Promise<void> =>
   new Promise((done, failed) => {
-    execFile(program, args, (error, _out, said) =>
-      error === null ? done() : failed(new Error(firstLineOf(said) || error.message)),
+    execFile(program, args, (error, _out, stderr) =>
+      error === null ? done() : failed(new Error(firstLineOf(stderr) || error.message)),
     );
   });
 
 const firstLineOf = (text: string): string => text.trim().split("\n")[0] ?? "";
 
-/** Starts a process that says "ready", and then waits for the end of its input. */
-function holding([program = "", ...args]: readonly string[]): Promise<ChildProcess> {
+/** Starts a process that holds a namespace, and resolves once it has printed "ready". */
+function spawnHolder([program = "", ...args]: readonly string[]): Promise<ChildProcess> {
   const holder = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
-  let said = "";
-  holder.stderr.on("data", (text: Buffer) => (said += text.toString()));
+  let stderr = "";
+  holder.stderr.on("data", (text: Buffer) => (stderr += text.toString()));
   return new Promise((ready, failed) => {
     holder.stdout.once("data", () => ready(holder));
     holder.on("error", () => failed(new Error(`${program} is not installed`)));
-    holder.on("close", () => failed(new Error(firstLineOf(said))));
+    holder.on("close", () => failed(new Error(firstLineOf(stderr))));
   });
 }

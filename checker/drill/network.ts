@@ -1,18 +1,18 @@
-/** The members of a drill, and what their network must be able to do. */
+/** The member names of a drill, and the interface of its network. */
 
 export const drillMemberNames = ["mn-0", "mn-1", "sn-2"] as const;
 export type DrillMemberName = (typeof drillMemberNames)[number];
 
 export interface DrillNetwork {
-  /** Where a member listens for its peers, and the URL that it gives them. */
+  /** Returns a member's listen URL and advertised peer URL. */
   readonly urlsOf: (member: DrillMemberName) => { readonly listen: string; readonly peer: string };
-  /** The command that runs `command` on the member's machine. */
+  /** Wraps `command` so that it runs on the member's host. */
   readonly commandOn: (member: DrillMemberName, command: readonly string[]) => readonly string[];
-  /** Breaks the member's link with one other, or with all (null), until `heal`. */
+  /** Cuts the link to `other`, or all of the member's links if it is null, until `heal`. */
   readonly breakLinks: (member: DrillMemberName, other: DrillMemberName | null) => Promise<void>;
   readonly heal: () => Promise<void>;
-  /** What is left of a killed server's connections is gone, where the machines are real. */
+  /** Discards the TCP state of the member's host. The proxy network has none. */
   readonly reboot: (member: DrillMemberName) => Promise<void>;
-  /** At once, as after a signal. */
+  /** Releases all resources synchronously, so that a signal handler can call it. */
   readonly close: () => void;
 }

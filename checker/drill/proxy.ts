@@ -1,11 +1,10 @@
 /**
- * The network of a drill where there are no namespaces: a relay on loopback before each member, through
- * which its peers reach it.
+ * The fallback network for systems without namespaces: a loopback TCP proxy in front of each
+ * member.
  *
- * A member has one URL for all its peers, so the relay must find out who calls. Every request of etcd's
- * raft transport says so in its header (`X-Server-From`), and all requests of a connection come from one
- * process. To break a link, the relay ends its connections and refuses new ones. Messages in flight are
- * lost, as in the model's cut.
+ * All peers of a member use one URL, so the proxy identifies the caller by the `X-Server-From`
+ * header of etcd's Raft transport. To cut a link, it closes the link's connections and refuses new
+ * ones. Messages in flight are lost, as in the model.
  */
 
 import { connect, createServer } from "node:net";
@@ -15,7 +14,7 @@ import { basename } from "node:path";
 import { drillMemberNames } from "./network.ts";
 import type { DrillMemberName, DrillNetwork } from "./network.ts";
 
-/** What a member sends on a connection that a peer with this id has opened: raft's messages, among others. */
+/** Receives bytes that member `from` streams to peer `toId`, and calls `send` to forward them. */
 export type TrafficInterceptor = (
   from: string,
   toId: string | null,
@@ -23,7 +22,12 @@ export type TrafficInterceptor = (
   send: () => void,
 ) => void;
 
-/** `idOf`: a member's id as etcd prints it, null before it has; `socketOf`: where it listens. */
+/**
+ * Starts a proxy for each member.
+ *
+ * @param idOf - Returns a member's hexadecimal id, or null if it has not logged one yet.
+ * @param socketOf - Returns the Unix socket on which a member listens for peers.
+ */
 export async function createProxyNetwork(
   idOf: (member: DrillMemberName) => string | null,
   socketOf: (member: DrillMemberName) => string,
@@ -41,7 +45,7 @@ export async function createProxyNetwork(
     breakLinks: async (member, other) => {
       const id = idOf(member);
       const otherId = other === null ? null : idOf(other);
-      // A prober does not say whose it is.
+      // etcd's health prober does not identify its member.
       breakLinks((from, to) =>
         other === null
           ? from === null || from === id || to === member
@@ -55,17 +59,17 @@ export async function createProxyNetwork(
 }
 
 /**
- * `from`: the caller's id as etcd prints it; null if it does not say. The prober does not, and its
- * connection may later carry messages of raft. `to`: the name of a member.
+ * Decides whether the link from a member id to a member name is cut. `from` is null for the health
+ * prober's connections, which may later be reused for Raft messages.
  */
 export type BrokenLinkPredicate = (from: string | null, to: string) => boolean;
 
 const isNever: BrokenLinkPredicate = () => false;
 
 export interface TcpProxies {
-  /** The loopback port on which peers reach the member that listens on this Unix socket. */
+  /** Starts a proxy to a member's Unix socket and returns its loopback port. */
   readonly relay: (to: string, socketPath: string) => Promise<number>;
-  /** Holds until the next call. */
+  /** Replaces the set of cut links and closes their connections. */
   readonly breakLinks: (isBroken: BrokenLinkPredicate) => void;
   readonly heal: () => void;
   readonly close: () => void;
@@ -77,7 +81,7 @@ interface Connection {
   readonly end: () => void;
 }
 
-/** `gate`: decides when each piece goes on; null: at once. */
+/** Creates an empty set of proxies. Without an interceptor, they forward data immediately. */
 export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpProxies {
   const servers: Listener[] = [];
   const open = new Set<Connection>();
@@ -86,7 +90,7 @@ export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpPro
     const ends = [caller];
     const end = (): void => ends.forEach((socket) => socket.destroy());
     caller.on("error", end);
-    whenSaid(caller, (from, first) => {
+    readHeader(caller, (from, first) => {
       if (isBroken(from, to)) return end();
       const connection: Connection = { to, from, end };
       open.add(connection);
@@ -101,12 +105,12 @@ export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpPro
       }
       caller.on("data", (chunk: Buffer) => {
         if (connection.from !== null) return;
-        connection.from = callerIn(chunk);
+        connection.from = parseCallerId(chunk);
         if (isBroken(connection.from, to)) end();
       });
       member.write(first);
       caller.pipe(member);
-      answering(gate, connection, member, caller);
+      forwardResponses(gate, connection, member, caller);
     });
   };
   return {
@@ -129,7 +133,7 @@ export function createTcpProxies(gate: TrafficInterceptor | null = null): TcpPro
   };
 }
 
-function answering(
+function forwardResponses(
   gate: TrafficInterceptor | null,
   connection: Connection,
   member: Socket,
@@ -142,22 +146,22 @@ function answering(
   member.on("end", () => caller.end());
 }
 
-/** Longer than any header of etcd. */
-const headBytesMax = 16_384;
+/** This exceeds the size of any HTTP header that etcd sends. */
+const maxHeaderBytes = 16_384;
 
-/** Waits for the header of a connection; returns the caller, and what was read. */
-function whenSaid(socket: Socket, then: (from: string | null, first: Buffer) => void): void {
+/** Reads the HTTP header, then calls back with the caller's id and the bytes consumed. */
+function readHeader(socket: Socket, then: (from: string | null, first: Buffer) => void): void {
   let read = Buffer.alloc(0);
   const onData = (chunk: Buffer): void => {
     read = Buffer.concat([read, chunk]);
     const end = read.indexOf("\r\n\r\n");
-    if (end === -1 && read.length < headBytesMax) return;
+    if (end === -1 && read.length < maxHeaderBytes) return;
     socket.off("data", onData);
     socket.pause();
-    then(callerIn(read.subarray(0, end === -1 ? undefined : end)), read);
+    then(parseCallerId(read.subarray(0, end === -1 ? undefined : end)), read);
   };
   socket.on("data", onData);
 }
 
-const callerIn = (head: Buffer): string | null =>
+const parseCallerId = (head: Buffer): string | null =>
   /^x-server-from: *([0-9a-f]+) *$/im.exec(head.toString("latin1"))?.[1]?.toLowerCase() ?? null;

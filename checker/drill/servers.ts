@@ -1,6 +1,6 @@
 /**
- * The three servers that a drill starts. It cannot touch any others: it stops servers only through its own
- * process handles, and data and Unix sockets are in a folder that it made.
+ * Starts and controls the three etcd servers of a drill. It cannot affect other servers: it signals
+ * only its own child processes, and keeps data and sockets in its own temporary folder.
  */
 
 import { spawn } from "node:child_process";
@@ -25,18 +25,18 @@ import type { DrillMemberName, DrillNetwork } from "./network.ts";
 import { createProxyNetwork } from "./proxy.ts";
 import type { TrafficInterceptor } from "./proxy.ts";
 
-/** The program that is started. */
+/** An etcd executable and the version that it reports. */
 export interface EtcdBinary {
   readonly path: string;
   readonly version: string;
 }
 
-/** Up to 3.3 a server has neither pre-vote nor zap, and its timer at a restart is left as it is. */
+/** Before 3.4, the drill cannot configure PreVote, the logger or the initial tick advance. */
 export const isOlderThanEtcd34 = ({ version }: EtcdBinary): boolean => /^3\.[0-3]\./.test(version);
 
-/** The servers' settings. */
+/** The configuration that all servers of a cluster share. */
 export interface ServerSettings {
-  /** The model's rules for this version and these settings. */
+  /** The name of the model variant for this version and these settings. */
   readonly variant: string;
   readonly heartbeatMs: number;
   readonly electionMs: number;
@@ -45,19 +45,19 @@ export interface ServerSettings {
   readonly logger: "zap" | "capnslog";
 }
 
-/** The election timeout in ticks: raft counts heartbeats. */
+/** Returns the election timeout in ticks. One tick is one heartbeat interval. */
 export const electionTickOf = ({ electionMs, heartbeatMs }: ServerSettings): number =>
   Math.floor(electionMs / heartbeatMs);
 
-/** A line of raft that a member has printed. */
+/** A Raft log line of a running server. */
 export interface ObservedRaftLine {
-  /** Since 1970, by the member's stamp, as the line may arrive late. */
+  /** The line's own timestamp in Unix milliseconds; the line may be received later. */
   readonly atMs: number;
   readonly member: DrillMemberName;
   readonly line: ParsedRaftLine;
 }
 
-/** Another event of a member. */
+/** An event that a server logged outside Raft. */
 export interface ObservedServerEvent extends Omit<ObservedRaftLine, "line"> {
   readonly kind: ServerEvent["kind"];
 }
@@ -66,48 +66,50 @@ export interface DrillCluster {
   readonly logFiles: readonly string[];
   readonly network: DrillNetwork;
   /** All members' lines so far, in the order in which they arrived. */
-  readonly heard: readonly ObservedRaftLine[];
-  readonly told: readonly ObservedServerEvent[];
+  readonly raftLines: readonly ObservedRaftLine[];
+  readonly serverEvents: readonly ObservedServerEvent[];
   readonly start: (member: DrillMemberName) => void;
-  /** Sends SIGKILL and waits for the end. */
+  /** Sends SIGKILL and waits for the process to exit. */
   readonly kill: (member: DrillMemberName) => Promise<void>;
-  /** Stops a member's process, or continues it (SIGSTOP, SIGCONT). */
+  /** Pauses or resumes a member with SIGSTOP or SIGCONT. */
   readonly setPaused: (member: DrillMemberName, isPaused: boolean) => void;
-  /** As etcd prints it; null before it has. */
+  /** Returns a member's hexadecimal id, or null if it has not logged one yet. */
   readonly idOf: (member: DrillMemberName) => string | null;
-  /** For clients of a member. */
+  /** Returns the path of a member's client socket. */
   readonly socketOf: (member: DrillMemberName) => string;
-  /** Writes a key through a member's own socket; false: it was refused. */
+  /** Writes a key through a member. Returns whether the write succeeded. */
   readonly put: (member: DrillMemberName) => Promise<boolean>;
-  /** Why a member that should run does not, with its last line; or null. */
+  /** Describes a server that exited unexpectedly, or returns null if none did. */
   readonly failure: () => string | null;
   /** Stops every server; their logs are complete afterwards. */
   readonly stop: () => Promise<void>;
-  /** Stops every server and its network at once, as after a signal; removes the folder. */
+  /** Synchronously kills every server, closes the network and removes the folder. */
   readonly close: () => void;
 }
 
 /**
- * `hasMachines`: each member has a machine of its own (netns.ts); otherwise relays stand between them, and
- * `gate` decides when messages go on.
+ * Creates the network and the folder of a cluster, without starting its servers.
+ *
+ * @param usesNamespaces - Whether to use network namespaces (netns.ts) or proxies (proxy.ts).
+ * @param gate - Intercepts peer traffic. It applies only to proxies.
  */
 export async function createDrillCluster(
   program: EtcdBinary,
   setting: ServerSettings,
-  hasMachines: boolean,
+  usesNamespaces: boolean,
   gate: TrafficInterceptor | null = null,
 ): Promise<DrillCluster> {
   const folder = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
   const logFile = (name: DrillMemberName): string => join(folder, "logs", `${name}.log`);
-  const { heard, told, hear } = listener(logFile);
-  const network = hasMachines
+  const { raftLines, serverEvents, onLine } = createLogCollector(logFile);
+  const network = usesNamespaces
     ? await createNamespaceNetwork()
     : await createProxyNetwork(
-        (member) => idIn(heard, member),
+        (member) => findMemberId(raftLines, member),
         (member) => join(folder, peerSocket(member)),
         gate,
       );
-  // From here on nothing is awaited, so that the caller can clean up, whatever happens.
+  // Nothing is awaited below, so the caller has the cluster before a signal handler can run.
   const removeFolder = createSelfCleaningFolder(folder);
   const token = `quorate-drill-${randomUUID()}`;
   let isClosed = false;
@@ -120,8 +122,8 @@ export async function createDrillCluster(
     await once(server.process, "close");
   };
   return {
-    heard,
-    told,
+    raftLines,
+    serverEvents,
     network,
     kill,
     logFiles: drillMemberNames.map(logFile),
@@ -135,18 +137,20 @@ export async function createDrillCluster(
         member,
         spawnServer(command, folder, (text) => {
           // A killed server's last lines can arrive after its log directory has been removed.
-          if (!isClosed) hear(member, text);
+          if (!isClosed) onLine(member, text);
         }),
       );
     },
     setPaused: (member, isPaused) =>
       running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT"),
-    idOf: (member) => idIn(heard, member),
+    idOf: (member) => findMemberId(raftLines, member),
     socketOf: (member) => join(folder, clientSocket(member)),
     put: (member) => put(join(folder, clientSocket(member)), program, setting.electionMs),
     failure: () => {
       const found = [...running].find(([, server]) => server.ended() !== null);
-      return found === undefined ? null : `${found[0]} ended by itself: ${found[1].ended() ?? ""}`;
+      return found === undefined
+        ? null
+        : `${found[0]} exited unexpectedly: ${found[1].ended() ?? ""}`;
     },
     stop: async () => {
       await Promise.all([...running.keys()].map(kill));
@@ -161,15 +165,15 @@ export async function createDrillCluster(
 }
 
 /**
- * Makes the folder; the result removes it. If the drill is killed, a guard does so once the servers are gone.
- * The guard starts first, so that the folder is never without one.
+ * Creates a folder and returns a function that removes it. A watchdog process, started first,
+ * removes the folder if this process is killed.
  */
 export function createSelfCleaningFolder(folder: string): () => void {
   const guard = spawn("/bin/sh", ["-c", 'read -r over; sleep 1; rm -rf -- "$FOLDER"'], {
     env: { ...process.env, FOLDER: folder },
     stdio: ["pipe", "ignore", "ignore"],
   });
-  // Without a shell no server starts either, and that is reported.
+  // If there is no shell, starting a server reports the error.
   guard.on("error", () => undefined).unref();
   mkdirSync(join(folder, "logs"), { recursive: true, mode: 0o700 });
   return () => {
@@ -178,28 +182,33 @@ export function createSelfCleaningFolder(folder: string): () => void {
   };
 }
 
-/** Keeps what members print: in files, and what it means. */
-function listener(logFile: (name: DrillMemberName) => string): Pick<
+/** Creates a collector that appends the servers' output to log files and parses it. */
+function createLogCollector(logFile: (name: DrillMemberName) => string): Pick<
   DrillCluster,
-  "heard" | "told"
+  "raftLines" | "serverEvents"
 > & {
-  readonly hear: (member: DrillMemberName, text: string) => void;
+  readonly onLine: (member: DrillMemberName, text: string) => void;
 } {
-  const heard: ObservedRaftLine[] = [];
-  const told: ObservedServerEvent[] = [];
-  const hear = (member: DrillMemberName, text: string): void => {
+  const raftLines: ObservedRaftLine[] = [];
+  const serverEvents: ObservedServerEvent[] = [];
+  const onLine = (member: DrillMemberName, text: string): void => {
     appendFileSync(logFile(member), `${text}\n`);
     for (const { parsed, events, around } of extractMessages(text)) {
       const atMs = parseLineOrigin(around).timestamp?.ms ?? Date.now();
-      if (parsed !== null) heard.push({ atMs, member, line: parsed });
-      for (const { kind } of events) told.push({ atMs, member, kind });
+      if (parsed !== null) raftLines.push({ atMs, member, line: parsed });
+      for (const { kind } of events) serverEvents.push({ atMs, member, kind });
     }
   };
-  return { heard, told, hear };
+  return { raftLines: raftLines, serverEvents: serverEvents, onLine };
 }
 
-function idIn(heard: readonly ObservedRaftLine[], member: DrillMemberName): string | null {
-  const found = heard.find((said) => said.member === member && said.line.kind === "newRaft");
+function findMemberId(
+  raftLines: readonly ObservedRaftLine[],
+  member: DrillMemberName,
+): string | null {
+  const found = raftLines.find(
+    (observed) => observed.member === member && observed.line.kind === "newRaft",
+  );
   return found === undefined ? null : authorIdOf(found.line);
 }
 
@@ -240,32 +249,32 @@ function argumentsFor(
 
 export interface ServerProcess {
   readonly process: ChildProcess;
-  /** Why it ended, with the line that explains it best; null while it runs. */
+  /** Returns the exit status and the most relevant log line, or null while the server runs. */
   readonly ended: () => string | null;
 }
 
 /**
- * Runs the server, and a guard beside it. The guard waits on a pipe that the system closes when the drill
- * has ended, in whatever way (a SIGKILL cannot be caught). Then it stops the server.
- * It also learns when the server has ended by itself, as another process may get its number.
+ * A shell script that runs the server with a watchdog. The watchdog kills the server when its pipe
+ * closes, which happens even if the drill gets SIGKILL. If the server exits first, the watchdog is
+ * dismissed, because the pid may be reused.
  */
-const guarded = `
+const watchdogScript = `
 ( read -r over <&3 || kill -9 $$ ) >/dev/null 2>&1 &
 exec "$@" 3<&-
 `;
 
-/** The line that says why a server ended; what it prints after that is its usage. */
-const isReason = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
+/** Matches a fatal error. etcd may print its usage text after such a line. */
+const fatalLinePattern = /"level":"(fatal|panic)"|not defined|invalid value|\b(fatal|panic)\b/i;
 
-/** `command`: the program and its arguments, run in the folder. `hear` gets each line that it prints. */
+/** Runs `command` in `folder`, and passes each line of its output to the callback. */
 export function spawnServer(
   command: readonly string[],
   folder: string,
-  hear: (text: string) => void,
+  onLine: (text: string) => void,
 ): ServerProcess {
-  // A setting in the environment would reach the server in addition to the drill's flags.
+  // ETCD_* environment variables would change the server's configuration.
   const environment = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD"));
-  const child = spawn("/bin/sh", ["-c", guarded, folder, ...command], {
+  const child = spawn("/bin/sh", ["-c", watchdogScript, folder, ...command], {
     cwd: folder,
     env: { ...Object.fromEntries(environment), TZ: "UTC" },
     stdio: ["ignore", "pipe", "pipe", "pipe"],
@@ -274,8 +283,9 @@ export function spawnServer(
   for (const stream of [child.stdout, child.stderr]) {
     if (stream === null) continue;
     createInterface({ input: stream }).on("line", (text) => {
-      hear(text);
-      if (text.trim() !== "" && (!isReason.test(last) || isReason.test(text))) last = text;
+      onLine(text);
+      if (text.trim() !== "" && (!fatalLinePattern.test(last) || fatalLinePattern.test(text)))
+        last = text;
     });
   }
   const guard = child.stdio[3] as Writable;
@@ -291,7 +301,7 @@ export function spawnServer(
   };
 }
 
-/** Up to 3.3, etcd cannot write with version 3 of its interface through a Unix socket. */
+/** Writes a key. Before 3.4 this uses the v2 API, as the v3 gateway fails on a Unix socket. */
 function put(socketPath: string, program: EtcdBinary, timeoutMs: number): Promise<boolean> {
   const base64 = (text: string): string => Buffer.from(text).toString("base64");
   const isOld = isOlderThanEtcd34(program);

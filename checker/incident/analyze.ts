@@ -63,7 +63,7 @@ export async function analyzeIncident(
   const thread = createJobThread({ share: 0.5 });
   signal.addEventListener("abort", thread.interrupt, { once: true });
   try {
-    const safety = thread.answer(
+    const safety = thread.run(
       createJob("safety", original.variant.name, { scenario: "rejoin", network: "sync" }),
     );
     run.progress.note("Reproducing the log");

@@ -1,19 +1,19 @@
 /**
- * The museum: public bugs of Raft and its implementations, as data. Each has rules with the bug and with
- * the fix, a start from which the bug shows, and the property that it violates.
+ * Published bugs of Raft and its implementations. Each has the buggy and the fixed rules, a
+ * scenario that triggers it, and the property that it violates.
  */
 
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import type { ScenarioFileMember } from "../../traces/schema/documents.ts";
 import { staleReadBugs } from "./stale-reads.ts";
-import type { KnownBug, Start } from "./known-bug.ts";
+import type { KnownBug, KnownBugScenario } from "./known-bug.ts";
 
 const [a, b, c, d, e] = ["mn-0", "mn-1", "sn-2", "mn-3", "sn-4"];
 const entries = (last: number, term = 5): ScenarioFileMember["log"] => [{ term, last }];
 
-/** Two members with equal logs; the third, whom they follow, has just died. */
-const leaderHasDied: Exclude<Start, string> = {
+/** Two followers have equal logs, and their leader has just crashed. */
+const leaderHasDied: Exclude<KnownBugScenario, string> = {
   cluster: [
     { name: a, term: 5, vote: c, lead: c, log: entries(10), commit: 10 },
     { name: b, term: 5, vote: c, lead: c, log: entries(10), commit: 10 },
@@ -87,7 +87,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A pre-candidate keeps the lease of a dead leader",
     description:
       "A member that asks for pre-votes still believes that the dead leader is alive, and so refuses the " +
-      "other's request. No timeout is drawn anew, so both go on in the same rhythm.",
+      "other's request. Neither draws a new timeout, so this repeats forever.",
     source:
       "etcd's library up to 3.3.12 with pre-vote, as TiDB's PD had it (etcd#10355, etcd#9586, 2018)",
     extends: "etcd-3.4",
@@ -190,7 +190,7 @@ export const knownBugs: readonly KnownBug[] = [
       "A member that asks for pre-votes first clears its own vote, so that it can grant others. It may " +
       "then vote again in the same term, which allows two leaders.",
     source:
-      "canonical/raft 0.9.23, the first fix of the bug before (canonical/raft#196, PR 247, 2021)",
+      "canonical/raft 0.9.23, the first fix of canonical-142 (canonical/raft#196, PR 247, 2021)",
     extends: "etcd-3.4",
     rules: { ...preVoteOnly, voteNeeds: "noVote" },
     bug: { preVoteNeeds: "freeVote", preCandidateVote: "cleared" },
@@ -211,7 +211,7 @@ export const knownBugs: readonly KnownBug[] = [
     bug: { timeoutDrawn: "once" },
     fix: {},
     fixDescription:
-      "Each campaign draws anew (openraft 0.10): votes may be split again, but need not.",
+      "Each campaign draws a new timeout (openraft 0.10), so a split vote need not repeat.",
     start: leaderHasDied,
     searchConfig: { delay: "lockstep" },
     property: "StableLeaderReachable",
@@ -242,7 +242,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A candidate with a higher term never rejoins",
     description:
       "A member comes back one term ahead. Leases make the others ignore its vote requests, and its " +
-      "higher term makes it ignore the leader. So it asks for votes for ever, beside a healthy cluster.",
+      "higher term makes it ignore the leader. So it campaigns forever while the others are healthy.",
     source: "A draft of etcd's leader lease that review caught (etcd PR 5451, PR 5468, 2016)",
     extends: "etcd-3.5",
     bug: { answersOldLeader: "never" },
@@ -305,7 +305,7 @@ export const knownBugs: readonly KnownBug[] = [
       "The link between the leader and one follower breaks. The follower is elected with the third " +
       "member's vote. The old leader is deposed, times out and is elected again, and so on.",
     source:
-      "The Raft paper's rules; DLedger before its PR 25 (2019) met the like; OmniPaxos: chained",
+      "The Raft paper's rules; DLedger before its PR 25 (2019) had a similar bug; OmniPaxos: chained",
     extends: "raft-basic",
     rules: { answersOldLeader: "always" },
     bug: {},
@@ -399,7 +399,7 @@ export const knownBugs: readonly KnownBug[] = [
     name: "redpanda-30815-lagging-follower",
     title: "A lagging follower deposes a healthy leader",
     description:
-      "Only appends that fit reset a follower's election timer. A follower that is behind times out " +
+      "Only accepted appends reset a follower's election timer. A follower that is behind times out " +
       "before they arrive, and deposes the healthy leader.",
     source: "Redpanda 26.1.9 and 26.1.10 (redpanda#30815, 2026), with pre-votes",
     extends: "raft-basic",
@@ -531,7 +531,7 @@ export const knownBugs: readonly KnownBug[] = [
     title: "A crash tears a vote that is saved in two writes",
     description:
       "A vote is saved in two writes, its term first. A member has crashed between them, and now finds that it voted " +
-      "in the new term for the candidate of an old one. That one asks, gets the vote without a look at its log, " +
+      "in the new term for the candidate of an old one. That candidate gets the vote without a log comparison, " +
       "and leads without a committed entry.",
     source: "hashicorp/raft, which Consul, Nomad and Vault use (hashicorp/raft#661, 2025)",
     extends: "hashicorp-raft-1.3",

@@ -9,24 +9,26 @@ export interface KnownBug {
   readonly title: string;
   /** What goes wrong, in two or three sentences. */
   readonly description: string;
-  /** Who had the bug, when, and where to read about it. */
+  /** The affected implementations and versions, with references. */
   readonly source: string;
   /** The variant to which `rules` and the bug are added. */
   readonly extends: string;
   readonly rules?: Partial<VersionRules>;
   readonly bug: Partial<VersionRules>;
-  /** Added instead of the bug; null: Raft has no fix. */
+  /** The rules that replace `bug`, or null if Raft has no fix. */
   readonly fix: Partial<VersionRules> | null;
   readonly fixDescription: string;
-  readonly start: Start;
+  readonly start: KnownBugScenario;
   readonly searchConfig?: ConfigOverrides;
-  /** Violated with the bug; holds with the fix. */
+  /** The property that the bug violates and the fix restores. */
   readonly property: string;
 }
 
-/** A scenario's name, or the members, their links and what may happen to them. */
-export type Start =
-  string | Omit<ScenarioFile, "format" | "version" | "name" | "says" | "extends"> | ExtendedStart;
+/** The name of a built-in scenario, or the fields of a scenario file. */
+export type KnownBugScenario =
+  | string
+  | Omit<ScenarioFile, "format" | "version" | "name" | "description" | "extends">
+  | ExtendedStart;
 
-/** The others extend "rejoin". */
+/** A scenario that names its base. The default base is "rejoin". */
 type ExtendedStart = Pick<ScenarioFile, "extends" | "budgets" | "electionTick">;

@@ -3,7 +3,7 @@
 import type { ConfigOverrides } from "../../model/cluster/config.ts";
 import type { KnownBug } from "./known-bug.ts";
 
-/** Messages and clocks may take any time, and one member's election timeout expires. */
+/** An asynchronous network with unbounded clock skew. */
 const anyTime: ConfigOverrides = { delay: "async", skew: "async" };
 
 const oneRead = { extends: "reads", budgets: { reads: 1, readRetries: 0 } };
@@ -13,7 +13,7 @@ export const staleReadBugs: readonly KnownBug[] = [
     name: "etcd-741-stale-read",
     title: "A deposed leader serves stale reads",
     description:
-      "A leader answers reads from what it knows. Meanwhile the others have elected a new leader and write " +
+      "A leader serves reads from its local state. Meanwhile the others have elected a new leader and write " +
       "there, and the old one goes on answering with stale data.",
     source:
       "etcd 0.4 (etcd#741, 2014); every Raft that reads from its leader without asking others",

@@ -6,8 +6,7 @@ import type {
   RemainingBudget,
   EnvironmentObservation,
 } from "../../model/cluster/environment.ts";
-import type { MemberObservation } from "../../model/cluster/member.ts";
-import type { Member } from "../../model/cluster/member.ts";
+import type { MemberObservation, Member } from "../../model/cluster/member.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { Progress } from "../../model/raft/node.ts";
@@ -137,7 +136,8 @@ function shownAnswer(answer: unknown): string {
   if (answer === undefined) return "nothing";
   if (answer instanceof Promise) return "a promise";
   if (typeof answer === "string") return "an empty text";
-  return typeof answer === "object" ? "an object" : String(answer);
+  if (typeof answer === "number" || typeof answer === "boolean") return String(answer);
+  return typeof answer === "object" ? "an object" : `a ${typeof answer}`;
 }
 
 /** The error, and where in the user's file it was thrown. */

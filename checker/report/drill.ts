@@ -127,7 +127,7 @@ function measuredLines(row: DrillRow): readonly string[] {
     formatTerminalTable(buildMeasurementTable(runs, agreement, model.odds)),
     "",
     `The shares differ by up to ${points(agreement.difference)} percentage points. ` +
-      `Chance alone gives up to ${points(agreement.byChance)},`,
+      `Chance alone gives up to ${points(agreement.criticalValue)},`,
     `${then} (Kolmogorov-Smirnov test, level ${100 * significanceLevel} %).`,
   ];
 }

@@ -1,4 +1,4 @@
-/** Jobs: questions as plain data, for threads and other machines. Also turns a sweep's plan into its jobs. */
+/** Creates and runs jobs, and expands a sweep plan into jobs. */
 
 import { dirname, isAbsolute, join } from "node:path";
 
@@ -30,24 +30,26 @@ import { UsageError, unwrap } from "../usage-error.ts";
 import { canonicalJson, contentHash } from "./store.ts";
 import { isModuleFile, requireModule } from "../modules/load.ts";
 
-/** Plain data, with the variant's rules in full, so that any machine can answer it. */
+/** A serializable request. It contains the variant's rules, so any worker can run it. */
 export interface Job {
-  /** A hash of the question: setup, limits, and what is asked. */
+  /** A hash of the setup, the limits and `ask`. */
   readonly id: string;
-  /**
-   * "compare", "odds", or names of properties with commas between; "progress": a comparison without safety.
-   */
+  /** "compare", "progress" (a comparison without safety), "odds", or comma-separated properties. */
   readonly ask: string;
   readonly setup: ModelSetup;
   readonly asyncSafety?: PlannedCheck["asyncSafety"];
   readonly limits: LimitOptions;
-  /** The same question on the command line. */
+  /** The equivalent command line. */
   readonly command: string;
 }
 
 const limitNames = ["maxStates", "maxSeconds"];
 
-/** `options`: those of the command line. */
+/**
+ * Resolves command-line options to a job.
+ *
+ * @throws UsageError if the options are invalid or do not apply to `ask`.
+ */
 export function createJob(ask: string, variant: string, options: ModelOptions & LimitOptions): Job {
   const model = pickModelOptions(options);
   const limits: LimitOptions = pickDefined(options, limitNames);
@@ -97,13 +99,13 @@ function resolveJobModels(
 }
 
 export interface RunJobOptions {
-  /** The folder for traces; absent: none are written. */
+  /** The folder for traces. If it is absent, none are written. */
   readonly out?: string | undefined;
   /** The share of this machine's memory that the search may use. */
   readonly share?: number;
 }
 
-/** The document that the job's command prints with `--format json`. */
+/** Runs a job and returns the document that its command prints with `--format json`. */
 export async function runJob(
   { ask, setup, asyncSafety, limits }: Job,
   run: SearchContext,
@@ -137,7 +139,7 @@ export async function runJob(
   };
 }
 
-/** A folder for each regime, as the name of a trace has only variant, scenario and property. */
+/** Names a folder after the network settings, which a trace's file name does not include. */
 const folderFor = ({ searchConfig, scenario }: ModelSetup): string =>
   sanitizeFileName(
     `${summarizeNetwork(searchConfig)}, election tick ${scenario.electionTick}`.replaceAll(
@@ -146,7 +148,7 @@ const folderFor = ({ searchConfig, scenario }: ModelSetup): string =>
     ),
   );
 
-/** Every combination of one value of each name; the first name changes slowest. */
+/** Returns every combination of one value per key. The first key varies slowest. */
 export function cartesianProduct<Values extends Readonly<Record<string, readonly unknown[]>>>(
   values: Values,
 ): readonly { readonly [Name in keyof Values]: Values[Name][number] }[] {
@@ -157,14 +159,14 @@ export function cartesianProduct<Values extends Readonly<Record<string, readonly
   return found as ReturnType<typeof cartesianProduct<Values>>;
 }
 
-/** A job of a plan. */
+/** A job that belongs to a sweep plan. */
 export interface SweepJob extends Job {
-  /** What the plan sets for this job. */
+  /** The parameter values of this cell. */
   readonly fields: SweepParameters;
 }
 
-/** More would fill the memory before the first is answered. */
-const cellsMax = 100_000;
+/** All jobs are created up front, so their number is limited to bound memory. */
+const maxCells = 100_000;
 
 export function readSweepPlan(path: string): {
   readonly plan: SweepPlan;
@@ -180,52 +182,60 @@ export function readSweepPlan(path: string): {
 }
 
 /**
- * In the order of the plan, each question once. `folder`: where the plan's files of variants and scenarios
- * are.
+ * Returns the distinct jobs of a plan, in order.
+ *
+ * @param folder - The base for relative paths of variant and scenario files.
  */
 export function expandSweepPlan(plan: SweepPlan, folder: string): readonly SweepJob[] {
   const { limits = {}, overrides = [] } = plan;
   const found = (name: string): string =>
     (name.endsWith(".json") || isModuleFile(name)) && !isAbsolute(name) ? join(folder, name) : name;
-  const cells = fieldsOf(plan).map((fields): SweepJob => {
+  const cells = expandMatrix(plan).map((fields): SweepJob => {
     const { variant = "", ask = "compare", scenario, ...others } = fields;
     const options = { ...others, ...(scenario === undefined ? {} : { scenario: found(scenario) }) };
-    const own = overrides.findLast(({ match }) => fits(fields, match))?.limits ?? limits;
+    const own = overrides.findLast(({ match }) => matchesFilter(fields, match))?.limits ?? limits;
     return { ...createJob(ask, found(variant), { ...options, ...own } as ModelOptions), fields };
   });
-  if (cells.length === 0)
-    throw new UsageError("the plan has no cell: exclude less, or include some.");
+  if (cells.length === 0) throw new UsageError("the plan has no cells; check its exclude list.");
   return [...new Map(cells.map((cell) => [cell.id, cell])).values()];
 }
 
-function fieldsOf({ matrix, exclude = [], include = [] }: SweepPlan): readonly SweepParameters[] {
+function expandMatrix({
+  matrix,
+  exclude = [],
+  include = [],
+}: SweepPlan): readonly SweepParameters[] {
   if (matrix.variant === undefined)
-    throw new UsageError('matrix: lacks "variant"; name one or more.');
+    throw new UsageError('matrix: missing required field "variant"; name one or more.');
   const axes = Object.entries(matrix).map(
-    ([name, values]) => [name, values.flatMap(valuesOf)] as const,
+    ([name, values]) => [name, values.flatMap(expandRange)] as const,
   );
   const count = axes.reduce((product, [, values]) => product * values.length, 1);
-  if (count > cellsMax) {
-    const most = cellsMax.toLocaleString("en");
+  if (count > maxCells) {
+    const most = maxCells.toLocaleString("en");
     throw new UsageError(`matrix: has ${count.toLocaleString("en")} cells; give at most ${most}.`);
   }
   const all: readonly SweepParameters[] = cartesianProduct(Object.fromEntries(axes));
-  return [...all.filter((cell) => !exclude.some((match) => fits(cell, match))), ...include];
+  return [
+    ...all.filter((cell) => !exclude.some((match) => matchesFilter(cell, match))),
+    ...include,
+  ];
 }
 
-/** A range such as "3..20" stands for its numbers. */
-function valuesOf(value: SweepParameterValue): readonly SweepParameterValue[] {
+/** Expands a range such as "3..20". Any other value is returned as a list of one. */
+function expandRange(value: SweepParameterValue): readonly SweepParameterValue[] {
   const ends = typeof value === "string" ? /^(\d+)\.\.(\d+)$/.exec(value) : null;
   if (ends === null) return [value];
   const [from, to] = [Number(ends[1]), Number(ends[2])];
-  if (to < from) throw new UsageError(`"${value}": a range ends where it began or later.`);
-  if (to - from >= cellsMax)
-    throw new UsageError(`"${value}": a range of more values than a sweep may have.`);
+  if (to < from)
+    throw new UsageError(`"${value}": the end of a range must not be below its start.`);
+  if (to - from >= maxCells)
+    throw new UsageError(`"${value}": the range exceeds the maximum number of cells.`);
   return Array.from({ length: to - from + 1 }, (_, at) => from + at);
 }
 
-const fits = (cell: SweepParameters, match: SweepCellFilter): boolean =>
+const matchesFilter = (cell: SweepParameters, match: SweepCellFilter): boolean =>
   Object.entries(match).every(([name, wanted]) => {
     const own = cell[name as SweepParameterName];
-    return own !== undefined && [wanted].flat().flatMap(valuesOf).includes(own);
+    return own !== undefined && [wanted].flat().flatMap(expandRange).includes(own);
   });

@@ -1,6 +1,6 @@
 /**
- * A sweep over many machines: BullMQ gives each job to one worker, and to another if that one dies. Each
- * version of quorate's sources has its own queue, so that no sweep mixes two versions.
+ * Distributes a sweep over machines with BullMQ, which reassigns a job if its worker dies. Each
+ * source version has its own queue, so a sweep never mixes results of two versions.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -20,33 +20,35 @@ export interface QueueOptions {
   /** redis://:PASSWORD@HOST:PORT/DB */
   readonly url: string;
   /** The version of the sources, which names the queue. */
-  readonly rules: string;
-  readonly say: (text: string) => void;
+  readonly sourceVersion: string;
+  readonly log: (text: string) => void;
 }
 
 const secondsOfDay = 24 * 60 * 60;
-/** Answers wait a day for a sweep that was stopped; failed jobs may be retried soon. */
-const kept = { removeOnComplete: { age: secondsOfDay }, removeOnFail: { age: 60 } };
+/** Results are kept for a day, so that an interrupted sweep can resume. Failures expire sooner. */
+const retention = { removeOnComplete: { age: secondsOfDay }, removeOnFail: { age: 60 } };
 
-/** How many jobs are in the queue at once, and how often the sweep looks for answers. */
+/** The maximum number of jobs that a sweep keeps in the queue. */
 const jobsInQueue = 500;
-const lookEveryMs = 250;
+const pollIntervalMs = 250;
 
-/** Adds jobs again that Redis has lost, so that Redis and workers may come and go. */
+/**
+ * Creates an executor that uses the queue. It resubmits lost jobs, so it survives Redis restarts.
+ */
 export const createQueueExecutor =
-  ({ url, rules, say }: QueueOptions): JobExecutor =>
+  ({ url, sourceVersion, log }: QueueOptions): JobExecutor =>
   async (jobs, onOutcome, signal) => {
-    const { Queue } = await bullmq(url);
-    const queue = new Queue<Job, JobOutcome>(rules, shared(url));
-    sayWhenRedisIsAway(queue, say);
+    const { Queue } = await loadBullMq(url);
+    const queue = new Queue<Job, JobOutcome>(sourceVersion, connectionOptions(url));
+    logConnectionChanges(queue, log);
     let isAlone = false;
     /** The jobs that this sweep has seen unfinished. Any other result was left by an earlier sweep. */
     const awaited = new Set<Job>();
-    const look = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
+    const poll = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
       const known = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
       const missing = waiting.filter((_, at) => known[at] === undefined);
       await queue.addBulk(
-        missing.map((data) => ({ name: "job", data, opts: { ...kept, jobId: data.id } })),
+        missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
       );
       const done: Job[] = [];
       for (const [at, job] of waiting.entries()) {
@@ -65,50 +67,51 @@ export const createQueueExecutor =
       const wasAlone = isAlone;
       isAlone = done.length === 0 && (await queue.getWorkersCount()) === 0;
       if (isAlone && !wasAlone)
-        say(`waits for a worker: no "quorate worker" of rules ${rules} is connected`);
+        log(
+          `waiting for a worker: no "quorate worker" of source version ${sourceVersion} is connected`,
+        );
       return done;
     };
     const all = async (): Promise<void> => {
       const pending = new Set(jobs);
       while (pending.size > 0 && !signal.aborted) {
-        const done = await look([...pending].slice(0, jobsInQueue));
+        const done = await poll([...pending].slice(0, jobsInQueue));
         for (const job of done) pending.delete(job);
-        if (done.length === 0) await sleep(lookEveryMs);
+        if (done.length === 0) await sleep(pollIntervalMs);
       }
     };
     try {
-      await Promise.race([all(), aborted(signal)]);
+      await Promise.race([all(), waitForAbort(signal)]);
     } finally {
       await Promise.race([queue.close(), sleep(closeMs)]);
       await queue.disconnect();
     }
   };
 
-/** Whoever reaches Redis can write there, so an answer counts only if it is one, and to this question. */
+/** Validates a result from Redis, which is untrusted, against its schema and the job's variant. */
 export function validateJobOutcome({ setup }: Pick<Job, "setup">, returned: unknown): JobOutcome {
-  const { answer = null, failed }: { answer?: unknown; failed?: unknown } = Object(returned);
+  const { answer = null, failed } = Object(returned) as { answer?: unknown; failed?: unknown };
   if (answer === null)
     return { answer, failed: typeof failed === "string" ? failed : "its worker gave no reason" };
   const read = parseJobResult(JSON.stringify(answer));
-  const isOwn = read !== null && variantsIn(read).every((name) => name === setup.variant.name);
-  return isOwn
-    ? { answer: read }
-    : { answer: null, failed: "Redis holds something else than its answer" };
+  const isOwn =
+    read !== null && listVariantNames(read).every((name) => name === setup.variant.name);
+  return isOwn ? { answer: read } : { answer: null, failed: "Redis returned an invalid result" };
 }
 
-const variantsIn = (answer: JobResult): readonly string[] => {
+const listVariantNames = (answer: JobResult): readonly string[] => {
   if (answer.format === "quorate-odds") return [answer.variant];
   const rows = answer.format === "quorate-report" ? answer.explorations : answer.rows;
   return rows.map(({ variant }) => variant);
 };
 
-/** Takes jobs until `signal` is aborted; unfinished ones then go to other workers. */
+/** Runs queued jobs until `signal` is aborted. Unfinished jobs then go to other workers. */
 export async function runQueueWorker(
-  { url, rules, say }: QueueOptions,
+  { url, sourceVersion, log }: QueueOptions,
   threadCount: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const { Worker } = await bullmq(url);
+  const { Worker } = await loadBullMq(url);
   const free = Array.from({ length: threadCount }, () =>
     createJobThread({ share: 1 / threadCount }),
   );
@@ -116,57 +119,60 @@ export async function runQueueWorker(
   const answer = async ({ data }: BullMQ.Job<Job, JobOutcome>): Promise<JobOutcome> => {
     const thread = free.pop();
     if (thread === undefined) throw new Error("more jobs than threads");
-    const outcome = await thread.answer(data);
+    const outcome = await thread.run(data);
     free.push(thread);
-    // An answer that our own end cut short does not count: the lock expires, and another worker gets the
-    // job.
+    // Discard a result that the shutdown interrupted. The lock expires and the job is reassigned.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
-  const worker = new Worker<Job, JobOutcome>(rules, answer, {
-    ...shared(url),
+  const worker = new Worker<Job, JobOutcome>(sourceVersion, answer, {
+    ...connectionOptions(url),
     name: `${hostname()}:${process.pid}`,
     concurrency: threadCount,
-    // Searches run in threads of their own, so that this one can renew the locks.
+    // Searches run on worker threads, so the main thread is free to renew the locks.
     lockDuration: 15_000,
     stalledInterval: 5_000,
     maxStalledCount: 5,
   });
-  sayWhenRedisIsAway(worker, say);
-  await aborted(signal);
+  logConnectionChanges(worker, log);
+  await waitForAbort(signal);
   await Promise.all(threads.map((thread) => thread.end()));
   await Promise.race([worker.close(true), sleep(closeMs)]);
 }
 
-/** If Redis is away, closing waits no longer than this. */
+/** The time limit for closing a connection, in case Redis is unreachable. */
 const closeMs = 1_000;
 
-const aborted = (signal: AbortSignal): Promise<void> =>
+const waitForAbort = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => {
     if (signal.aborted) resolve();
     else signal.addEventListener("abort", () => resolve(), { once: true });
   });
 
-/** Commands wait as long as Redis is away. */
-const shared = (url: string) => ({
+/** Returns connection options with which commands are retried until Redis is reachable. */
+const connectionOptions = (url: string) => ({
   connection: { url, maxRetriesPerRequest: null, retryStrategy: () => 1_000 },
   prefix: "quorate",
 });
 
-/** One line when Redis is lost and one when it is back, although its client reports every attempt. */
-function sayWhenRedisIsAway(client: BullMQ.QueueBase, say: (text: string) => void): void {
+/** Logs each disconnection and reconnection once. The client itself reports every retry. */
+function logConnectionChanges(client: BullMQ.QueueBase, say: (text: string) => void): void {
   let isAway = false;
   client.on("error", ({ message }: Error) => {
-    if (!isAway) say(`Redis does not answer (${message}); waits for it`);
+    if (!isAway) say(`Redis is unreachable (${message}); retrying`);
     isAway = true;
   });
   client.getBackend().on("ready", () => {
-    if (isAway) say("Redis answers again");
+    if (isAway) say("reconnected to Redis");
     isAway = false;
   });
 }
 
-/** Loads BullMQ, which is installed only where a queue is wanted, and refuses an address without a Redis. */
-async function bullmq(url: string): Promise<typeof BullMQ> {
+/**
+ * Loads the optional BullMQ package and tests the connection.
+ *
+ * @throws UsageError if BullMQ is missing, the URL is invalid or Redis is unreachable.
+ */
+async function loadBullMq(url: string): Promise<typeof BullMQ> {
   const found = await import("bullmq").catch(() => null);
   if (found === null) {
     throw new UsageError(
@@ -188,7 +194,7 @@ async function bullmq(url: string): Promise<typeof BullMQ> {
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new UsageError(
-      `--queue ${protocol}//${host}: no Redis answers (${why}). Fix address or password, or start it.`,
+      `--queue ${protocol}//${host}: cannot connect to Redis (${why}). Check the address and the password.`,
     );
   } finally {
     await queue.disconnect().catch(() => undefined);

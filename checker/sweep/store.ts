@@ -1,4 +1,4 @@
-/** Known answers, a file each, so that a sweep asks only new questions. */
+/** Caches job results on disk, one file each, so that a sweep runs only new jobs. */
 
 import { createHash } from "node:crypto";
 import { readFileSync, readdirSync } from "node:fs";
@@ -12,19 +12,22 @@ import { writeFileAtomic } from "../../traces/schema/write.ts";
 import { unwrap } from "../usage-error.ts";
 
 export interface ResultCache {
-  /** null: there is no readable answer. */
+  /** Returns null if the result is missing or unreadable. */
   readonly get: (id: string) => JobResult | null;
-  /** Keeps no answer that time, memory or a signal cut short: another run may find more. */
+  /** Stores a result, unless its search was stopped by time, memory or a signal. */
   readonly put: (id: string, answer: JobResult) => void;
 }
 
-/** The user's cache folder. */
-const usual = (): string =>
+/** Returns the default location, inside the user's cache folder. */
+const defaultCacheFolder = (): string =>
   join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate", "sweeps");
 
-/** `rules`: the version of the sources; answers of other versions are ignored. */
-export function openResultCache(folder: string = usual(), rules: string): ResultCache {
-  const own = join(folder, rules);
+/** Opens the cache of one source version. Results of other versions are ignored. */
+export function openResultCache(
+  folder: string = defaultCacheFolder(),
+  sourceVersion: string,
+): ResultCache {
+  const own = join(folder, sourceVersion);
   return {
     get: (id) => {
       try {
@@ -40,7 +43,7 @@ export function openResultCache(folder: string = usual(), rules: string): Result
   };
 }
 
-/** The answer in a text that anybody may have written; null: there is none. */
+/** Parses an untrusted job result. Returns null if it matches no result schema. */
 export function parseJobResult(text: string): JobResult | null {
   for (const format of ["quorate-comparison", "quorate-report", "quorate-odds"] as const) {
     const read = parseDocument(format, text);
@@ -56,7 +59,7 @@ export function isReusable(answer: JobResult): boolean {
   return searches.every(({ stopReason }) => stopReason === null || stopReason === "states");
 }
 
-/** Why its search stopped early; null: it did not. */
+/** Returns the reason why a result is incomplete, or null if it is complete. */
 export function stopReasonOf(answer: JobResult): string | null {
   switch (answer.format) {
     case "quorate-comparison":
@@ -69,7 +72,7 @@ export function stopReasonOf(answer: JobResult): string | null {
   }
 }
 
-/** JSON with sorted keys, so that equal values have equal texts and hashes. */
+/** Serializes with sorted keys, so that equal values have equal hashes. */
 export const canonicalJson = (value: unknown): string =>
   JSON.stringify(value, (_key, inner: unknown) =>
     typeof inner !== "object" || inner === null || Array.isArray(inner)
@@ -79,7 +82,7 @@ export const canonicalJson = (value: unknown): string =>
 
 const digits = 24;
 
-/** 96 bits: two of a billion values collide with a probability below 1e-11. */
+/** Returns a 96-bit hash. Among a billion values, a collision has a probability below 1e-11. */
 export const contentHash = (text: string): string =>
   createHash("sha256").update(text).digest("hex").slice(0, digits);
 
@@ -87,18 +90,18 @@ export const contentHash = (text: string): string =>
 declare const QUORATE_RULES_VERSION: string | undefined;
 
 /**
- * The version of the sources. The build puts the same hash into the package, so that installed copies and
- * sources can work on one sweep.
+ * Returns the hash of the sources. The build embeds the same hash in the package, so installed
+ * copies and checkouts can share a sweep.
  */
 export const getSourceVersion = (): string =>
   typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : hashSourceFiles();
 
-/** A hash of all files of the model and the checker; line endings do not matter. */
+/** Hashes the sources of the model and the checker, ignoring line endings. */
 export function hashSourceFiles(): string {
   const root = fileURLToPath(new URL("../../", import.meta.url));
   const texts = ["model", "checker"].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
-      .filter((name) => /\.(ts|wasm)$/.test(name))
+      .filter((name) => name.endsWith(".ts") && !name.includes("node_modules"))
       .sort()
       .map((name) => readFileSync(join(root, folder, name), "latin1").replaceAll("\r\n", "\n")),
   );

@@ -1,4 +1,4 @@
-/** A worker thread: answers one job after another, and reports its progress. */
+/** The entry point of a worker thread that runs jobs and reports their progress. */
 
 import { parentPort, workerData } from "node:worker_threads";
 

@@ -1,4 +1,4 @@
-/** Worker threads that answer jobs, as a search fills a core. */
+/** Runs jobs on worker threads. Each search occupies one core. */
 
 import { Worker } from "node:worker_threads";
 
@@ -9,7 +9,7 @@ import type { SearchContext } from "../check/search-context.ts";
 import { runJob } from "./jobs.ts";
 import type { RunJobOptions, Job } from "./jobs.ts";
 
-/** An answer, or the reason why there is none. */
+/** The result of a job, or the reason why it failed. */
 export interface JobOutcome {
   readonly answer: JobResult | null;
   readonly failed?: string;
@@ -17,14 +17,14 @@ export interface JobOutcome {
   readonly isUsageError?: boolean;
 }
 
-/** Answers jobs in some way. Ends when each has its outcome, or soon after `signal` is aborted. */
+/** Runs jobs. Resolves when all have an outcome, or soon after `signal` is aborted. */
 export type JobExecutor = (
   jobs: Iterable<Job>,
   onOutcome: (job: Job, outcome: JobOutcome, elapsedMs: number) => void,
   signal: AbortSignal,
 ) => Promise<void>;
 
-/** One after another in this thread. */
+/** Creates an executor that runs jobs sequentially on the calling thread. */
 export const createInlineExecutor =
   (run: SearchContext, out: string | undefined): JobExecutor =>
   async (jobs, onOutcome) => {
@@ -35,11 +35,11 @@ export const createInlineExecutor =
   };
 
 export interface ThreadOptions extends RunJobOptions {
-  /** Called with what a thread is doing. */
+  /** Receives progress messages. */
   readonly note?: (text: string) => void;
 }
 
-/** `count` at once. When `signal` is aborted, searches end with what they know. */
+/** Creates an executor with `count` threads. When aborted, searches return partial results. */
 export const createThreadPoolExecutor =
   (count: number, options: ThreadOptions = {}): JobExecutor =>
   async (jobs, onOutcome, signal) => {
@@ -55,7 +55,7 @@ export const createThreadPoolExecutor =
       ) {
         const job = next.value;
         const startMs = performance.now();
-        const outcome = await thread.answer(job);
+        const outcome = await thread.run(job);
         onOutcome(job, outcome, performance.now() - startMs);
       }
     };
@@ -70,18 +70,15 @@ export const createThreadPoolExecutor =
   };
 
 export interface JobThread {
-  /**
-   * One job at a time. Fails if the thread dies, for example of too little memory; the next job gets a new
-   * one.
-   */
-  readonly answer: (job: Job) => Promise<JobOutcome>;
-  /** Its search ends with what it knows. */
+  /** Runs one job at a time. If the thread dies, the job fails and the next gets a new thread. */
+  readonly run: (job: Job) => Promise<JobOutcome>;
+  /** Stops the current search, which returns a partial result. */
   readonly interrupt: () => void;
-  /** Ends the thread at once. */
+  /** Terminates the thread. */
   readonly end: () => Promise<void>;
 }
 
-/** The data of a worker thread; `interrupted` holds a 1 once it should stop. */
+/** The `workerData` of a job thread. The parent sets `interrupted[0]` to 1 to stop it. */
 export interface ThreadData extends RunJobOptions {
   readonly interrupted: Int32Array;
 }
@@ -91,7 +88,7 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
   const workerData: ThreadData = { ...options, interrupted };
   let worker: Worker | null = null;
   return {
-    answer: (job) =>
+    run: (job) =>
       new Promise((resolve) => {
         const own = (worker ??= new Worker(resolveWorkerUrl("sweep/sweep-worker"), {
           workerData,
@@ -102,9 +99,9 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
           if (outcome.answer === null) worker = null;
           resolve(outcome);
         };
-        own.on("message", (said: string | JobResult) => {
-          if (typeof said === "string") note?.(said);
-          else settle({ answer: said });
+        own.on("message", (message: string | JobResult) => {
+          if (typeof message === "string") note?.(message);
+          else settle({ answer: message });
         });
         own.on("error", (error) =>
           settle({
@@ -113,7 +110,7 @@ export function createJobThread({ note, ...options }: ThreadOptions): JobThread 
             isUsageError: error.name === "UsageError",
           }),
         );
-        own.on("exit", () => settle({ answer: null, failed: "its thread was ended" }));
+        own.on("exit", () => settle({ answer: null, failed: "its thread was terminated" }));
         own.postMessage(job);
       }),
     interrupt: () => void Atomics.store(interrupted, 0, 1),

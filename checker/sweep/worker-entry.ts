@@ -1,18 +1,16 @@
 /**
- * Finds the code of a worker thread: a source file under tsx, a bundle in the installed package.
+ * Locates the entry point of a worker thread: a source file under tsx, or a bundle in the package.
  *
- * const worker = new Worker(workerFile("sweep/sweep-worker"), { workerData });
- *
- * The entry of a worker is a file `checker/NAME.ts` whose NAME ends in `-worker`, maybe in a folder.
- * `.ci/build.ts` bundles each into `dist/`, without folders, so that all bundles are neighbours.
+ * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `.ci/build.ts` bundles
+ * each one directly into `dist/`.
  */
 
 export type WorkerName = `${string}-worker`;
 
-/** Does this run from its sources, through tsx, or from the bundles of the package? */
+/** True under tsx, and false in the installed package. */
 export const isRunningFromSource = import.meta.url.endsWith(".ts");
 
-/** The URL to start the worker from. It needs no other options. */
+/** Returns the URL to pass to `new Worker`, for a name such as "sweep/sweep-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {
   return isRunningFromSource
     ? throughTsx(name)
@@ -20,9 +18,8 @@ export function resolveWorkerUrl(name: WorkerName): URL {
 }
 
 /**
- * In Node 20 a thread does not inherit the hooks that read TypeScript (`--import` is only for the main
- * thread). So it starts with a line of JavaScript that sets them up and imports the entry. A data URL
- * cannot resolve a package's name, so the parent does.
+ * Returns a data URL that registers tsx and imports the entry point. In Node 20, threads do not
+ * inherit `--import` hooks. A data URL cannot resolve package names, so the parent resolves tsx.
  */
 function throughTsx(name: WorkerName): URL {
   const entry = JSON.stringify(new URL(`../${name}.ts`, import.meta.url).href);

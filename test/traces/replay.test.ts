@@ -36,7 +36,7 @@ function listPaths(value: Json, path: Path = []): readonly Path[] {
 }
 
 function editPath(value: Json, [key, ...rest]: Path, edit: (old: Json) => Json | undefined): Json {
-  const shallow = Array.isArray(value) ? [...value] : { ...(value as object) };
+  const shallow = Array.isArray(value) ? [...(value as Json[])] : { ...(value as object) };
   const copy = shallow as Record<string, Json>;
   if (key === undefined) return copy;
   const old = copy[key] as Json;
@@ -53,7 +53,9 @@ function perturb(value: Json): Json {
   if (value === "") return "CampaignTransfer";
   if (typeof value === "string") return value.replace(/.$/, (last) => (last === "1" ? "2" : "1"));
   if (value === null) return "mn-0";
-  return Array.isArray(value) ? [...value, value[0] ?? "x"] : { ...value, extra: 1 };
+  return Array.isArray(value)
+    ? [...(value as Json[]), (value as Json[])[0] ?? "x"]
+    : { ...value, extra: 1 };
 }
 
 /**

@@ -156,7 +156,7 @@ function applyChanges(
 ): MemberStatesByName {
   const after = new Map(before);
   for (const [name, fields] of Object.entries(changes.members)) {
-    const values = Object.entries(fields).map(([field, [, value]]) => [field, value]);
+    const values = Object.entries(fields).map(([field, [, value]]) => [field, value] as const);
     after.set(name, { ...before.get(name), ...Object.fromEntries(values) });
   }
   return after;

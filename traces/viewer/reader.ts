@@ -59,7 +59,7 @@ async function parseTrace({ name, file }: NamedFile): Promise<Result<RunPageData
 }
 
 addEventListener("message", ({ data }: MessageEvent<readonly NamedFile[]>) => {
-  read(data)
+  void read(data)
     .catch((error: unknown) => err(`Reading failed: ${String(error)}`))
     .then((result) => send({ kind: "read", read: result }));
 });

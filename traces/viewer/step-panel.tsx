@@ -168,7 +168,7 @@ function formatLease(
 function formatValue(value: unknown): string {
   if (value === undefined) return "?";
   if (value === null) return "none";
-  return typeof value === "object" ? JSON.stringify(value) : String(value);
+  return typeof value === "string" ? value : JSON.stringify(value);
 }
 
 type StateProps = Pick<TimelineStep, "before" | "after"> & { readonly timeline: Timeline };

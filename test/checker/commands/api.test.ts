@@ -10,7 +10,12 @@ import { UsageError } from "../../../checker/api.ts";
 import { root } from "../../support/figures.ts";
 
 const incident = join(root, "test", "traces", "logs", "samples", "incident.txt");
-const prompt = { variant: "etcd-3.4+prevote", electionTick: 3, delay: "sync" } as const;
+const prompt = {
+  variant: "etcd-3.4+prevote",
+  scenario: "rejoin",
+  electionTick: 3,
+  delay: "sync",
+} as const;
 
 test("check gives results, what shows them, and what was explored", async () => {
   const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
@@ -33,7 +38,7 @@ test("check gives results, what shows them, and what was explored", async () => 
 });
 
 test("a search is cut by its limits and by its signal, and tells its progress", async () => {
-  const asking = { variant: "etcd-3.1.4" };
+  const asking = { variant: "etcd-3.1.4", scenario: "rejoin" };
   const few = await quorate.check(asking, { maxStates: 5000 });
   assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
   const aborted = await quorate.check(asking, { signal: AbortSignal.abort() });

@@ -146,10 +146,10 @@ test("what the model allows passes every check", () => {
 
 test("a run that the model does not allow fails the check that it should", () => {
   const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
-    ["the leader loses its place", { elections: 0 }],
+    ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
-    ["each time is one that the model has", { timeToStableMs: 650 }],
-    ["each time is one that the model has", { timeToStableMs: 1250 }],
+    ["each time is possible in the model", { timeToStableMs: 650 }],
+    ["each time is possible in the model", { timeToStableMs: 1250 }],
   ];
   for (const [says, change] of wrong) {
     assert.deepEqual(failing([run, { ...run, ...change }], model), [says], JSON.stringify(change));
@@ -158,12 +158,12 @@ test("a run that the model does not allow fails the check that it should", () =>
 
 test("logs that no server of this version writes fail the check that they should", () => {
   const wrong: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
-    ["every line of raft is explained", { verdict: "unexplained" }],
-    ["every line of raft is explained", { verdict: "unknown" }],
-    ["every line is read, and no safety rule broken", { unparsed: 1 }],
-    ["every line is read, and no safety rule broken", { brokenChecks: ["x"] }],
+    ["every Raft line conforms to the model", { verdict: "unexplained" }],
+    ["every Raft line conforms to the model", { verdict: "unknown" }],
+    ["every line is parsed, and no invariant is violated", { unparsed: 1 }],
+    ["every line is parsed, and no invariant is violated", { brokenChecks: ["x"] }],
     ["every episode has a cause", { withoutCause: 1 }],
-    ["the logs tell the variant", { variantTold: "etcd-3.4+prevote" }],
+    ["the logs identify the variant", { variantTold: "etcd-3.4+prevote" }],
   ];
   for (const [says, change] of wrong) {
     assert.deepEqual(failing([run], model, setting, [logs, { ...logs, ...change }]), [says]);
@@ -192,7 +192,7 @@ const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
   );
 
-const notSpread = ["the times are spread as in the model's odds"];
+const notSpread = ["the times follow the model's distribution"];
 
 test("times that are spread otherwise than the odds fail, though each is possible", () => {
   assert.deepEqual(failing(runsOf({ 8: 200, 10: 200 }), model), []);

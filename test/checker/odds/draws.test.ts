@@ -136,7 +136,7 @@ for (const [variant, electionTick, rounds, orders] of [
       const order = permutations([0, 1, 2])[at] ?? [];
       const expected = eagerly(cluster, order, rounds);
       for (const [round, found] of lazily(cluster, order, rounds).entries()) {
-        areSame(found, expected[round] ?? new Map(), `order ${order}, round ${round + 1}`);
+        areSame(found, expected[round] ?? new Map(), `order ${order.join()}, round ${round + 1}`);
       }
     }
   });

@@ -118,7 +118,7 @@ slowTest("a smaller bound never makes a proof of what is violated or unbounded",
 
 reductionsQuestions.forEach((question, at) => {
   const { variant, options } = question;
-  const title = `the figure of what reductions save in ${String(options.scenario)} under ${variant} is true`;
+  const title = `the figure of what reductions save in ${JSON.stringify(options.scenario)} under ${variant} is true`;
   slowTest(title, async () => {
     assert.deepEqual(await countedRow(question), storedRows()[at]);
   });

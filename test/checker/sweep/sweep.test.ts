@@ -268,7 +268,7 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
   const plan = planOf({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],
-    [{ ...plan, matrix: { electionTick: [3] } }, /matrix: lacks "variant"/],
+    [{ ...plan, matrix: { electionTick: [3] } }, /matrix: missing required field "variant"/],
     [
       { ...plan, matrix: { variant: [] } },
       /matrix\.variant: expected a non-empty array, got an empty array/,

@@ -26,9 +26,11 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
 
   const sweep = quorate(["sweep", plan, "--store", join(folder, "store"), "--format", "csv"], env);
-  await until("the sweep waits for a worker", 60, () => sweep.err().includes("waits for a worker"));
+  await until("the sweep waiting for a worker", 60, () =>
+    sweep.err().includes("waiting for a worker"),
+  );
   await redis.kill();
-  await until("the sweep misses Redis", 60, () => sweep.err().includes("Redis does not answer"));
+  await until("the sweep misses Redis", 60, () => sweep.err().includes("Redis is unreachable"));
   await redis.start();
   const worker = quorate(["worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
@@ -36,7 +38,7 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
 
   await redis.kill();
-  await until("the worker misses Redis", 60, () => worker.err().includes("Redis does not answer"));
+  await until("the worker misses Redis", 60, () => worker.err().includes("Redis is unreachable"));
   await new Promise((resolve) => setTimeout(resolve, 2_500));
   worker.child.kill("SIGTERM");
   assert.equal(await worker.ended, 0);
@@ -44,12 +46,12 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   assert.doesNotMatch(worker.err() + sweep.err(), /sesame|\n {4}at /);
 });
 
-test("where no Redis answers is one error that does not show a password", async () => {
+test("where cannot connect to Redis is one error that does not show a password", async () => {
   const port = await freePort();
   const { code, err } = await inProcess("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
   assert.equal(code, 2);
   const expected =
-    /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: no Redis answers \(.*ECONNREFUSED.*\n$/;
+    /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: cannot connect to Redis \(.*ECONNREFUSED.*\n$/;
   assert.match(err, expected);
 });
 
@@ -81,7 +83,7 @@ test("an answer that a time limit cut short is not reused by the next sweep", as
 
   const second = startSweep();
   context.after(() => second.child.kill("SIGKILL"));
-  await until("the second sweep waits for a worker", 120, () =>
-    second.err().includes("waits for a worker"),
+  await until("the second sweep waiting for a worker", 120, () =>
+    second.err().includes("waiting for a worker"),
   );
 });

@@ -214,7 +214,7 @@ describe("interactive HTML report", () => {
     for (const html of pages) {
       await withPage(html, { width: 360, height: 740 }, async ({ page }) => {
         const wide = await page.evaluate("document.documentElement.scrollWidth");
-        assert.ok(Number(wide) <= 360, `${wide} px`);
+        assert.ok(Number(wide) <= 360, `${Number(wide)} px`);
       });
     }
   });

@@ -532,9 +532,9 @@ function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
   const isRunning = message === "Running:" && Array.isArray(fields["args"]);
   if (!isRunning && message !== "starting an etcd server") return [];
   const get = isRunning
-    ? argumentIn((fields["args"] as readonly unknown[]).map(String))
+    ? argumentIn((fields["args"] as readonly unknown[]).map(formatField))
     : (option: string): string | null =>
-        fields[option] === undefined ? null : String(fields[option]);
+        fields[option] === undefined ? null : formatField(fields[option]);
   const version = get("etcd-version");
   const name = get("name");
   const names = listedMembers(get("initial-cluster") ?? "");
@@ -589,3 +589,8 @@ const owners: readonly RegExp[] = [
   /^(?<own>[0-9a-f]{1,16}) starts leadership transfer/,
   /failed to find local node (?<own>[0-9a-f]{1,16})/,
 ];
+
+/** Converts a JSON field to text. `String` would throw on an object with a "toString" key. */
+function formatField(value: unknown): string {
+  return typeof value === "string" ? value : JSON.stringify(value);
+}

@@ -281,7 +281,7 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   const values = { ...told, ...found.values, message, ...(own === undefined ? {} : { own }) };
   // A part of the list would pass for a smaller cluster.
   if (/^\[(?!\]|.*\}\])/.test(values.servers ?? "")) delete values.servers;
-  const product = productOf(`${String(fields?.["@module"] ?? "")}: ${named}${words.slice(0, 40)}`);
+  const product = productOf(`${asText(fields?.["@module"]) ?? ""}: ${named}${words.slice(0, 40)}`);
   const isOfRaft = !ofProducts.includes(found.kind);
   return { at, text: whole, line: { kind: found.kind, values, isOfRaft, product } };
 }
@@ -343,12 +343,13 @@ const keyEntries = Object.entries(keysOf);
 function asText(value: unknown): string | null {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) return value.map(asText).join(" ");
-  if (typeof value !== "object") return String(value);
+  if (typeof value === "string") return value;
+  if (typeof value !== "object") return JSON.stringify(value);
   const { Suffrage, ID, Address, IP, Port, Name, Addr } = value as Fields;
   if (typeof Name === "string" && Addr !== undefined) return `${Name} (Addr: ${asText(Addr)})`;
-  if (typeof IP === "string") return `${IP.includes(":") ? `[${IP}]` : IP}:${String(Port)}`;
+  if (typeof IP === "string") return `${IP.includes(":") ? `[${IP}]` : IP}:${asText(Port)}`;
   if (ID === undefined) return null;
-  return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${String(ID)} Address:${String(Address)}}`;
+  return `{Suffrage:${Suffrage === 0 ? "Voter" : "Nonvoter"} ID:${asText(ID)} Address:${asText(Address)}}`;
 }
 
 export interface ConfiguredServer {
