@@ -3,6 +3,7 @@
  * function. No check reads a rule flag, so a new rule is checked like the existing ones.
  */
 
+import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import type { Input, Step } from "../../model/raft/inputs.ts";
 import {
   entriesAfter,
@@ -14,9 +15,9 @@ import {
 } from "../../model/raft/log.ts";
 import type { Message } from "../../model/raft/message.ts";
 import { quorumSize } from "../../model/raft/node.ts";
-import { nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import type { NodeId, Term } from "../../model/raft/ids.ts";
+import { asIndex, nextIndex, nextTerm, noNode } from "../../model/raft/ids.ts";
+import type { NodeState, Progress } from "../../model/raft/node.ts";
+import type { Index, NodeId, Term } from "../../model/raft/ids.ts";
 import {
   abstractNode,
   blankFollower,
@@ -55,6 +56,7 @@ export function auditTransition(
   if (sent.some((message) => !isAmbient(message) && message.term !== node.term)) return "termOrder";
   if (node.term < currentTerm) return isInert(protocol, before, step) ? null : "inertMessages";
   if (hasIrregularAppend(step)) return "appends";
+  // Ticks depend on timers, so `auditTicks` checks them instead.
   if (input.kind === "tick") return null;
 
   const opposite = protocol.step(withOppositeErasedState(before), input);
@@ -63,7 +65,7 @@ export function auditTransition(
 }
 
 /** Sets timers and flow control to the other extreme: timer just reset, whole log in flight. */
-function withOppositeErasedState(node: NodeState): NodeState {
+export function withOppositeErasedState(node: NodeState): NodeState {
   const last = lastIndex(node.log);
   return {
     ...node,
@@ -78,6 +80,67 @@ function withOppositeErasedState(node: NodeState): NodeState {
   };
 }
 
+const indexesOf = ({ log }: NodeState): Index[] =>
+  Array.from({ length: lastIndex(log) + 1 }, (_, i) => asIndex(i));
+
+/** Lists copies of a leader that probes, waits or replicates at each position of its log. */
+function listFlowControlStates(leader: NodeState): NodeState[] {
+  return indexesOf(leader).flatMap((sent) => {
+    const modes: Partial<Progress>[] = [{}, { paused: true }, { state: "replicate" }];
+    return modes.map((mode) => ({
+      ...leader,
+      progress: leader.progress.map((peer) => ({
+        ...peer,
+        ...mode,
+        next: nextIndex(sent),
+        recentActive: true,
+      })),
+    }));
+  });
+}
+
+/** Checks that a tick of `concrete`, at the start or end of its timer, does nothing or what that of `node` does. */
+function auditTicks(protocol: Protocol, node: NodeState, concrete: NodeState): Assumption | null {
+  const expected = protocol.step(node, timeoutInput);
+  for (const electionElapsed of [0, protocol.rules.electionTick - 1]) {
+    for (const fires of node.role === "leader" ? [false] : [false, true]) {
+      const actual = protocol.step(
+        { ...concrete, electionElapsed },
+        { kind: "tick", fires, draws: "open" },
+      );
+      if (hasIrregularAppend(actual)) return "appends";
+      if (!isSameOutcome(protocol, actual, expected) && !isInert(protocol, node, actual))
+        return "erasedState";
+    }
+  }
+  return null;
+}
+
+/** Checks that flow control affects neither a leader's ticks nor what it concludes from any response. */
+function auditLeader(protocol: Protocol, leader: NodeState): Assumption | null {
+  const { rules, step } = protocol;
+  const sender = peersOf(leader, rules)[0]!;
+  const unchanged = stepWithoutOutput(leader);
+  const outcomes = new Map([[incomingMessage(leader, sender, "MsgHeartbeatResp"), unchanged]]);
+  const indexes = indexesOf(leader);
+  for (const index of indexes) {
+    const accepted = incomingMessage(leader, sender, "MsgAppResp", { index });
+    outcomes.set(accepted, step(leader, deliverInput(accepted)));
+    for (const rejectHint of indexes)
+      outcomes.set({ ...accepted, reject: true, rejectHint }, unchanged);
+  }
+  for (const concrete of listFlowControlStates(leader)) {
+    for (const [response, expected] of outcomes) {
+      const actual = step(concrete, deliverInput(response));
+      if (hasIrregularAppend(actual)) return "appends";
+      if (!isSameOutcome(protocol, actual, expected)) return "erasedState";
+    }
+    const broken = auditTicks(protocol, leader, concrete);
+    if (broken !== null) return broken;
+  }
+  return null;
+}
+
 function hasIrregularAppend({ node: { role, log, commit }, sent }: Step): boolean {
   return sent.some((message) => {
     const { type, index } = message;
@@ -90,7 +153,8 @@ function hasIrregularAppend({ node: { role, log, commit }, sent }: Step): boolea
 
 /**
  * Gives a node of the current term the inputs that the search leaves out: messages of earlier and
- * later terms, pre-votes, a lost campaign, and a campaign for the next term.
+ * later terms, pre-votes, a lost campaign, a campaign for the next term, and ticks and responses
+ * in other states of its timers and flow control.
  *
  * @returns The assumption that the node breaks, or null.
  */
@@ -103,8 +167,11 @@ export function auditNode(protocol: Protocol, node: NodeState): Assumption | nul
   const preVotes = listProbes(node, sender, currentTerm).filter(
     ({ type }) => type === "MsgPreVote",
   );
+  const extremes = [node, withOppositeErasedState(node)];
   for (const message of [...listProbes(node, sender, earlierTerm), ...preVotes]) {
-    if (!isInert(protocol, node, step(node, deliverInput(message)))) return "inertMessages";
+    for (const concrete of extremes) {
+      if (!isInert(protocol, node, step(concrete, deliverInput(message)))) return "inertMessages";
+    }
   }
 
   if (node.role === "candidate" || node.role === "preCandidate") {
@@ -117,6 +184,9 @@ export function auditNode(protocol: Protocol, node: NodeState): Assumption | nul
       );
       if (!isInert(protocol, node, rejected)) return "inertMessages";
       loser = rejected.node;
+      if (loser.role !== "candidate" || peer === peers.at(-1)) continue;
+      const grant = deliverInput(incomingMessage(node, peers.at(-1)!, type));
+      if (!isSameOutcome(protocol, step(loser, grant), step(node, grant))) return "inertMessages";
     }
   }
 
@@ -124,19 +194,22 @@ export function auditNode(protocol: Protocol, node: NodeState): Assumption | nul
   const blank = blankFollower(node.id, node, currentTerm, rules);
   const entered = blankFollower(node.id, node, nextTerm(currentTerm), rules);
   for (const message of listProbes(node, sender, nextTerm(currentTerm))) {
-    const actual = step(node, deliverInput(message));
-    if (actual.node.term === currentTerm) {
-      if (!isInert(protocol, node, actual)) return "inertMessages";
-    } else if (!isInert(protocol, entered, actual)) {
-      const expected = step(blank, deliverInput(message));
-      if (!isSameOutcome(protocol, actual, expected)) return "termEntry";
+    for (const concrete of extremes) {
+      const actual = step(concrete, deliverInput(message));
+      if (actual.node.term === currentTerm) {
+        if (!isInert(protocol, node, actual)) return "inertMessages";
+      } else if (!isInert(protocol, entered, actual)) {
+        const expected = step(blank, deliverInput(message));
+        if (!isSameOutcome(protocol, actual, expected)) return "termEntry";
+      }
     }
   }
 
-  if (node.role === "leader") return null;
+  if (node.role === "leader") return auditLeader(protocol, node);
   const campaign = forceCampaign(protocol, node);
   const isSameCampaign = isSameOutcome(protocol, campaign, forceCampaign(protocol, blank));
-  return isSameCampaign && campaign.node.term === entered.term ? null : "termEntry";
+  if (!isSameCampaign || campaign.node.term !== entered.term) return "termEntry";
+  return auditTicks(protocol, node, node);
 }
 
 /** Lists one message of each kind, with contents that would change the node if it accepted them. */

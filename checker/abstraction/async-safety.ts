@@ -35,6 +35,8 @@ export interface AsyncSafetyOutcome {
   readonly counterexamples: ReadonlyMap<ClusterProperty, Trace>;
   /** The invariants that are violated in the abstraction, with or without a counterexample. */
   readonly suspected: readonly ClusterProperty[];
+  /** The invariants that no abstract state exercises, for example because nobody is ever elected. */
+  readonly vacuous: readonly ClusterProperty[];
   readonly brokenAssumption: Assumption | null;
   readonly stopReason: StopReason | null;
   /** In terms. */
@@ -105,6 +107,7 @@ export async function checkAsyncSafety(
     isVerified,
     counterexamples,
     suspected,
+    vacuous: safetyProperties.filter((_, i) => (local.exercised & (1 << i)) === 0),
     brokenAssumption,
     stopReason,
     states,

@@ -15,7 +15,13 @@ import type { NodeId } from "../../model/raft/ids.ts";
 import { Interner } from "../explore/interner.ts";
 import type { ClusterProperty } from "../properties/invariants.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import { auditNode, auditTransition, forceCampaign, obeysVotingRules } from "./assumptions.ts";
+import {
+  auditNode,
+  auditTransition,
+  forceCampaign,
+  obeysVotingRules,
+  withOppositeErasedState,
+} from "./assumptions.ts";
 import type { Assumption } from "./assumptions.ts";
 import { IdSets, memoizeByIds } from "./id-sets.ts";
 import type { SetId } from "./id-sets.ts";
@@ -73,6 +79,8 @@ export interface Closure extends NodeGroup {
 interface LocalTransition {
   readonly target: number;
   readonly sent: readonly number[];
+  /** The observation of a new leader whose first entry exceeds the bound. It is checked but not explored. */
+  readonly overflow?: number;
   readonly violated: InvariantMask;
 }
 
@@ -106,6 +114,8 @@ export class LocalClosures {
   brokenAssumption: Assumption | null = null;
   /** Whether some transition invalidates the single-leader search. */
   needsAllLeaders = false;
+  /** The invariants that some state exercises. The others are vacuous. */
+  exercised: InvariantMask = 0;
 
   readonly #nodes: NodeState[] = [];
   readonly #messages: Message[] = [];
@@ -161,6 +171,7 @@ export class LocalClosures {
     const first = sets.elements(start)[0]!;
     const own = { nodes: new Set(sets.elements(start)), sent: new Set<number>() };
     const byCore = new Map([[this.#coreByNode[first]!, own]]);
+    const overflows: number[] = [];
     let violated = 0;
     const take = (transition: LocalTransition | null): void => {
       if (transition === null) return;
@@ -170,6 +181,7 @@ export class LocalClosures {
       group.nodes.add(transition.target);
       for (const message of transition.sent) group.sent.add(message);
       violated |= transition.violated;
+      if (transition.overflow !== undefined) overflows.push(transition.overflow);
     };
     for (const node of own.nodes) {
       if (own.nodes.size > maxNodesPerClosure) this.brokenAssumption = "finiteState";
@@ -183,7 +195,9 @@ export class LocalClosures {
       nodes: sets.of(nodes),
       sent: sets.of(sent),
     }));
-    return { ...closed!, ...this.#summarize(closed!.nodes), exits, violated };
+    const summary = this.#summarize(closed!.nodes);
+    const observations = sets.union(summary.observations, sets.of(overflows));
+    return { ...closed!, ...summary, observations, exits, violated };
   });
 
   /** Splits the messages sent by the member at a position into one set per receiver. */
@@ -213,6 +227,7 @@ export class LocalClosures {
   /** State invariants read neither names nor votes, and of the role only whether it is leader. */
   readonly #observe = memoizeByIds((id) => {
     const node = this.#nodes[id]!;
+    this.#markExercised([observe(node)]);
     const role = node.role === "leader" ? "leader" : "follower";
     return this.#observationIds.idOf({ ...observe(node), id: asNodeId(1), vote: noNode, role });
   });
@@ -228,8 +243,16 @@ export class LocalClosures {
 
   readonly #checkPair = memoizeByIds((a, b) => {
     const localStates = [this.#observations[a]!, { ...this.#observations[b]!, id: asNodeId(2) }];
+    this.#markExercised(localStates);
     return selectInvariants((property) => Boolean(property.checkState?.({ localStates, shared })));
   });
+
+  #markExercised(localStates: readonly MemberObservation[]): void {
+    for (const [i, { relevant }] of safetyProperties.entries()) {
+      if ((this.exercised & (1 << i)) === 0 && relevant({ localStates, shared }))
+        this.exercised |= 1 << i;
+    }
+  }
 
   readonly #deliver = memoizeByIds((message, node) =>
     this.#apply(node, deliverInput(this.#messages[message]!)),
@@ -262,6 +285,11 @@ export class LocalClosures {
       const sent = listAppends(node, rules).map((message) => this.#messageIds.idOf(message));
       transitions.push({ target: id, sent, violated: 0 });
     }
+    if (node.role === "leader" && protocol.isBuiltIn) {
+      // If heartbeats depend on flow control, this finds a counterexample and not just a failed audit.
+      const tick = protocol.step(withOppositeErasedState(node), timeoutInput);
+      transitions.push(this.#record(id, timeoutInput, tick));
+    }
     return transitions.filter((transition) => transition !== null);
   });
 
@@ -269,13 +297,18 @@ export class LocalClosures {
     return this.#record(source, input, this.protocol.step(this.#nodes[source]!, input));
   }
 
-  /** Checks and interns a step. Returns null if it has no effect or exceeds the bound on entries. */
+  /** Checks and interns a step. Returns null if there is nothing to explore or check. */
   #record(source: number, input: Input, step: Step): LocalTransition | null {
     const { protocol, isSingleLeader } = this;
     const before = this.#nodes[source]!;
     const { node, panic } = step;
     this.transitions += 1;
-    if (lastIndex(node.log) > this.maxEntries) return null;
+    if (lastIndex(node.log) > this.maxEntries) {
+      const mayLead = !isSingleLeader || node.id === designatedLeader;
+      if (!mayLead || node.role !== "leader" || before.role === "leader") return null;
+      const overflow = this.#observe(this.#nodeIds.idOf(node));
+      return { target: source, sent: [], violated: 0, overflow };
+    }
     if (protocol.isBuiltIn)
       this.brokenAssumption ??= auditTransition(protocol, before, input, step);
     const recorded = step.sent.filter(

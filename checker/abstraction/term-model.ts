@@ -123,7 +123,7 @@ export function isAmbient(message: Message): boolean {
   }
 }
 
-/** Lists the ambient messages of the current term for a node. Pre-votes are probed separately. */
+/** Lists the ambient messages of the current term for a node. Pre-vote requests are probed separately. */
 export function listAmbientMessages(node: NodeState, rules: Rules): Message[] {
   const refusal = { term: currentTerm, reject: true };
   const peers = peersOf(node, rules);
@@ -136,6 +136,8 @@ export function listAmbientMessages(node: NodeState, rules: Rules): Message[] {
     incomingMessage(node, sender, "MsgAppResp", { ...refusal, index: lastIndex(node.log) }),
     incomingMessage(node, sender, "MsgVoteResp", refusal),
     incomingMessage(node, sender, "MsgPreVoteResp", refusal),
+    // A granted pre-vote may arrive after its receiver has entered the term.
+    incomingMessage(node, sender, "MsgPreVoteResp", { term: currentTerm }),
   ];
 }
 

@@ -35,8 +35,9 @@
  *
  * `assumptions.ts` checks those named above while the search runs; if one fails, nothing is verified.
  * `termOrder`, `appends` and the voting rules are checked on every local transition. `erasedState`
- * repeats every transition but ticks at the opposite extreme of timers and flow control. `termEntry`
- * and `inertMessages` are checked on every node, with one message of each kind.
+ * repeats every transition at the opposite extreme of timers and flow control, every tick at both ends
+ * of the timer, and a leader's ticks and responses at every position of flow control. `termEntry` and
+ * `inertMessages` are checked on every node at both extremes, with one message of each kind.
  *
  * Three things are only argued, from the code in `model/raft`: these samples, and the contents of
  * ambient and rival messages, are representative; terms are only compared and incremented; and

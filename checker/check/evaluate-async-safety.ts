@@ -123,11 +123,13 @@ function describeObstacle(variant: Variant, outcome: AsyncSafetyOutcome): string
 
 function decide(
   property: ClusterProperty,
-  { counterexamples, suspected, isVerified }: AsyncSafetyOutcome,
+  { counterexamples, suspected, vacuous, isVerified }: AsyncSafetyOutcome,
 ): Pick<PropertyResult, "verdict" | "reason" | "depth"> {
   const trace = counterexamples.get(property);
   if (trace !== undefined)
     return { verdict: "violated", reason: trace.reason, depth: trace.steps.length };
+  if (isVerified && vacuous.includes(property))
+    return { verdict: "vacuous", reason: "no reachable state exercises it" };
   if (isVerified) return { verdict: "holds" };
   if (counterexamples.size > 0)
     return { verdict: "unknown", reason: "another invariant is violated" };

@@ -41,7 +41,11 @@ export function formatCheckReport(
   const results = sections.flatMap((section) => section.results);
   const paragraphs = [
     ...sections.flatMap((section) => formatSection(section, options.verbose)),
-    [formatConclusion(results), ...formatSavedFiles(results, options.directory)],
+    [
+      formatConclusion(results),
+      ...formatUnverified(sections),
+      ...formatSavedFiles(results, options.directory),
+    ],
   ];
   return paragraphs.flatMap((lines) => ["", ...lines]).slice(1);
 }
@@ -206,6 +210,13 @@ function formatNetworkNote({ summary, results, counterexamples }: CheckSection):
     );
   }
   return [];
+}
+
+/** Repeats beside the result that safety was left to the exact search, which covers far less. */
+function formatUnverified(sections: readonly CheckSection[]): string[] {
+  return sections
+    .filter(({ summary, results }) => summary.method === "term-by-term" && results.length === 0)
+    .map(({ summary }) => `Not verified: safety of ${summary.variant} on any network (see above).`);
 }
 
 function formatConclusion(results: readonly PropertyResult[]): string {

@@ -6,15 +6,18 @@ import test from "node:test";
 import type { Assumption } from "../../../checker/abstraction/assumptions.ts";
 import { checkAsyncSafety } from "../../../checker/abstraction/async-safety.ts";
 import type { AsyncSafetyRequest } from "../../../checker/abstraction/async-safety.ts";
+import { LocalClosures } from "../../../checker/abstraction/local-closure.ts";
 import { currentTerm } from "../../../checker/abstraction/term-model.ts";
+import { TermSearch } from "../../../checker/abstraction/term-search.ts";
 import { check, replay } from "../../../checker/api.ts";
 import { createAsyncSetup } from "../../../checker/check/evaluate-async-safety.ts";
 import { createSilentContext } from "../../../checker/check/search-context.ts";
 import { noLimits } from "../../../checker/explore/explore.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
+import { clusterSettingsOf } from "../../../model/cluster/scenarios.ts";
 import { mutants } from "../../../model/cluster/variants.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
-import { noNode, noTerm } from "../../../model/raft/ids.ts";
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { noNode, noTerm, previousIndex } from "../../../model/raft/ids.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../model/raft/rules.ts";
 import { step, stepUnfrozen } from "../../../model/raft/step.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -181,6 +184,89 @@ for (const [assumption, breaker] of Object.entries(breakers)) {
     assert.deepEqual([isVerified, brokenAssumption], [false, assumption]);
   });
 }
+
+/** Bugs that show only in the states or messages that the abstraction erases. */
+const hiddenBugs: Record<string, StepFunction> = {
+  "a heartbeat commits what was only sent"(node, input, rules) {
+    const progress = node.progress.map((peer) => ({ ...peer, match: previousIndex(peer.next) }));
+    const result = stepUnfrozen(node, input, rules);
+    if (input.kind !== "tick") return result;
+    return { ...result, sent: stepUnfrozen({ ...node, progress }, input, rules).sent };
+  },
+  "a paused peer counts as caught up"(node, input, rules) {
+    const match = lastIndex(node.log);
+    const progress = node.progress.map((peer) => (peer.paused ? { ...peer, match } : peer));
+    return stepUnfrozen({ ...node, progress }, input, rules);
+  },
+  "a rejection's hint counts as a match"(node, input, rules) {
+    if (input.kind !== "deliver" || input.message.rejectHint === 0)
+      return stepUnfrozen(node, input, rules);
+    const message = { ...input.message, reject: false, index: input.message.rejectHint };
+    return stepUnfrozen(node, { ...input, message }, rules);
+  },
+  "a vote expires with the lease"(node, input, rules) {
+    const expires = node.role === "follower" && node.electionElapsed === rules.electionTick - 1;
+    return stepUnfrozen(expires ? { ...node, vote: noNode } : node, input, rules);
+  },
+  "a request that the lease blocks clears the vote"(node, input, rules) {
+    const result = stepUnfrozen(node, input, rules);
+    const isBlocked =
+      node.role === "follower" && result.events.some(({ kind }) => kind === "leaseNotExpired");
+    return isBlocked ? { ...result, node: { ...result.node, vote: noNode } } : result;
+  },
+  "a late pre-vote counts as a vote"(node, input, rules) {
+    const isLate =
+      input.kind === "deliver" &&
+      input.message.type === "MsgPreVoteResp" &&
+      input.message.term === node.term;
+    return stepUnfrozen(
+      node,
+      isLate ? { ...input, message: { ...input.message, type: "MsgVoteResp" } } : input,
+      rules,
+    );
+  },
+};
+
+/** Runs the search until it suspects an invariant or finds an assumption broken. */
+function findsProblem(buggyStep: StepFunction, maxEntries: number): boolean {
+  const { variant, scenario } = createAsyncSetup("etcd-3.5");
+  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  const local = new LocalClosures(
+    { rules, isBuiltIn: true, step: (node, input) => buggyStep(node, input, rules) },
+    maxEntries,
+    true,
+  );
+  for (const { state } of new TermSearch(local).run()) {
+    if (state.suspected !== 0 || local.brokenAssumption !== null) return true;
+  }
+  return false;
+}
+
+for (const [name, bug] of Object.entries(hiddenBugs)) {
+  test(`verifies nothing if ${name}`, () => assert.ok(findsProblem(bug, 1)));
+}
+
+test("checks a leader that is elected with a full log", () => {
+  const comparesOnlyLengths: StepFunction = (node, input, rules) => {
+    if (input.kind !== "deliver" || input.message.type !== "MsgVote")
+      return stepUnfrozen(node, input, rules);
+    return stepUnfrozen(
+      node,
+      { ...input, message: { ...input.message, logTerm: lastTerm(node.log) } },
+      rules,
+    );
+  };
+  assert.ok(findsProblem(comparesOnlyLengths, 1));
+  assert.ok(!findsProblem(stepUnfrozen, 1));
+});
+
+test("invariants about leaders are vacuous if nobody is elected", async () => {
+  const { vacuous } = await search({
+    step: (node, input, rules) => ({ ...stepUnfrozen(node, input, rules), sent: [] }),
+  });
+  const names = vacuous.map(({ name }) => name);
+  assert.ok(names.includes("ElectionSafety") && !names.includes("VoteOncePerTerm"), names.join());
+});
 
 slowTest("every value of every rule is verified, except clearing the vote", async () => {
   const { variant } = createAsyncSetup("etcd-3.5");
