@@ -53,7 +53,7 @@ export function findAmpleTransition(
   processIndex: number,
   member: Member,
   transitions: readonly MemberTransition[],
-  { searchConfig, isPossible, isTarget, steps, changes }: TransitionContext,
+  { searchConfig, isPossible, isTarget, steps, changes, breakages }: TransitionContext,
 ): number | null {
   // Nothing else can happen to a member that makes up its ticks, so one that does nothing is ample.
   if (member.advancing) {
@@ -62,6 +62,9 @@ export function findAmpleTransition(
     );
     return transitions.length === 1 && isQuiet ? 0 : null;
   }
+  // A pause disables the member's deliveries, so it commutes with none of them.
+  const mayPause = breakages.pauseTicks !== undefined && isPossible("partitions");
+  if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
   // An answer to a heartbeat may confirm a read that comes later (etcd#20418).
   const mayBeAsked =
