@@ -20,7 +20,7 @@ export interface PlannedSearch extends RequestedProperties {
 }
 
 /** Safety compares members only with each other, or with their own earlier state. */
-export const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
+const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
 /** A count names no member. No other reduction is known to be sound for it. */
 const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>

@@ -63,13 +63,6 @@ export async function runCompareCommand(
     : 0;
 }
 
-export const incidentVariants = [
-  "etcd-3.1.4",
-  "etcd-3.1.4+lead-fix",
-  "etcd-3.4",
-  "etcd-3.4+prevote",
-];
-
 const defaultVariants = ["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.5"];
 
 /** Where a member is replaced, each of these orders gets a row, unless one is given. */
@@ -80,10 +73,7 @@ const ordersOfChanges = [
 ];
 
 /** One job for each row, by regime and then in the order of the variants. */
-export function createComparisonJobs(
-  names: readonly string[],
-  options: CompareOptions,
-): readonly Job[] {
+function createComparisonJobs(names: readonly string[], options: CompareOptions): readonly Job[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
   const delay = delays.length === 0 ? ["sync"] : delays;

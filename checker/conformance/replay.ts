@@ -232,7 +232,7 @@ function compareOutcome(
 }
 
 /** Returns the first difference, with its path prefixed by `field`, or null if there is none. */
-export function findFirstMismatch(
+function findFirstMismatch(
   recorded: Json | undefined,
   computed: Json | undefined,
   field: string,
@@ -319,7 +319,7 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedChange["type
 };
 const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
 
-export function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
+function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
   const kind = changeKinds.find((one) => changeNames[one] === type);
   if (kind === undefined) throw new Error(`no change ${type}`);
   return { kind, member: node };

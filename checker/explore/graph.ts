@@ -53,7 +53,7 @@ export class GraphBuilder {
 }
 
 /** The list itself, or a longer copy, with room for `count` numbers. */
-export function ensureCapacity<Numbers extends Int32Array | Uint8Array>(
+function ensureCapacity<Numbers extends Int32Array | Uint8Array>(
   list: Numbers,
   count: number,
 ): Numbers {

@@ -297,7 +297,7 @@ export interface LogOverlap {
 export const lastIndexOf = (log: Log): number => log.runs.at(-1)?.last ?? log.base.last;
 
 /** The index up to which the log was compacted; nothing is known of earlier entries. */
-export const baseIndexOf = (log: Log): number => log.base.last;
+const baseIndexOf = (log: Log): number => log.base.last;
 
 /** The parts of a log: its base, then its runs; ascending, without gaps. */
 function stretchesOf({ base, runs }: Log): readonly Stretch[] {
@@ -321,10 +321,10 @@ export function findLogOverlapsUpTo(a: Log, b: Log, to: number): readonly LogOve
   );
 }
 
-export const findLogOverlaps = (a: Log, b: Log): readonly LogOverlap[] =>
+const findLogOverlaps = (a: Log, b: Log): readonly LogOverlap[] =>
   findLogOverlapsUpTo(a, b, Infinity);
 
-export const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
+const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
 
 /** The first indexes, up to `to`, at which the two logs hold different entries, or undefined. */
 export const findFirstLogConflict = (a: Log, b: Log, to: number): LogOverlap | undefined =>

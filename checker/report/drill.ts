@@ -135,7 +135,7 @@ function measuredLines(row: DrillRow): readonly string[] {
 /** Shares of the model's executions; a row for the time within which each becomes stable. */
 const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
 
-export function buildMeasurementTable(
+function buildMeasurementTable(
   runs: readonly DrillRun[],
   { ticks }: KsTestResult,
   odds: Odds,

@@ -121,7 +121,7 @@ const toExpectedLine = (
 ): ExpectedLine => ({
   line,
   kind: line.parsed.kind,
-  fields: line.parsed.fields as Readonly<Record<string, unknown>>,
+  fields: line.parsed.fields,
   beginsProcess: all[lineIndex - 1]?.process !== line.process,
 });
 

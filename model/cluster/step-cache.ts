@@ -3,7 +3,7 @@
 import { summarizeStep } from "./effect.ts";
 import type { StepSummary } from "./effect.ts";
 import type { StateInterners } from "./member.ts";
-import type { TimeoutDraws, Input, InputWithoutDraws, Step } from "../raft/inputs.ts";
+import type { TimeoutDraws, InputWithoutDraws, Step } from "../raft/inputs.ts";
 import { createSharedValues } from "./sharing.ts";
 import type { Rules } from "../raft/rules.ts";
 import type { NodeState } from "../raft/node.ts";
@@ -44,7 +44,7 @@ export function createStepCache(
   const rulesOf = ({ id }: NodeState): Rules => rulesForMember(memberRules, id - 1);
   const run: RunStep = (node, input, draws) => {
     runs += 1;
-    return step(node, { ...input, draws } as Input, rulesOf(node));
+    return step(node, { ...input, draws }, rulesOf(node));
   };
   const module = findModuleTransitions(rulesForMember(memberRules, 0));
   const options = { timeouts, normalizedFromTerm };

@@ -105,13 +105,7 @@ function movesOfStep(
   return steps
     .outcomes(member.node, input)
     .map((one) =>
-      createMemberTransition(
-        { ...action, draws: one.draws } as Action,
-        processIndex,
-        member,
-        one,
-        effects,
-      ),
+      createMemberTransition({ ...action, draws: one.draws }, processIndex, member, one, effects),
     );
 }
 
@@ -425,7 +419,7 @@ function pausedMoves(processIndex: number, member: Member, ticks: number): Membe
         ]
       : ["resume", resumed, { ...emptySharedEffect(processIndex), inFlight: member.inbox.length }];
   const transition = createEnvironmentTransition(
-    { kind, member: member.node.id } as Action,
+    { kind, member: member.node.id },
     localState,
     sharedEffect,
   );

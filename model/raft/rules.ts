@@ -133,7 +133,7 @@ export const post34RuleDefinitions = {
 };
 
 /** How reads are answered. The first value of each rule is that of the latest releases, and the default. */
-export const readRuleDefinitions = {
+const readRuleDefinitions = {
   readOnly: rule(
     "Why a leader may answer: a quorum confirms that it leads, or it believes so (before etcd 0.4 always).",
     "safe",

@@ -145,7 +145,7 @@ const arrangements = (processIndexes: readonly number[]): readonly (readonly num
 /** Slot `i` becomes slot `permutation[i]`, and member `i + 1` is renamed to match. */
 export type Permutation = readonly number[];
 
-export const permuteNodeId = (permutation: Permutation, id: NodeId): NodeId =>
+const permuteNodeId = (permutation: Permutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**

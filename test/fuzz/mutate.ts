@@ -10,7 +10,7 @@ export const one = <Value>(random: SeededRandom, values: readonly Value[]): Valu
 
 /** Found in no page and on no terminal as it is. */
 export const markup = "</script><img src=x onerror=alert(1)><!--";
-export const escapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
+const escapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
 
 /** Texts that some program, somewhere, takes for more than text. */
 export const strangeTexts: readonly string[] = [

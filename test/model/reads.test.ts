@@ -58,8 +58,8 @@ slowTest("a comparison says which way to read is safe in which network", async (
   assert.equal(exit, 1);
   const rows = lines.join("\n").split("\n").slice(2);
   assert.deepEqual(rows, [
-    "| etcd-3.1.1 | quorum | fresh | fresh | stale (15 steps) | stale (8 steps) |",
-    "| etcd-3.1.1 | lease | fresh | fresh | stale (11 steps) | stale (4 steps) |",
+    "| etcd-3.1.1 | quorum | vacuous | vacuous | stale (15 steps) | stale (8 steps) |",
+    "| etcd-3.1.1 | lease | vacuous | vacuous | stale (11 steps) | stale (4 steps) |",
   ]);
   await assert.rejects(
     compareReads([], { ...options, property: "TimeToStableLeader" }, () => undefined),

@@ -49,7 +49,7 @@ const ruleChange = (definitions: Readonly<Record<string, RuleDefinition>>): fc.A
   );
 
 /** One rule with one of its values. */
-export const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
+const anyRuleChange = ruleChange({ ...requiredRuleDefinitions, ...optionalRuleDefinitions });
 
 /** A release with a few arbitrary rules changed, or with the rules of several releases mixed. */
 export const anyVariantFile = fc

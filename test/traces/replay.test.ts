@@ -30,7 +30,7 @@ function findReplayError(text: string): string | null {
 function listPaths(value: Json, path: Path = []): readonly Path[] {
   if (typeof value !== "object" || value === null) return [path];
   const inner = Object.entries(value).flatMap(([key, child]) =>
-    listPaths(child as Json, [...path, Array.isArray(value) ? Number(key) : key]),
+    listPaths(child, [...path, Array.isArray(value) ? Number(key) : key]),
   );
   return path.length === 0 ? inner : [path, ...inner];
 }

@@ -22,7 +22,7 @@ import type { Member } from "../../model/cluster/member.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
-export const toyMembers = [
+const toyMembers = [
   { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
   { node: asNodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
   { node: asNodeId(3), name: "sn-2", id: "60d080439b99d9ca" },

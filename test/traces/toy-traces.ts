@@ -18,7 +18,7 @@ function getRejoinScenario(): Scenario {
   return found;
 }
 
-export const toyHeader: TraceHeader = {
+const toyHeader: TraceHeader = {
   variant: { name: "toy", rules },
   scenario: getRejoinScenario(),
   searchConfig: defaultSearchConfig,

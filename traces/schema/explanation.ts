@@ -156,7 +156,6 @@ const member = strictObject({
     }),
   ),
 });
-export type ExplainedMember = InferReadonly<typeof member>;
 
 /** `atMs` is the skew-corrected time since the episode began, or null without timestamps. */
 const memberEventFields = { member: text, term: number, ...locationFields, atMs: amountOrNull };
@@ -280,7 +279,6 @@ const check = strictObject({
   holds: flag,
   violations: list(strictObject({ message: text, evidence: list(evidence) })),
 });
-export type ExplainedCheck = InferReadonly<typeof check>;
 
 export const explanationSchema = documentSchema(
   "quorate-explanation",

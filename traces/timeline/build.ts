@@ -137,7 +137,7 @@ export function buildTraceTimeline(trace: Trace, since: Timeline | null = null):
 }
 
 /** Returns a function that maps a member's number to its name. */
-export const createTraceNameLookup =
+const createTraceNameLookup =
   (members: Trace["members"]) =>
   (node: number): string =>
     members.find((member) => member.node === node)?.name ?? `member ${node}`;

@@ -214,7 +214,7 @@ const unreadable: readonly (readonly [string, string, string | Buffer, RegExp])[
     edited(7, '"vote":1,', ""),
     /:7: after: missing required field "vote"/,
   ],
-  ["a missing state", "a.jsonl", edited(7, '"after"', '"later"'), /:7: it lacks after/],
+  ["a missing state", "a.jsonl", edited(7, '"after"', '"later"'), /:7: the field after/],
   ["a limit", "a.jsonl", edited(1, 'PerMsg":null', 'PerMsg":9'), /:1: config\.maxSizePerMsg 9/],
   ["another ending", "a.json", sample, /a\.json: not a recording/],
   ["text files alone", "a.txt", sample, /a\.txt: no recordings/],

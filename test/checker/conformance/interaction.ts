@@ -211,8 +211,7 @@ class Cluster {
         this.#tell("new", events);
       }
     },
-    campaign: (_, one) =>
-      this.#act(this.#spawnServer(one), (raft) => startElection(raft, "timeout")),
+    campaign: (_, one) => this.#act(this.#getServer(one), (raft) => startElection(raft, "timeout")),
     propose: (_, one) => this.#give(one, { kind: "propose", draws }),
     "propose-conf-change": ({ input, options }, one) =>
       this.#give(one, { kind: "propose", change: changeIn(input, options), draws }),
@@ -235,7 +234,7 @@ class Cluster {
     "tick-heartbeat": (_, one) => this.#tick(one, 1),
     "tick-election": (_, one) => this.#tick(one, 3),
     status: (command, one) => {
-      const { node, rules } = this.#spawnServer(one);
+      const { node, rules } = this.#getServer(one);
       const others = node.progress.filter(({ id }) => id !== node.id);
       this.#show(
         command,
@@ -243,33 +242,30 @@ class Cluster {
       );
     },
     "raft-state": (command) => this.#show(command, this.#servers.map(stateText)),
-    "raft-log": (command, one) => this.#show(command, logText(this.#spawnServer(one).node.log)),
+    "raft-log": (command, one) => this.#show(command, logText(this.#getServer(one).node.log)),
     compact: (command, one, to) => {
-      const server = this.#spawnServer(one);
+      const server = this.#getServer(one);
       server.node = { ...server.node, log: compactLog(server.node.log, asIndex(to)) };
       this.#show(command, logText(server.node.log));
     },
     "send-snapshot": (_, one, to) => {
-      const { node } = this.#spawnServer(one);
+      const { node } = this.#getServer(one);
       const { base } = compactLog(node.log, node.applied ?? node.commit);
       const message = createMessage(asNodeId(to), "MsgSnap", node, snapshotMessageFields(base));
       this.#inFlight = [...this.#inFlight, message];
       this.#say(`${one} sends and receives`, messageText(message));
     },
     "set-randomized-election-timeout": ({ options: { timeout = [] } }, one) => {
-      const server = this.#spawnServer(one);
+      const server = this.#getServer(one);
       server.node = { ...server.node, timeout: Number(timeout[0]), timeoutOpen: false };
     },
     "report-unreachable": (_, one, of) =>
-      reportUnreachable(this.#spawnServer(one), of, (text) => this.#say(`${one} prints`, text, 0)),
+      reportUnreachable(this.#getServer(one), of, (text) => this.#say(`${one} prints`, text, 0)),
     "forget-leader": (_, one) =>
-      forgetLeader(this.#spawnServer(one), (text, level) =>
-        this.#say(`${one} prints`, text, level),
-      ),
+      forgetLeader(this.#getServer(one), (text, level) => this.#say(`${one} prints`, text, level)),
   };
 
-  readonly #spawnServer = (id: number): Server =>
-    this.#servers[id - 1] ?? missing(`no member ${id}`);
+  readonly #getServer = (id: number): Server => this.#servers[id - 1] ?? missing(`no member ${id}`);
 
   /** `level`: from which log level on it is left out. */
   #say(of: string, text: string, level = 4): void {
@@ -304,7 +300,7 @@ class Cluster {
 
   /** The server applies what is committed later, in `#ready`. */
   #give(id: number, input: Input): void {
-    this.#take(this.#spawnServer(id), (node, rules) => step(node, input, rules, true));
+    this.#take(this.#getServer(id), (node, rules) => step(node, input, rules, true));
   }
 
   #act(server: Server, act: (raft: Raft) => void): void {
@@ -318,7 +314,7 @@ class Cluster {
 
   /** Sends, and applies what is committed. Was there anything to do? */
   #ready(id: number): boolean {
-    const server = this.#spawnServer(id);
+    const server = this.#getServer(id);
     const { node, messages, later } = server;
     // From 3.6 on answers wait for the disk.
     const waits = this.#version.ownVote === "afterRequests" ? answers : [];

@@ -32,7 +32,7 @@ interface Step {
 const stepsFrom = (cluster: Cluster, state: State): readonly Step[] =>
   computeSuccessors(cluster, state).steps.map(({ processIndex, transition, after }) => ({
     processIndex,
-    action: transition.action as Action,
+    action: transition.action,
     after,
   }));
 

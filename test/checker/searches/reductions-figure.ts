@@ -6,10 +6,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { createCluster, resolveSetup } from "../../../checker/check/setup.ts";
+import { createCluster, resolveSetup, summarizeNetwork } from "../../../checker/check/setup.ts";
 import type { SetupOptions } from "../../../checker/check/setup.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { summarizeNetwork } from "../../../checker/check/setup.ts";
 import type { ConfigOverrides, SearchConfig } from "../../../model/cluster/config.ts";
 import { exploring } from "./exploring.ts";
 
@@ -80,7 +79,7 @@ export interface ReductionsRow {
   readonly variant: string;
   readonly scenario: string;
   readonly members: number;
-  readonly regime: string;
+  readonly network: string;
   readonly counted: Readonly<Record<string, Counted>>;
 }
 
@@ -102,7 +101,7 @@ export async function countedRow({ variant, options }: ReductionsQuestion): Prom
     variant,
     scenario: scenario.name,
     members: scenario.members,
-    regime: `${summarizeNetwork(searchConfig)}, ${bound}`,
+    network: `${summarizeNetwork(searchConfig)}, ${bound}`,
     counted,
   };
 }

@@ -189,7 +189,7 @@ function after(system: Cluster, ...kinds: readonly string[]): State {
     );
     assert.ok(step !== undefined, `no ${kind} is possible`);
     return step.after;
-  }, system.initial[0] as State);
+  }, system.initial[0]);
 }
 
 const faults = {

@@ -279,7 +279,7 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
     ],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["20..3"] } },
-      /"20\.\.3": a range ends where it began/,
+      /"20\.\.3": the end of a range/,
     ],
     [
       { ...plan, matrix: { variant: ["etcd-3.4"], electionTick: ["3.."] } },
@@ -290,7 +290,7 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
       /--members 4: rejoin has 3 or 5 members/,
     ],
     [{ ...plan, matrix: { variant: ["etcd-3.4"], ask: ["Luck"] } }, /unknown property "Luck"/],
-    [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cell: exclude less/],
+    [{ ...plan, exclude: [{ variant: "etcd-3.4" }] }, /the plan has no cells/],
     [
       { ...plan, matrix: { ...plan.matrix, term: ["1..1000"], tickMs: ["1..1000"] } },
       /1,000,000 cells; give at most 100,000/,

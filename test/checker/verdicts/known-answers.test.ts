@@ -16,14 +16,13 @@ import { chanceError, differenceOf, simulated } from "./simulation.ts";
 
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
-const scenario = (own: Partial<ScenarioFile>): ScenarioFile =>
-  ({
-    format: "quorate-scenario",
-    version: 2,
-    name: "own",
-    extends: "rejoin",
-    ...own,
-  }) as ScenarioFile;
+const scenario = (own: Partial<ScenarioFile>): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  name: "own",
+  extends: "rejoin",
+  ...own,
+});
 
 const log = [{ term: 4, last: 9 }];
 const member = (name: string, own: Partial<Cluster[number]> = {}): Cluster[number] => ({

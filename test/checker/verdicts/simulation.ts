@@ -12,7 +12,6 @@ import {
   resolveMemberRules,
   clusterSettingsOf,
 } from "../../../model/cluster/scenarios.ts";
-import type { Input } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 import { step } from "../../../model/raft/step.ts";
@@ -86,12 +85,7 @@ function lastElection(
     const rules = memberRules[processIndex];
     if (member === undefined || rules === undefined || !member.up) return;
     const draws = Array.from({ length: 4 }, () => drawFor(processIndex));
-    const {
-      node,
-      events,
-      sent: own,
-      panic,
-    } = step(member.node, { ...input, draws } as Input, rules);
+    const { node, events, sent: own, panic } = step(member.node, { ...input, draws }, rules);
     members[processIndex] = panic === null ? { ...member, node } : { ...member, up: false };
     if (events.some(({ kind }) => kind === "becameLeader")) last = disturbed = now;
     if (member.node.role === "leader" && node.role !== "leader") disturbed = now;

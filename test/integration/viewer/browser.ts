@@ -10,7 +10,7 @@ import type { Browser, Page } from "playwright-core";
 
 const defaultPaths = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
-export const chromiumPath: string | null =
+const chromiumPath: string | null =
   [process.env["CHROMIUM"], ...defaultPaths].find(
     (path) => path !== undefined && existsSync(path),
   ) ?? null;

@@ -76,12 +76,6 @@ export const dials = (processCount: number, most: number): Toy<number> =>
     Array.from({ length: most }, (_, step) => transition("count", (at + step + 1) % (most + 1))),
   );
 
-/** Counters that go from 0 to any number up to `most`, once: few levels, and wide ones. */
-export const leaps = (processCount: number, most: number): Toy<number> =>
-  toy("leaps", repeat(processCount, 0), (_processIndex, at) =>
-    at > 0 ? [] : Array.from({ length: most }, (_, to) => transition("count", to + 1)),
-  );
-
 /** What the one holder of a token has worked, up to `most`; null: it is not the holder. */
 export const tokenRing = (processCount: number, most: number): Toy<number | null> =>
   toy<number | null>(
