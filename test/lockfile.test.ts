@@ -15,6 +15,6 @@ test("the lock file names no registry and the packages' install scripts are know
   const scripted = packages
     .filter(([, found]) => found.hasInstallScript === true)
     .map(([name]) => name);
-  // msgpackr's optional part in C: it comes ready in a package of its own, and bullmq does without.
+  // msgpackr-extract is an optional, prebuilt native dependency of BullMQ.
   assert.deepEqual(scripted, ["node_modules/esbuild", "node_modules/msgpackr-extract"]);
 });

@@ -1,4 +1,4 @@
-/** Disks that are full, folders that take nothing, readers that leave, signals: real processes. */
+/** Full disks, unwritable folders, closed pipes and signals, tested on real processes. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -18,9 +18,14 @@ import type { TestContext } from "node:test";
 
 import { ensureDirectory, writeFileAtomic } from "../../traces/schema/write.ts";
 import { parseDocument } from "../../traces/schema/read.ts";
-import { root } from "../support/figures.ts";
+import { repositoryRoot } from "../support/figures.ts";
 import { quorate } from "../checker/commands/in-process.ts";
-import { cli, quorate as ofItsOwn, running, until } from "../checker/sweep/processes.ts";
+import {
+  bundledCliCommand,
+  spawnQuorate,
+  spawnScript,
+  pollUntil,
+} from "../checker/sweep/processes.ts";
 import { lassoTrace } from "../traces/toy-traces.ts";
 import { isSlowSuite, slowTest } from "../support/suite.ts";
 
@@ -32,17 +37,20 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** A line of bash in which `$quorate` is the command. Ended after so long that it hangs for certain. */
+/** Runs a bash script in which `$quorate` is the CLI. The timeout only guards against hangs. */
 function bash(script: string): Ended {
   const options = {
-    cwd: root,
+    cwd: repositoryRoot,
     encoding: "utf8",
     timeout: 120_000,
     env: { ...process.env, CI: "true" },
   } as const;
   return spawnSync(
     "bash",
-    ["-c", `quorate="${quoted(cli)}"; ${script.replaceAll("$quorate", quoted(cli))}`],
+    [
+      "-c",
+      `quorate="${quoted(bundledCliCommand)}"; ${script.replaceAll("$quorate", quoted(bundledCliCommand))}`,
+    ],
     options,
   );
 }
@@ -53,7 +61,7 @@ function folder(context: TestContext): string {
   return path;
 }
 
-/** Writes a trace. */
+/** The arguments of a check that writes a trace. */
 const violated = [
   "check",
   "mutant:minority-quorum",
@@ -65,9 +73,9 @@ const violated = [
 
 const oneError = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
-test("a full disk is one clear error, and no half of a document", (context) => {
+test("reports a full disk and leaves no partial file", (context) => {
   const out = folder(context);
-  // A limit of no blocks for a file stands for a disk that has none left; the signal of it is ignored.
+  // A file size limit, with its signal ignored, simulates a full disk.
   const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${violated.join(" ")} ${out}`);
   assert.match(limited.stderr, oneError);
   assert.equal(limited.status, 2);
@@ -76,14 +84,14 @@ test("a full disk is one clear error, and no half of a document", (context) => {
 
 // Only Linux has /dev/full.
 if (process.platform === "linux") {
-  test("a disk that fills up while a report is printed is one clear error", () => {
+  test("reports a full disk on standard output", () => {
     const { status, stderr } = bash("$quorate list > /dev/full");
     assert.match(stderr, /^quorate: standard output: cannot be written \(ENOSPC[^\n]+\n$/);
     assert.equal(status, 2);
   });
 }
 
-test("a file that takes only the first half of a page is one clear error", (context) => {
+test("reports a partial write to standard output", (context) => {
   const page = join(folder(context), "page.html");
   const log = "test/traces/logs/samples/incident.txt";
   const half = bash(
@@ -93,7 +101,7 @@ test("a file that takes only the first half of a page is one clear error", (cont
   assert.equal(half.status, 2);
 });
 
-test("a reader that leaves is no error, and does not change the verdict", () => {
+test("keeps the exit code when the output pipe is closed", () => {
   const list = bash("$quorate list | head -0; echo ${PIPESTATUS[0]}");
   assert.deepEqual([list.stdout, list.stderr], ["0\n", ""]);
   const cut = bash(
@@ -102,13 +110,13 @@ test("a reader that leaves is no error, and does not change the verdict", () => 
   assert.deepEqual([cut.stdout, cut.stderr], ["3\n", ""]);
 });
 
-test("a pipe gets plain text, also where CI is set", () => {
+test("writes no colours to a pipe, even if CI is set", () => {
   const { status, stdout } = bash("$quorate check etcd-3.4 --max-states 50 --quiet");
   assert.equal(status, 3);
   assert.ok(!stdout.includes("\u001B"), stdout);
 });
 
-test("a folder where none can be made is refused at once", () => {
+test("rejects a folder that cannot be created", () => {
   for (const place of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
     const written = writeFileAtomic(place, "x.json", "{}");
     assert.ok(!written.ok);
@@ -119,7 +127,7 @@ test("a folder where none can be made is refused at once", () => {
   }
 });
 
-test("folders are made one below the other, and a link to nowhere is no folder", (context) => {
+test("creates nested folders and rejects a dangling symlink", (context) => {
   const top = folder(context);
   ensureDirectory(join(top, "a", "b", "c"));
   ensureDirectory(join(top, "a", "b"));
@@ -128,7 +136,7 @@ test("folders are made one below the other, and a link to nowhere is no folder",
   assert.ok(!writeFileAtomic(join(top, "link"), "x", "x").ok);
 });
 
-test("where nothing may be written, a command says so once", async (context) => {
+test("reports an unwritable output path once", async (context) => {
   const place = join(folder(context), "taken");
   writeFileSync(place, "kept");
   for (const out of [place, join(place, "below")]) {
@@ -139,8 +147,8 @@ test("where nothing may be written, a command says so once", async (context) => 
   assert.equal(readFileSync(place, "utf8"), "kept");
 });
 
-/** The first is violated soon, and its trace is written; the second would take minutes. */
-const asked = [
+/** The first variant fails quickly and writes a trace. The second would take minutes. */
+const twoChecks = [
   "check",
   "mutant:two-votes-in-one-term",
   "etcd-3.1.4+prevote",
@@ -153,19 +161,19 @@ const asked = [
   "--quiet",
 ];
 
-/** Sends the signal once the first document is there, in the midst of the second search. */
-async function signalled(signal: NodeJS.Signals, out: string): Promise<Ended> {
-  const run = ofItsOwn([...asked, "--out", out]);
-  await until("the first trace is written", 60, () => documentsIn(out).length > 0);
+/** Sends the signal during the second search, once the first trace exists. */
+async function runAndSignal(signal: NodeJS.Signals, out: string): Promise<Ended> {
+  const run = spawnQuorate([...twoChecks, "--out", out]);
+  await pollUntil("the first trace is written", 60, () => listJsonFiles(out).length > 0);
   run.child.kill(signal);
   return { status: await run.ended, stdout: run.out(), stderr: run.err() };
 }
 
-const documentsIn = (out: string): readonly string[] =>
+const listJsonFiles = (out: string): readonly string[] =>
   readdirSync(out).filter((name) => name.endsWith(".json"));
 
-function assertWhole(out: string): void {
-  const names = documentsIn(out);
+function assertValidTraces(out: string): void {
+  const names = listJsonFiles(out);
   assert.notEqual(names.length, 0);
   for (const name of names) {
     assert.ok(parseDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok, name);
@@ -174,30 +182,30 @@ function assertWhole(out: string): void {
 
 /** cli.test.ts interrupts a search as well. */
 for (const signal of isSlowSuite ? (["SIGINT", "SIGTERM"] as const) : (["SIGTERM"] as const)) {
-  test(`${signal} ends a search with what it knows: cut, and whole documents`, async (context) => {
+  test(`${signal} stops a search with a partial report and valid files`, async (context) => {
     const out = folder(context);
-    const { status, stdout, stderr } = await signalled(signal, out);
-    // What is violated weighs more than what is cut.
+    const { status, stdout, stderr } = await runAndSignal(signal, out);
+    // A violation takes precedence over an unknown verdict.
     assert.deepEqual([status, stderr], [1, ""]);
     assert.match(stdout, /Search incomplete: interrupted/);
-    assertWhole(out);
+    assertValidTraces(out);
   });
 }
 
-slowTest("SIGKILL leaves whole documents", async (context) => {
+slowTest("SIGKILL leaves only valid files", async (context) => {
   const out = folder(context);
-  assert.equal((await signalled("SIGKILL", out)).status, null);
-  assertWhole(out);
+  assert.equal((await runAndSignal("SIGKILL", out)).status, null);
+  assertValidTraces(out);
 });
 
-test("a document that is written again and again is whole whenever its writer is killed", async (context) => {
+test("an atomic write is never torn by SIGKILL", async (context) => {
   const out = folder(context);
   const text = JSON.stringify(lassoTrace);
   const script = `import { writeFileAtomic } from "./traces/schema/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
     for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
   for (const times of isSlowSuite ? [0, 1, 2, 3, 4] : [1, 4]) {
-    const child = await running(script);
+    const child = await spawnScript(script);
     child.stdin.end(text);
     await once(child.stdout, "data");
     for (let turn = 0; turn < 20 * times; turn += 1) await new Promise(setImmediate);

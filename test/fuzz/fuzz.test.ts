@@ -1,4 +1,4 @@
-/** A few of the hostile cases of `npm run fuzz`, and what they have found, once each. */
+/** A sample of the cases of `npm run fuzz`, and regression tests for its findings. */
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -10,27 +10,27 @@ import { UsageError } from "../../checker/usage-error.ts";
 import { findUnsafeJson } from "../../traces/schema/parse-json.ts";
 import { explain } from "../../traces/logs/diagnosis/explain.ts";
 import { follower, historyOf, id, json } from "../traces/logs/reading.ts";
-import { freshFolder, runCase } from "./run.ts";
+import { createFuzzFolder, runFuzzCase } from "./run.ts";
 
 const [seed, cases] = [4711, 80];
 
-test("hostile logs, traces, recordings and files of one's own neither crash nor leak", async () => {
-  const top = freshFolder();
+test("malformed inputs cause no crash or injection", async () => {
+  const top = createFuzzFolder();
   for (let number = 0; number < cases; number += 1) {
-    const found = await runCase(seed, number, top);
-    assert.equal(found, null, `seed ${seed}, case ${number}: ${found?.breach ?? ""}`);
+    const found = await runFuzzCase(seed, number, top);
+    assert.equal(found, null, `seed ${seed}, case ${number}: ${found?.violation ?? ""}`);
   }
   rmSync(top, { recursive: true });
 });
 
-test("a counter with more digits than are exact is no line of raft", async () => {
+test("ignores a Raft line whose term is not a safe integer", async () => {
   const { members } = await historyOf({
     "a.log": `${follower}\n${id} became leader at term ${"9".repeat(400)}\n${id} became follower at term 9007199254740993\n`,
   });
   assert.equal(members[0]?.raft.length, 1);
 });
 
-test("times, process ids, and timeouts that no etcd has are left out", async () => {
+test("ignores implausible timestamps, pids and timeouts", async () => {
   const history = await historyOf({
     "a.log": [
       json("1e300", '"logger":"raft",', follower),
@@ -50,7 +50,7 @@ test("times, process ids, and timeouts that no etcd has are left out", async () 
   explain(history, { ask: null });
 });
 
-test("what a terminal would obey is shown by its code; JSON means the same", () => {
+test("escapes control characters without changing the meaning of JSON", () => {
   const hostile = "a\u001b]0;x\u0007\u009b31m\u202e\u001b[2J\r\nb";
   assert.equal(
     escapeControlCharacters(hostile),
@@ -64,18 +64,18 @@ test("what a terminal would obey is shown by its code; JSON means the same", () 
   assert.deepEqual(JSON.parse(escapeControlCharacters(text)), JSON.parse(text));
 });
 
-test("an error is one line, whatever it quotes", () => {
+test("escapes line breaks in an error", () => {
   assert.equal(new UsageError('no "a\r\nb".').message, 'no "a\\r\\nb".');
 });
 
-test("JSON that nests beyond all need is refused, and says where", () => {
+test("rejects deeply nested JSON with its location", () => {
   const nested = (depth: number): unknown =>
     JSON.parse(`{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`);
   assert.equal(findUnsafeJson(nested(200)), null);
   assert.match(findUnsafeJson(nested(10_000)) ?? "", /^\S+: nested more than 200 levels deep\.$/);
 });
 
-test("a report's lines for GitHub hold no command of a name's", () => {
+test("escapes workflow commands in GitHub annotations", () => {
   const result = {
     variant: "v\n::error::x",
     scenario: "s",

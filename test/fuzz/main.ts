@@ -1,6 +1,8 @@
 /**
- * `npm run fuzz`: many hostile cases, in processes of their own that are ended if one hangs.
- * `-- --cases 100000 --seed 7 --jobs 2`; one case again, its input kept: `-- --seed 7 --case 4711`.
+ * Runs fuzz cases in child processes, which are killed if they hang.
+ *
+ * Usage: `npm run fuzz -- --cases 100000 --seed 7 --jobs 2`. To repeat one case and keep its input,
+ * use `--seed 7 --case 4711`.
  */
 
 import { fork } from "node:child_process";
@@ -10,28 +12,28 @@ import { rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { freshFolder, runCase } from "./run.ts";
-import type { Found } from "./run.ts";
+import { createFuzzFolder, runFuzzCase } from "./run.ts";
+import type { FuzzFailure } from "./run.ts";
 
-interface Share {
+interface Shard {
   readonly seed: number;
   readonly from: number;
   readonly cases: number;
-  /** Every so manieth is this one's. */
+  /** The stride between the cases of this process. */
   readonly jobs: number;
 }
 
-type News =
+type WorkerMessage =
   | { readonly kind: "begun"; readonly number: number }
-  | { readonly kind: "found"; readonly found: Found }
-  /** Bytes, after a collection. */
+  | { readonly kind: "found"; readonly found: FuzzFailure }
+  /** Heap usage in bytes, after garbage collection. */
   | { readonly kind: "heap"; readonly used: number };
 
 const casesBetweenHeaps = 2000;
-/** What stays after the first cases is caches; what then comes on top must not grow with the cases. */
-const heapGrowthMax = 48 * 2 ** 20;
+/** Caches fill during the first cases. Later growth beyond this is reported as a leak. */
+const maxHeapGrowth = 48 * 2 ** 20;
 const hangMs = 180_000;
-const foundMax = 20;
+const maxFailures = 20;
 
 const { values } = parseArgs({
   options: {
@@ -57,7 +59,7 @@ async function main(): Promise<number> {
     );
   }, 10_000);
   const shares = Array.from({ length: jobs }, (_, from) => ({ seed, from, cases, jobs }));
-  await Promise.all(shares.map((share) => watched(share, tally)));
+  await Promise.all(shares.map((share) => superviseShard(share, tally)));
   clearInterval(line);
   const minutes = ((Date.now() - beganMs) / 60_000).toFixed(1);
   process.stdout.write(
@@ -67,64 +69,70 @@ async function main(): Promise<number> {
 }
 
 async function runOne(seed: number, number: number): Promise<number> {
-  const top = freshFolder();
-  const found = await runCase(seed, number, top);
+  const top = createFuzzFolder();
+  const found = await runFuzzCase(seed, number, top);
   process.stdout.write(
-    `${found === null ? "all is well" : `${found.kind}: ${found.breach}\nits input: ${top}`}\n`,
+    `${found === null ? "all is well" : `${found.kind}: ${found.violation}\nits input: ${top}`}\n`,
   );
   return found === null ? 0 : 1;
 }
 
-/** One process over its share of the cases. */
-async function watched(share: Share, tally: { begun: number; found: string[] }): Promise<void> {
-  const child = started(share);
-  const tell = (what: string): void => {
+/** Runs one shard in a child process and records its failures. */
+async function superviseShard(
+  share: Shard,
+  tally: { begun: number; found: string[] },
+): Promise<void> {
+  const child = startWorker(share);
+  const report = (what: string): void => {
     tally.found.push(what);
     process.stdout.write(`FOUND ${what}\n`);
-    if (tally.found.length >= foundMax) child.kill("SIGKILL");
+    if (tally.found.length >= maxFailures) child.kill("SIGKILL");
   };
   let number = -1;
   const heaps: number[] = [];
   const isHung = (): void => {
-    tell(`case ${number}: no end after ${hangMs / 1000} s`);
+    report(`case ${number}: no end after ${hangMs / 1000} s`);
     child.kill("SIGKILL");
   };
   let alarm = setTimeout(isHung, hangMs);
-  child.on("message", (news: News) => {
+  child.on("message", (message: WorkerMessage) => {
     clearTimeout(alarm);
     alarm = setTimeout(isHung, hangMs);
-    if (news.kind === "heap") heaps.push(news.used);
-    if (news.kind === "found")
-      tell(`case ${news.found.number}, ${news.found.kind}: ${news.found.breach}`);
-    if (news.kind !== "begun") return;
-    number = news.number;
+    if (message.kind === "heap") heaps.push(message.used);
+    if (message.kind === "found")
+      report(`case ${message.found.number}, ${message.found.kind}: ${message.found.violation}`);
+    if (message.kind !== "begun") return;
+    number = message.number;
     tally.begun += 1;
   });
   const [code] = (await once(child, "exit")) as [number | null];
   clearTimeout(alarm);
-  if (code !== 0) tell(`case ${number}: the process ended with ${code}`);
+  if (code !== 0) report(`case ${number}: the process ended with ${code}`);
   const grown = (heaps.at(-1) ?? 0) - (heaps[0] ?? 0);
   process.stdout.write(
     `heap: ${heaps.map((used) => `${Math.round(used / 2 ** 20)}`).join(" ")} MiB\n`,
   );
-  if (grown > heapGrowthMax) tell(`the heap grew by ${Math.round(grown / 2 ** 20)} MiB`);
+  if (grown > maxHeapGrowth) report(`the heap grew by ${Math.round(grown / 2 ** 20)} MiB`);
 }
 
-const started = (share: Share): ChildProcess =>
+const startWorker = (share: Shard): ChildProcess =>
   fork(fileURLToPath(import.meta.url), ["--share", JSON.stringify(share)], {
     execArgv: [...process.execArgv, "--expose-gc"],
     env: { ...process.env, NO_COLOR: "1" },
   });
 
-async function work({ seed, from, cases, jobs }: Share): Promise<void> {
-  const send = (news: News): void => void process.send?.(news);
-  let top = freshFolder();
+async function work({ seed, from, cases, jobs }: Shard): Promise<void> {
+  const send = (message: WorkerMessage): void => void process.send?.(message);
+  let top = createFuzzFolder();
   for (let number = from, done = 0; number < cases; number += jobs, done += 1) {
     send({ kind: "begun", number });
-    const found = await runCase(seed, number, top);
+    const found = await runFuzzCase(seed, number, top);
     if (found !== null) {
-      send({ kind: "found", found: { ...found, breach: `${found.breach}\n  its input: ${top}` } });
-      top = freshFolder();
+      send({
+        kind: "found",
+        found: { ...found, violation: `${found.violation}\n  its input: ${top}` },
+      });
+      top = createFuzzFolder();
     }
     if (done % casesBetweenHeaps === casesBetweenHeaps - 1) {
       globalThis.gc?.();
@@ -135,5 +143,5 @@ async function work({ seed, from, cases, jobs }: Share): Promise<void> {
   process.disconnect();
 }
 
-if (values.share !== undefined) await work(JSON.parse(values.share) as Share);
+if (values.share !== undefined) await work(JSON.parse(values.share) as Shard);
 else process.exitCode = await main();

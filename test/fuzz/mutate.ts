@@ -1,19 +1,19 @@
-/** Changes real inputs as a stranger, a broken disk or an attacker would. */
+/** Random mutations of valid inputs. */
 
 import type { SeededRandom } from "../../checker/check/simulate.ts";
 
-export const one = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
+export const pickRandom = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
   const value = values[random.below(values.length)];
   if (value === undefined) throw new Error("nothing to choose from");
   return value;
 };
 
-/** Found in no page and on no terminal as it is. */
-export const markup = "</script><img src=x onerror=alert(1)><!--";
+/** This payload must never appear unescaped in HTML or XML. */
+export const htmlInjectionPayload = "</script><img src=x onerror=alert(1)><!--";
 const escapes = "\u001b]0;owned\u0007\u001b[2J\u009b31m\u001b[?25l\u202e\u0000";
 
-/** Texts that some program, somewhere, takes for more than text. */
-export const strangeTexts: readonly string[] = [
+/** Strings that have a special meaning to some parser, shell or terminal. */
+export const hostileStrings: readonly string[] = [
   "__proto__",
   "constructor",
   "prototype",
@@ -33,7 +33,7 @@ export const strangeTexts: readonly string[] = [
   "--out",
   "$(id)",
   "`id`",
-  markup,
+  htmlInjectionPayload,
   escapes,
   "%s%n",
   "{{x}}",
@@ -92,24 +92,25 @@ const strangeValues: readonly unknown[] = [
   [null],
   { length: 1e9 },
   { toString: 1 },
-  ...strangeTexts,
+  ...hostileStrings,
   ...strangeNumbers,
 ];
 
-/** A copy: later changes may be within it. */
-const strange = (random: SeededRandom): unknown => structuredClone(one(random, strangeValues));
+/** Returns a copy, because later mutations may change it. */
+const strange = (random: SeededRandom): unknown =>
+  structuredClone(pickRandom(random, strangeValues));
 
 const maxBytes = 400_000;
 
-/** One to five changes: flipped, cut, doubled, moved, repeated, replaced bytes. */
-export function mutatedBytes(bytes: Buffer, random: SeededRandom): Buffer {
+/** Applies one to five random byte-level mutations. */
+export function mutateBytes(bytes: Buffer, random: SeededRandom): Buffer {
   let changed = bytes;
   for (let times = 1 + random.below(5); times > 0; times -= 1)
-    changed = changedOnce(changed, random);
+    changed = mutateOnce(changed, random);
   return changed.subarray(0, maxBytes);
 }
 
-function changedOnce(bytes: Buffer, random: SeededRandom): Buffer {
+function mutateOnce(bytes: Buffer, random: SeededRandom): Buffer {
   const [at, length] = [random.below(bytes.length + 1), 1 + random.below(1 << random.below(9))];
   const head = bytes.subarray(0, at);
   const [piece, tail] = [bytes.subarray(at, at + length), bytes.subarray(at + length)];
@@ -125,7 +126,11 @@ function changedOnce(bytes: Buffer, random: SeededRandom): Buffer {
     case 4:
       return Buffer.concat([tail, piece, head]);
     case 5:
-      return Buffer.concat([head, Buffer.from(one(random, strangeTexts)), bytes.subarray(at)]);
+      return Buffer.concat([
+        head,
+        Buffer.from(pickRandom(random, hostileStrings)),
+        bytes.subarray(at),
+      ]);
     case 6: {
       const times = 1 + random.below(Math.ceil(200_000 / Math.max(1, piece.length)));
       const copies = Array.from({ length: random.below(8) === 0 ? times : 3 }, () => piece);
@@ -138,13 +143,18 @@ function changedOnce(bytes: Buffer, random: SeededRandom): Buffer {
   }
 }
 
-/** The number that follows, as another. */
+/** Replaces the first number after offset `at`. */
 function withNumber(bytes: Buffer, at: number, random: SeededRandom): Buffer {
   const text = bytes.toString("latin1");
   const found = /\d+/.exec(text.slice(at));
   if (found === null) return bytes;
   const from = at + found.index;
-  const number = one(random, [...strangeNumbers.map(String), "9".repeat(40), "9".repeat(400), ""]);
+  const number = pickRandom(random, [
+    ...strangeNumbers.map(String),
+    "9".repeat(40),
+    "9".repeat(400),
+    "",
+  ]);
   return Buffer.from(text.slice(0, from) + number + text.slice(from + found[0].length), "latin1");
 }
 
@@ -157,25 +167,25 @@ function withLinesMoved(bytes: Buffer, random: SeededRandom): Buffer {
   return Buffer.from(lines.join("\n"), "latin1");
 }
 
-/** A document with one to four of its values, keys or items changed. */
-export function mutatedJson(text: string, random: SeededRandom): string {
+/** Mutates one to four values, keys or items of a JSON document. */
+export function mutateJson(text: string, random: SeededRandom): string {
   const box: { value: unknown } = { value: JSON.parse(text) };
   for (let times = 1 + random.below(4); times > 0; times -= 1) changeWithin(box, random);
   const changed = JSON.stringify(box.value) ?? "null";
   return random.below(20) === 0 ? withDeepValue(changed, random) : withOwnKeys(changed);
 }
 
-/** `JSON.stringify` leaves out nothing here, but a key `__proto__` must be written by hand. */
+/** Assignment cannot create a `__proto__` key, so a placeholder is replaced in the text. */
 const withOwnKeys = (text: string): string => text.replaceAll('"~proto~":', '"__proto__":');
 
 function withDeepValue(text: string, random: SeededRandom): string {
   const depth = 20_000;
-  const [open, close] = one(random, [
+  const [open, close] = pickRandom(random, [
     ["[", "]"],
     ['{"a":', "}"],
   ] as const);
   const places = [...text.matchAll(/:(?=["\d[{tfn])/g)].map(({ index }) => index + 1);
-  const at = one(random, [0, ...places]);
+  const at = pickRandom(random, [0, ...places]);
   const end = /^(?:"(?:[^"\\]|\\.)*"|[\d.eE+-]+|true|false|null)/.exec(text.slice(at))?.[0].length;
   if (end === undefined) return open.repeat(depth) + "1" + close.repeat(depth);
   return text.slice(0, at) + open.repeat(depth) + "1" + close.repeat(depth) + text.slice(at + end);
@@ -192,7 +202,7 @@ function changeWithin(box: { value: unknown }, random: SeededRandom): void {
     if (typeof inner !== "object" || inner === null) break;
     const keys = Object.keys(inner);
     if (keys.length === 0) break;
-    [holder, key] = [inner as Bag, one(random, keys)];
+    [holder, key] = [inner as Bag, pickRandom(random, keys)];
   }
   const inner = holder[key];
   const kind = random.below(6);
@@ -206,9 +216,10 @@ function changeWithin(box: { value: unknown }, random: SeededRandom): void {
         ...Array.from({ length: kind === 1 ? 1 : 40 }, () => structuredClone(inner)),
       );
   } else if (kind === 0 && holder !== box) delete holder[key];
-  else if (kind === 1) holder[one(random, strangeKeys)] = strange(random);
+  else if (kind === 1) holder[pickRandom(random, strangeKeys)] = strange(random);
   else if (kind === 2 && typeof inner === "number")
-    holder[key] = inner + one(random, [1, -1, 0.5, 1e9]);
-  else if (kind === 3 && typeof inner === "string") holder[key] = inner + one(random, strangeTexts);
+    holder[key] = inner + pickRandom(random, [1, -1, 0.5, 1e9]);
+  else if (kind === 3 && typeof inner === "string")
+    holder[key] = inner + pickRandom(random, hostileStrings);
   else holder[key] = strange(random);
 }

@@ -1,33 +1,33 @@
-/** What no input, however hostile, may do: each breach is a sentence. */
+/** The conditions that a command's output must satisfy for any input. */
 
 import { escapeControlCharacters } from "../../checker/report/terminal.ts";
 import { UsageError } from "../../checker/usage-error.ts";
-import { markup } from "./mutate.ts";
+import { htmlInjectionPayload } from "./mutate.ts";
 
-/** How a command ended, called in this process. */
-export interface Ended {
-  /** 2 where it threw the one clear error. */
+/** The outcome of a command that ran in this process. */
+export interface CommandOutcome {
+  /** The exit code, which is 2 for a `UsageError`. */
   readonly exit: number;
   readonly out: string;
   readonly error: string;
 }
 
-export type Shape = "terminal" | "json" | "html" | "file" | "xml";
+export type OutputFormat = "terminal" | "json" | "html" | "file" | "xml";
 
-/** Runs a command's function as the command line does. Anything but a `UsageError` is thrown on. */
-export async function endOf(
+/** Runs a command and captures its output. Errors other than `UsageError` propagate. */
+export async function captureOutcome(
   run: (out: (text: string) => void) => number | void | Promise<number | void>,
-): Promise<Ended> {
-  const told: string[] = [];
+): Promise<CommandOutcome> {
+  const lines: string[] = [];
   const out = (text: string): void => {
-    told.push(escapeControlCharacters(text));
+    lines.push(escapeControlCharacters(text));
   };
   try {
     const exit = await run(out);
-    return { exit: exit ?? 0, out: told.join("\n"), error: "" };
+    return { exit: exit ?? 0, out: lines.join("\n"), error: "" };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return { exit: 2, out: told.join("\n"), error: escapeControlCharacters(error.message) };
+    return { exit: 2, out: lines.join("\n"), error: escapeControlCharacters(error.message) };
   }
 }
 
@@ -35,21 +35,23 @@ const types = [Object, Array, Function, String, Number, Map, Promise];
 const prototypes = types.map((type) => type.prototype as object);
 const own = prototypes.map((one) => Reflect.ownKeys(one).length);
 
-/** null: all is well. `exits`: what the command may end with. */
-export function breachOf(
-  { exit, out, error }: Ended,
+/**
+ * Describes the first violated condition, or returns null. `exits` lists the allowed exit codes.
+ */
+export function findOutputViolation(
+  { exit, out, error }: CommandOutcome,
   exits: readonly number[],
-  shape: Shape,
+  shape: OutputFormat,
 ): string | null {
   if (prototypes.some((one, at) => Reflect.ownKeys(one).length !== own[at]))
     return "a prototype was changed";
   if (![...exits, 2].includes(exit)) return `the exit code is ${exit}`;
-  if (exit === 2) return breachOfError(error);
+  if (exit === 2) return checkError(error);
   if (out.trim() === "") return "it succeeded and said nothing";
-  return breachOfText(out, shape);
+  return checkText(out, shape);
 }
 
-function breachOfError(error: string): string | null {
+function checkError(error: string): string | null {
   if (!/^\S[^\n]+$/.test(error))
     return `the error is not one sentence on one line: ${quoted(error)}`;
   return error.length > 3000 ? `the error has ${error.length} characters` : null;
@@ -62,8 +64,8 @@ const notXml = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/u;
 
 const quoted = (text: string): string => JSON.stringify(text.slice(0, 400));
 
-/** What a terminal obeys, a page runs or a reader of JSON or XML chokes on. */
-function breachOfText(text: string, shape: Shape): string | null {
+/** Detects control characters, injected markup and invalid JSON. */
+function checkText(text: string, shape: OutputFormat): string | null {
   const control = (shape === "xml" ? notXml : notText).exec(text);
   if (control !== null) {
     return `a control character comes out: ${quoted(text.slice(Math.max(0, control.index - 60)))}`;
@@ -74,7 +76,7 @@ function breachOfText(text: string, shape: Shape): string | null {
       return null;
     case "html":
     case "xml": {
-      const at = text.indexOf(markup.slice(9));
+      const at = text.indexOf(htmlInjectionPayload.slice(9));
       return at === -1 ? null : `markup comes out: ${quoted(text.slice(Math.max(0, at - 60)))}`;
     }
     default:

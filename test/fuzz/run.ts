@@ -1,4 +1,4 @@
-/** Runs cases by number: a seed and a number fix a case, on every machine. */
+/** Runs one fuzz case. The seed and the case number determine its input. */
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,20 +6,20 @@ import { join } from "node:path";
 
 import { createSeededRandom } from "../../checker/check/simulate.ts";
 import type { SeededRandom } from "../../checker/check/simulate.ts";
-import { kinds } from "./kinds.ts";
-import type { KindName } from "./kinds.ts";
+import { fuzzTargets } from "./targets.ts";
+import type { FuzzTargetName } from "./targets.ts";
 
-export interface Found {
+export interface FuzzFailure {
   readonly number: number;
   readonly kind: string;
-  readonly breach: string;
+  readonly violation: string;
 }
 
-/** A whole second of a processor for some kilobytes is a fault; machines and other work differ. */
-const cpuSecondsMax = 15;
+/** A case needs well under a second. The margin allows for slow machines. */
+const maxCpuSeconds = 15;
 
-/** How often of twenty: what is read most, and by the most code, most often. */
-const shares: Readonly<Record<KindName, number>> = {
+/** The relative frequency of each target. */
+const shares: Readonly<Record<FuzzTargetName, number>> = {
   log: 4,
   "generated log": 3,
   "compressed log": 2,
@@ -32,39 +32,43 @@ const shares: Readonly<Record<KindName, number>> = {
   report: 1,
 };
 
-const names = (Object.keys(shares) as KindName[]).flatMap((name) =>
+const names = (Object.keys(shares) as FuzzTargetName[]).flatMap((name) =>
   Array.from({ length: shares[name] }, () => name),
 );
 
-/** Runs the case in a folder of its own below `top`; null: all is well. */
-export async function runCase(seed: number, number: number, top: string): Promise<Found | null> {
+/** Runs a case in a new folder under `top`. Returns its failure, or null. */
+export async function runFuzzCase(
+  seed: number,
+  number: number,
+  top: string,
+): Promise<FuzzFailure | null> {
   const name = names[number % names.length] ?? "log";
   const random = createSeededRandom(seed * 2 ** 21 + number);
   const folder = mkdtempSync(join(top, "case-"));
   const before = process.cpuUsage();
-  const breach = await breachIn(name, random, folder);
+  const breach = await runTarget(name, random, folder);
   const used = process.cpuUsage(before);
   const seconds = (used.user + used.system) / 1e6;
   const outside = readdirSync(top).find((entry) => join(top, entry) !== folder);
   const found =
     breach ??
-    (seconds > cpuSecondsMax ? `it took ${seconds.toFixed(1)} s of a processor` : null) ??
+    (seconds > maxCpuSeconds ? `it took ${seconds.toFixed(1)} s of a processor` : null) ??
     (outside === undefined ? null : `it wrote ${outside} outside its folder`);
   if (found === null) rmSync(folder, { recursive: true });
-  return found === null ? null : { number, kind: name, breach: found };
+  return found === null ? null : { number, kind: name, violation: found };
 }
 
-async function breachIn(
-  name: KindName,
+async function runTarget(
+  name: FuzzTargetName,
   random: SeededRandom,
   folder: string,
 ): Promise<string | null> {
   try {
-    return await kinds[name](random, folder);
+    return await fuzzTargets[name](random, folder);
   } catch (error) {
     return `it threw ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;
   }
 }
 
-/** Where the cases' folders are. */
-export const freshFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-hostile-"));
+/** Creates the parent of the cases' folders. */
+export const createFuzzFolder = (): string => mkdtempSync(join(tmpdir(), "quorate-hostile-"));

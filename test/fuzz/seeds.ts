@@ -1,4 +1,4 @@
-/** Real inputs that hostile ones are made from; those of the repository come first, and are enough. */
+/** The seed corpus: valid inputs for the fuzzer to mutate. */
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -13,12 +13,12 @@ import { lassoTrace } from "../traces/toy-traces.ts";
 
 const fromHere = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-/** Up to here of a file: a case is small, so that there can be many. */
-const charactersMax = 12_000;
+/** Logs are truncated to this length to keep cases fast. */
+const maxCharacters = 12_000;
 
 const id = "8296553e8d2c027d";
 
-/** Lines of the incident in each wrapping that the readers know. */
+/** Formatters that wrap a Raft line in each supported log format. */
 const wrapped: readonly ((line: string, at: number) => string)[] = [
   (line) => line,
   (line, at) => `Mar 13 05:51:${two(at)} mn-1 etcd[813]: ${line}`,
@@ -81,7 +81,7 @@ const path = Array.from({ length: 40 }, () => steps.next().value ?? []).flat();
 const header = { ...setup, kind: "walk", property: "none", reason: "It shows nothing." } as const;
 const walk = recordTrace(header, machine, path);
 
-export const logs: readonly string[] = [
+export const seedLogs: readonly string[] = [
   incident,
   ...wrapped.map((wrap) => `${raftLines.slice(0, 40).map(wrap).join("\n")}\n`),
   raftLines
@@ -91,16 +91,16 @@ export const logs: readonly string[] = [
   `${ofServer}\n${raftLines.slice(0, 20).map(zap).join("\n")}\n`,
   `${ofServer}\n${ofServer}\n`,
   exportLog(walk),
-].map((text) => text.slice(0, charactersMax));
+].map((text) => text.slice(0, maxCharacters));
 
-export const traces: readonly string[] = [lassoTrace, walk].map(serializeDocument);
+export const seedTraces: readonly string[] = [lassoTrace, walk].map(serializeDocument);
 
-export const recording: string = readFileSync(
+export const seedRecording: string = readFileSync(
   fromHere("../checker/conformance/sample.jsonl"),
   "utf8",
 );
 
-export const plan: string = JSON.stringify({
+export const seedPlan: string = JSON.stringify({
   format: "quorate-sweep-plan",
   version: 2,
   name: "Mine",
@@ -118,7 +118,7 @@ export const plan: string = JSON.stringify({
   overrides: [{ match: { variant: ["etcd-3.4"] }, limits: { maxStates: 200 } }],
 });
 
-export const variant: string = JSON.stringify({
+export const seedVariant: string = JSON.stringify({
   format: "quorate-variant",
   version: 2,
   name: "mine",
@@ -127,7 +127,7 @@ export const variant: string = JSON.stringify({
   rules: { preVote: true, checkQuorum: false },
 });
 
-export const scenario: string = JSON.stringify({
+export const seedScenario: string = JSON.stringify({
   format: "quorate-scenario",
   version: 2,
   name: "mine",

@@ -1,4 +1,4 @@
-/** The package: packed, installed in an empty folder, and used there as its users would. */
+/** Packs the package, installs it in an empty folder, and uses it there. */
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -8,14 +8,14 @@ import { join } from "node:path";
 import test, { after, before } from "node:test";
 
 import { buildPackage } from "../../.ci/build.ts";
-import { root } from "../support/figures.ts";
+import { repositoryRoot } from "../support/figures.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "quorate-"));
 after(() => rmSync(folder, { recursive: true }));
 const modules = join(folder, "node_modules");
 const dist = join(modules, "quorate", "dist");
 
-/** Runs the installed program; its exit code and all that it printed. */
+/** Runs the installed CLI and returns its exit code and output. */
 function quorate(...args: readonly string[]): string {
   const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: folder };
   const bin = join(modules, ".bin", "quorate");
@@ -33,18 +33,18 @@ before(async () => {
     "--no-audit",
     "--no-fund",
   ];
-  execFileSync("npm", ["install", root, ...flags], { cwd: folder });
+  execFileSync("npm", ["install", repositoryRoot, ...flags], { cwd: folder });
 });
 
 test("installs without the optional Redis clients and prints its version", () => {
   assert.ok(!readdirSync(modules).includes("bullmq"));
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+  const { version } = JSON.parse(readFileSync(join(repositoryRoot, "package.json"), "utf8")) as {
     version: string;
   };
   assert.equal(quorate("--version"), `exit 0\n${version}\n`);
 });
 
-test("the command line begins with little code", () => {
+test("loads little code at start-up", () => {
   const reached = new Set<string>();
   const waiting = ["cli.js"];
   for (const name of waiting) {
@@ -58,14 +58,14 @@ test("the command line begins with little code", () => {
   assert.ok(bytes < 110_000, `${bytes} bytes in ${[...reached].join(", ")}`);
 });
 
-const examples = join(root, "checker", "examples");
+const examples = join(repositoryRoot, "checker", "examples");
 const readme = ["README.md", "checker/README.md", "checker/examples/README.md"]
-  .map((path) => readFileSync(join(root, path), "utf8"))
+  .map((path) => readFileSync(join(repositoryRoot, path), "utf8"))
   .join("\n");
 
-test("each command that the README shows with its output prints that", () => {
+test("the console examples in the READMEs match the output", () => {
   cpSync(
-    join(root, "test", "traces", "logs", "samples"),
+    join(repositoryRoot, "test", "traces", "logs", "samples"),
     join(folder, "test", "traces", "logs", "samples"),
     {
       recursive: true,
@@ -85,7 +85,7 @@ test("each command that the README shows with its output prints that", () => {
   }
 });
 
-/** Is this what was printed? A line "…" stands for any lines, and at a line's end for the rest of it. */
+/** Matches output against expected lines. "…" matches any lines, or the rest of a line. */
 function shows(printed: readonly string[], [first, ...rest]: readonly string[]): boolean {
   if (first === undefined) return printed.length === 0;
   if (first === "…")
@@ -95,9 +95,9 @@ function shows(printed: readonly string[], [first, ...rest]: readonly string[]):
   return isShown && shows(printed.slice(1), rest);
 }
 
-test("pages and threads work there, and a queue needs what it names", () => {
+test("supports HTML reports and threads, and names the packages that a queue needs", () => {
   assert.match(
-    quorate("export", join(root, "traces/examples/incident.trace.json"), "--to", "html"),
+    quorate("export", join(repositoryRoot, "traces/examples/incident.trace.json"), "--to", "html"),
     /^exit 0\n<!doctype html>/i,
   );
   const matrix = { variant: ["etcd-3.4"], electionTick: [2, 3], ask: ["odds"] };
@@ -142,13 +142,13 @@ test("each example program prints what its comments say", () => {
   }
 });
 
-test("they fit the types of the package", () => {
+test("the examples compile against the published types", () => {
   const names = programs.map((_, at) => `example-${at}.mts`);
   programs.forEach((program, at) => writeFileSync(join(folder, names[at] ?? ""), program));
   cpSync(join(examples, "variants", "backoff.variant.ts"), join(folder, "backoff.mts"));
   names.push("backoff.mts");
-  const tsc = join(root, "node_modules", "typescript", "bin", "tsc");
-  const types = ["--types", "node", "--typeRoots", join(root, "node_modules", "@types")];
+  const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
+  const types = ["--types", "node", "--typeRoots", join(repositoryRoot, "node_modules", "@types")];
   const strict = [
     "--noEmit",
     "--strict",

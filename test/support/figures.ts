@@ -10,17 +10,17 @@ import { parseDocument } from "../../traces/schema/read.ts";
 import { quorate } from "../checker/commands/in-process.ts";
 import { writeReductions } from "../checker/searches/reductions-figure.ts";
 
-export const root = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
-const golden = (name: string): string => join(root, "test", "golden", `${name}.json`);
+export const repositoryRoot = join(fileURLToPath(new URL(".", import.meta.url)), "../..");
+const golden = (name: string): string => join(repositoryRoot, "test", "golden", `${name}.json`);
 
-/** All but the options of 3.5 and 3.6, whose answers are those of the same options in 3.4. */
+/** Options of 3.5 and 3.6 are omitted, because they give the same results as in 3.4. */
 const comparedVariants = variants
   .map(({ name }) => name)
   .filter((name) => !/^etcd-3\.[56]./.test(name));
 
 export interface Figure {
   readonly name: string;
-  /** What `quorate compare` is asked. */
+  /** The arguments of `quorate compare`. */
   readonly args: readonly string[];
 }
 
@@ -32,18 +32,19 @@ export const figures: readonly Figure[] = [
   },
 ];
 
-/** Without times, the same question gives the same document. */
-export const computed = async ({ name, args }: Figure): Promise<Comparison> =>
-  read(await answer(["compare", ...args, "--format", "json", "--quiet"]), name);
+/** Runs a comparison. Timings are removed, so the result is deterministic. */
+export const computeFigure = async ({ name, args }: Figure): Promise<Comparison> =>
+  read(await runCommand(["compare", ...args, "--format", "json", "--quiet"]), name);
 
-/** Exit code 3 says that a search was cut, which some tables show. */
-async function answer(args: readonly string[]): Promise<string> {
+/** Returns a command's output. Exit code 3 is allowed, as a table may have unknown cells. */
+async function runCommand(args: readonly string[]): Promise<string> {
   const { code, out, err } = await quorate(...args);
   if (code !== 0 && code !== 3) throw new Error(`${args.join(" ")}: exit code ${code}\n${err}`);
   return out;
 }
 
-export const stored = (name: string): Comparison => read(readFileSync(golden(name), "utf8"), name);
+export const readStoredFigure = (name: string): Comparison =>
+  read(readFileSync(golden(name), "utf8"), name);
 
 function read(text: string, name: string): Comparison {
   const found = parseDocument("quorate-comparison", text);
@@ -56,7 +57,7 @@ async function main(names: readonly string[]): Promise<void> {
   const wanted = names.length === 0 ? figures : figures.filter(({ name }) => names.includes(name));
   for (const figure of wanted) {
     process.stderr.write(`${figure.name} …\n`);
-    writeFileSync(golden(figure.name), `${JSON.stringify(await computed(figure), null, 1)}\n`);
+    writeFileSync(golden(figure.name), `${JSON.stringify(await computeFigure(figure), null, 1)}\n`);
   }
   if (names.length === 0 || names.includes("reductions")) await writeReductions();
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 
-import { root } from "./figures.ts";
+import { repositoryRoot } from "./figures.ts";
 import { closeBrowser, openPage } from "../integration/viewer/browser.ts";
 import { generateIncidentReport } from "../traces/viewer/report.ts";
 
@@ -16,7 +16,7 @@ try {
   for (const { file, html, selector, width } of pictures) {
     assert.ok(html !== undefined, `the report has no page for ${file}`);
     const { page } = await openPage(html, { width, height: 860 });
-    const path = join(root, "traces", "examples", file);
+    const path = join(repositoryRoot, "traces", "examples", file);
     await page.locator(selector).screenshot({ path });
     console.log(path);
   }

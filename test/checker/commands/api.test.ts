@@ -7,9 +7,9 @@ import test from "node:test";
 
 import * as quorate from "../../../checker/api.ts";
 import { UsageError } from "../../../checker/api.ts";
-import { root } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/figures.ts";
 
-const incident = join(root, "test", "traces", "logs", "samples", "incident.txt");
+const incident = join(repositoryRoot, "test", "traces", "logs", "samples", "incident.txt");
 const prompt = {
   variant: "etcd-3.4+prevote",
   scenario: "rejoin",
@@ -107,7 +107,7 @@ test("logs are read from files and from texts, and both are explained alike", as
   const { episodes } = await quorate.explain(fromText, { model: false });
   assert.deepEqual(episodes.at(-1)?.stable, { leader: "mn-0", term: 159 });
   for (const source of [
-    join(root, "none.txt"),
+    join(repositoryRoot, "none.txt"),
     { name: "a text", text: "no log\n" },
     { name: "b", text: "" },
   ]) {

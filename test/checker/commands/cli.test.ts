@@ -10,7 +10,7 @@ import type { TestContext } from "node:test";
 import type { CheckReport } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { quorate } from "./in-process.ts";
-import { quorate as ofItsOwn } from "../sweep/processes.ts";
+import { spawnQuorate as ofItsOwn } from "../sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
 
 function folder(context: TestContext): string {

@@ -10,12 +10,12 @@ import { replay } from "../../../checker/api.ts";
 import { unwrap } from "../../../checker/usage-error.ts";
 import type { Trace } from "../../../traces/schema/documents.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { root } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/figures.ts";
 import { loadHistory } from "../validate/helpers.ts";
 import { assertMatchesLogs } from "../validate/matching.ts";
 import { quorate } from "./in-process.ts";
 
-const examples = join(root, "traces/examples");
+const examples = join(repositoryRoot, "traces/examples");
 const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];
 const readExample = (file: string): Trace =>
   unwrap(parseDocument("quorate-trace", readFileSync(join(examples, file), "utf8")));
@@ -36,7 +36,7 @@ test("incident prints the README's results on one screen, and regenerates the ex
     /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election/,
   );
 
-  const readme = readFileSync(join(root, "README.md"), "utf8").replaceAll(/ +/g, " ");
+  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
   const rows = lines.filter((line) => /^ {2}(Safety|Liveness|Election|Recovery|Chance)/.test(line));
   assert.equal(rows.length, 6);
   for (const row of rows)
@@ -62,7 +62,7 @@ test("incident prints the README's results on one screen, and regenerates the ex
 });
 
 test("the incident's trace prints every Raft line after the reboot, and no other", async () => {
-  const log = join(root, "test/traces/logs/samples/incident.txt");
+  const log = join(repositoryRoot, "test/traces/logs/samples/incident.txt");
   const trace = readExample("incident.trace.json");
   assertMatchesLogs(trace, await loadHistory(log));
 

@@ -5,15 +5,15 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import test from "node:test";
 
-import { computed, figures, root, stored } from "../../support/figures.ts";
+import { computeFigure, figures, repositoryRoot, readStoredFigure } from "../../support/figures.ts";
 import { slowTest } from "../../support/suite.ts";
 
-const read = (path: string): string => readFileSync(join(root, path), "utf8");
+const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
 for (const figure of figures) {
   slowTest(`the figure ${figure.name} is what the checker finds now`, async () => {
-    const { rows, ...head } = stored(figure.name);
-    const found = await computed(figure);
+    const { rows, ...head } = readStoredFigure(figure.name);
+    const found = await computeFigure(figure);
     assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });
   });
 }
@@ -62,7 +62,7 @@ test("what a README links or names in a table exists", () => {
       .map(([, name = ""]) => name)
       .filter((name) => /\/$|\.(tsx?|m[jt]s|json)$/.test(name));
     // In a row the files after the first are its neighbours.
-    const folder = (at: string): string => join(root, dirname(file), at);
+    const folder = (at: string): string => join(repositoryRoot, dirname(file), at);
     for (const path of links) assert.ok(existsSync(folder(path)), `${file}: ${path}`);
     let near = ".";
     for (const name of named) {

@@ -25,7 +25,7 @@ const oracle = fromHere("./recordings/3.1-3.4");
 const samplePath = fromHere("sample.jsonl");
 const sample = readFileSync(samplePath, "utf8");
 
-/** What the command prints, and its exit code: the command line makes 2 of a usage error. */
+/** Runs `conform`. A usage error becomes exit code 2, as on the command line. */
 async function conform(
   ...paths: readonly string[]
 ): Promise<{ readonly exit: number; readonly out: readonly string[]; readonly error: string }> {
@@ -39,21 +39,21 @@ async function conform(
   }
 }
 
-/** A folder that is gone when the test ends. */
-function folder(context: TestContext): string {
+/** Creates a folder that is removed after the test. */
+function createFolder(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(path, { recursive: true }));
   return path;
 }
 
 function write(context: TestContext, name: string, content: string | Buffer): string {
-  const path = join(folder(context), name);
+  const path = join(createFolder(context), name);
   writeFileSync(path, content);
   return path;
 }
 
-/** The sample with one text in one of its lines (from 1) replaced. */
-function edited(line: number, from: string, to: string): string {
+/** Returns the sample with a replacement in one line, counted from 1. */
+function editSample(line: number, from: string, to: string): string {
   const lines = sample.split("\n");
   const before = lines[line - 1] ?? "";
   assert.ok(before.includes(from), `line ${line} of the sample holds ${from}`);
@@ -91,7 +91,7 @@ slowTest(
   },
 );
 
-test("the model agrees with the sample of both versions, zipped or not", async (context) => {
+test("accepts the sample recording, compressed or not", async (context) => {
   const zipped = write(context, "sample.jsonl.gz", gzipSync(sample));
   for (const path of [samplePath, zipped]) {
     assert.deepEqual(await conform(path), {
@@ -113,46 +113,43 @@ slowTest("the model agrees with 3.5, 3.6 and clusters of 1 to 5 members", async 
   assert.equal(exit, 0, out.join("\n"));
 });
 
-slowTest(
-  "the model agrees where servers ask to read, and with no other rules for reads",
-  async () => {
-    const recording = fromHere("reads.jsonl.gz");
-    const { exit, out } = await conform(recording);
-    assert.equal(exit, 0, out.join("\n"));
-    const others: readonly Partial<VersionRules>[] = [
-      { readOnly: "leaseBased" },
-      { earlyRead: "dropped" },
-      { earlyRead: "answered" },
-      { heartbeatContext: "number" },
-    ];
-    const found = new Set<Partial<VersionRules>>();
-    let replays: (readonly [Partial<VersionRules>, RecordingReplayer])[] = [];
-    for await (const { text, where } of readNonBlankLines(recording)) {
-      const read = parseRecordingLine(text, where);
-      if (read.kind === "header") {
-        const { header } = read;
-        replays = others.map((rules) => [
-          rules,
-          createRecordingReplayer(header, { ...rulesForRecording(header), ...rules }),
-        ]);
-      } else {
-        const { line } = read;
-        const differing = replays.filter(([, { replay }]) => replay(line) !== null);
-        for (const [rules] of differing) found.add(rules);
-        replays = replays.filter((one) => !differing.includes(one));
-      }
+slowTest("matches the recorded reads only under the right read rules", async () => {
+  const recording = fromHere("reads.jsonl.gz");
+  const { exit, out } = await conform(recording);
+  assert.equal(exit, 0, out.join("\n"));
+  const others: readonly Partial<VersionRules>[] = [
+    { readOnly: "leaseBased" },
+    { earlyRead: "dropped" },
+    { earlyRead: "answered" },
+    { heartbeatContext: "number" },
+  ];
+  const found = new Set<Partial<VersionRules>>();
+  let replays: (readonly [Partial<VersionRules>, RecordingReplayer])[] = [];
+  for await (const { text, where } of readNonBlankLines(recording)) {
+    const read = parseRecordingLine(text, where);
+    if (read.kind === "header") {
+      const { header } = read;
+      replays = others.map((rules) => [
+        rules,
+        createRecordingReplayer(header, { ...rulesForRecording(header), ...rules }),
+      ]);
+    } else {
+      const { line } = read;
+      const differing = replays.filter(([, { replay }]) => replay(line) !== null);
+      for (const [rules] of differing) found.add(rules);
+      replays = replays.filter((one) => !differing.includes(one));
     }
-    assert.equal(found.size, others.length);
-  },
-);
+  }
+  assert.equal(found.size, others.length);
+});
 
-test("the model agrees where members come and go, snapshots are sent, and changes wait", async () => {
+test("matches recordings of membership changes and snapshots", async () => {
   const { exit, out } = await conform(fromHere("members.jsonl.gz"), fromHere("chosen.jsonl.gz"));
   assert.equal(exit, 0, out.join("\n"));
 });
 
 test("recordings are found at any depth of a folder; .txt files are not read", async (context) => {
-  const top = folder(context);
+  const top = createFolder(context);
   const below = join(top, "a", "b");
   mkdirSync(below, { recursive: true });
   writeFileSync(join(below, "one.jsonl"), sample);
@@ -162,7 +159,7 @@ test("recordings are found at any depth of a folder; .txt files are not read", a
 });
 
 /** Line 7 is step 6 of the first trace: node 2 gets the vote request of node 1. */
-const plants: readonly (readonly [string, number, string, string, string])[] = [
+const edits: readonly (readonly [string, number, string, string, string])[] = [
   ["a state", 7, '"vote":1', '"vote":3', "after.vote recorded 3, computed 1"],
   ["a message", 7, '"MsgVoteResp"', '"MsgAppResp"', "sent[0].type recorded MsgAppResp, computed"],
   ["a message's number", 7, '"sent":[{"id":3', '"sent":[{"id":8', "sent[0].id recorded 8"],
@@ -176,9 +173,9 @@ const plants: readonly (readonly [string, number, string, string, string])[] = [
   ["progress", 9, '"next":2', '"next":9', 'after.prs["2"].next recorded 9, computed 2'],
 ];
 
-for (const [what, line, from, to, expected] of plants) {
-  test(`${what} that was changed is the one difference found`, async (context) => {
-    const { exit, out } = await conform(write(context, "edited.jsonl", edited(line, from, to)));
+for (const [what, line, from, to, expected] of edits) {
+  test(`reports exactly one difference after changing ${what}`, async (context) => {
+    const { exit, out } = await conform(write(context, "edited.jsonl", editSample(line, from, to)));
     assert.equal(exit, 1);
     assert.equal(out.length, 2, out.join("\n"));
     assert.match(out[0] ?? "", new RegExp(`3\\.1\\.4.* step ${line - 1} `));
@@ -187,7 +184,7 @@ for (const [what, line, from, to, expected] of plants) {
   });
 }
 
-test("a line that is gone is a difference", async (context) => {
+test("reports a missing line as a difference", async (context) => {
   const without = sample.split("\n").toSpliced(2, 1).join("\n");
   const { exit, out } = await conform(write(context, "short.jsonl", without));
   assert.equal(exit, 1);
@@ -197,7 +194,7 @@ test("a line that is gone is a difference", async (context) => {
 
 const withoutHeader = sample.split("\n").slice(1).join("\n");
 
-/** Each kind of input that cannot be read, and what is said of it. */
+/** Invalid inputs and their expected errors. */
 const unreadable: readonly (readonly [string, string, string | Buffer, RegExp])[] = [
   ["JSON that breaks off", "a.jsonl", sample.slice(0, 4000), /a\.jsonl:\d+: invalid JSON/],
   ["a line that is not an object", "a.jsonl", "[1]\n", /a\.jsonl:1: neither a header/],
@@ -206,22 +203,27 @@ const unreadable: readonly (readonly [string, string, string | Buffer, RegExp])[
   ["what is no archive", "a.jsonl.gz", sample, /a\.jsonl\.gz:1: cannot be read/],
   ["a file without a header", "a.jsonl", "\n", /a\.jsonl: no header in it/],
   ["an action before a header", "a.jsonl", withoutHeader, /a\.jsonl:1: an action before any/],
-  ["another version", "a.jsonl", edited(1, '"3.1.4"', '"3.2.0"'), /:1: raft version "3\.2\.0" /],
-  ["another action", "a.jsonl", edited(2, '"tick"', '"tock"'), /:2: action type "tock" .*tick/],
+  [
+    "another version",
+    "a.jsonl",
+    editSample(1, '"3.1.4"', '"3.2.0"'),
+    /:1: raft version "3\.2\.0" /,
+  ],
+  ["another action", "a.jsonl", editSample(2, '"tick"', '"tock"'), /:2: action type "tock" .*tick/],
   [
     "a missing field",
     "a.jsonl",
-    edited(7, '"vote":1,', ""),
+    editSample(7, '"vote":1,', ""),
     /:7: after: missing required field "vote"/,
   ],
-  ["a missing state", "a.jsonl", edited(7, '"after"', '"later"'), /:7: the field after/],
-  ["a limit", "a.jsonl", edited(1, 'PerMsg":null', 'PerMsg":9'), /:1: config\.maxSizePerMsg 9/],
+  ["a missing state", "a.jsonl", editSample(7, '"after"', '"later"'), /:7: the field after/],
+  ["a limit", "a.jsonl", editSample(1, 'PerMsg":null', 'PerMsg":9'), /:1: config\.maxSizePerMsg 9/],
   ["another ending", "a.json", sample, /a\.json: not a recording/],
   ["text files alone", "a.txt", sample, /a\.txt: no recordings/],
 ];
 
 for (const [what, name, content, expected] of unreadable) {
-  test(`${what} cannot be read, and the error says where`, async (context) => {
+  test(`rejects ${what} with its location`, async (context) => {
     const { exit, error } = await conform(write(context, name, content));
     assert.equal(exit, 2);
     assert.match(error, expected);
@@ -229,8 +231,8 @@ for (const [what, name, content, expected] of unreadable) {
   });
 }
 
-test("an empty folder and a path to nothing cannot be read", async (context) => {
-  const empty = folder(context);
+test("rejects an empty folder and a missing path", async (context) => {
+  const empty = createFolder(context);
   assert.match((await conform(empty)).error, /nor a folder of them/);
   assert.match((await conform(join(empty, "none.jsonl"))).error, /none\.jsonl: cannot be read/);
 });

@@ -1,4 +1,4 @@
-/** A recording may begin in any state, with messages in flight: they are read as they are written. */
+/** Conversion to and from the recording format. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -18,7 +18,7 @@ import { messageKey, nodeKey } from "../../../model/cluster/member.ts";
 import { createStateMachine } from "../../../checker/check/concretize.ts";
 import { createSeededRandom } from "../../../checker/check/simulate.ts";
 
-test("states and messages of random walks come back from their recorded form", () => {
+test("round-trips the states and messages of random walks", () => {
   let [states, messages] = [0, 0];
   for (let seed = 1; seed <= 6; seed += 1) {
     const cluster = createCluster(resolveSetup("etcd-3.4+prevote", { scenario: "bootstrap" }));

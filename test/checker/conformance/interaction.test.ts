@@ -1,10 +1,10 @@
-/** The player of the library's interaction tests. */
+/** The runner of the library's interaction tests. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
 
 import { etcd34Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
-import { played } from "./interaction.ts";
+import { runInteractionTest } from "./interaction.ts";
 
 /** The third member gets nothing until the first one has compacted its log. */
 const snapshot = (next: number): string => `log-level none
@@ -47,14 +47,14 @@ status 1
 3: StateSnapshot match=0 next=${next} paused pendingSnap=6
 `;
 
-test("from 3.6 on a leader goes on after a snapshot as soon as it is sent", () => {
+test("from 3.6 on, sending a snapshot advances the follower's next index", () => {
   for (const [version, next, other] of [
     [etcd36Rules, 7, 6],
     [etcd34Rules, 6, 7],
   ] as const) {
-    assert.equal(played(snapshot(next), version).difference, null);
+    assert.equal(runInteractionTest(snapshot(next), version).difference, null);
     assert.match(
-      played(snapshot(other), version).difference ?? "",
+      runInteractionTest(snapshot(other), version).difference ?? "",
       /StateSnapshot match=0 next=\d/,
     );
   }

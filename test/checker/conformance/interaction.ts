@@ -1,7 +1,7 @@
 /**
- * The library's own tests (etcd-io/raft, testdata/*.txt) on the model: what each member prints, sends and
- * receives, in order. How that is split into Readys does not count, as the model writes, votes and commits in
- * one step. Nor does what an entry says.
+ * Runs the interaction tests of etcd-io/raft (testdata/*.txt) on the model, and compares what each
+ * member logs, sends and receives. Entry payloads are ignored. So are the boundaries between
+ * Readys, because the model persists, votes and commits in one step.
  */
 
 import type { RaftEvent } from "../../../model/raft/events.ts";
@@ -21,20 +21,20 @@ import type { Rules, VersionRules } from "../../../model/raft/rules.ts";
 import { step } from "../../../model/raft/step.ts";
 import { formatRaftEvent } from "../../../traces/logs/etcd/raft-lines.ts";
 
-/** By member, or by command and line: what is printed there. */
-type Facts = Map<string, string[]>;
+/** Output lines, keyed by member or by command. */
+type OutputLines = Map<string, string[]>;
 
-export interface Played {
-  /** What the model lacks: the file is played up to there. */
+export interface InteractionTestResult {
+  /** The unsupported feature at which the run stopped, or null if it finished. */
   readonly lacks: string | null;
-  /** The first fact that differs; null: all agree. */
+  /** The first differing line, or null if there is none. */
   readonly difference: string | null;
   readonly facts: number;
 }
 
-class Lacking extends Error {}
+class UnsupportedFeatureError extends Error {}
 
-/* The format of the files: a command with options and lines of input, then what it prints. */
+/* A test file is a sequence of commands, each with options, input and expected output. */
 
 interface Command {
   readonly line: number;
@@ -45,7 +45,7 @@ interface Command {
   readonly printed: readonly string[];
 }
 
-function commandsIn(text: string): readonly Command[] {
+function parseCommands(text: string): readonly Command[] {
   const lines = text.split("\n");
   const found: Command[] = [];
   for (let at = 0; at < lines.length; at += 1) {
@@ -93,40 +93,40 @@ const onOneLine = (lines: readonly string[]): readonly string[] =>
 const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
 const levelOf = { D: 0, I: 1, W: 2, E: 3 } as const;
 
-const isSaid = (text: string): boolean =>
+const isLogLine = (text: string): boolean =>
   /^(DEBUG|INFO|WARN|ERROR) |^raft proposal dropped$/.test(text);
 const isMessage = (text: string): boolean => /^(dropped: )?\d+->\d+ Msg/.test(text);
 
-/** Without what entries say, and two numbers of the log that only 3.6 prints. */
-const compared = (text: string): string =>
+/** Strips entry payloads, and two fields that only 3.6 prints. */
+const normalizeLine = (text: string): string =>
   text
     .replace(/(\d+\/\d+) Entry\w+[^,\]]*/g, "$1")
     .replace(/ applying=\d+,| unstable\.offsetInProgress=\d+,/g, "");
 
-const addFact = (facts: Facts, of: string, text: string): void =>
-  void facts.set(of, [...(facts.get(of) ?? []), compared(text)]);
+const addFact = (facts: OutputLines, of: string, text: string): void =>
+  void facts.set(of, [...(facts.get(of) ?? []), normalizeLine(text)]);
 
 const shownWhole = ["status", "raft-state", "raft-log", "compact"];
 
-function addPrinted(facts: Facts, { name, words, line, printed }: Command): void {
+function addPrinted(facts: OutputLines, { name, words, line, printed }: Command): void {
   let member = words.find((word) => /^\d+$/.test(word)) ?? "";
   for (const text of printed.map((one) => one.trim())) {
     if (/^(ok( \(quiet\))?)?$/.test(text)) continue;
-    // Whoever takes a message prints what follows.
+    // The following lines belong to the receiver of the message.
     const taken = name === "deliver-msgs" ? /^(dropped: )?\d+->(\d+) / : /^()> (\d+) /;
     const [, isDropped, named] = taken.exec(text) ?? [];
     if (named !== undefined) member = isDropped ? "" : named;
     if (shownWhole.includes(name)) {
-      // What a leader knows of itself depends on its next Ready.
+      // The leader's own progress depends on its next Ready.
       if (name !== "status" || !text.startsWith(`${member}:`))
         addFact(facts, `${name} in line ${line}`, text);
-    } else if (isSaid(text))
+    } else if (isLogLine(text))
       addFact(facts, `${name === "add-nodes" ? "new" : member} prints`, text);
     else if (isMessage(text)) addFact(facts, `${member} sends and receives`, text);
   }
 }
 
-/* A member with what its server holds for it. */
+/* The simulated cluster. */
 
 interface Server {
   node: NodeState;
@@ -134,7 +134,7 @@ interface Server {
   readonly stepsDown: boolean;
   readonly ignoresForgetting: boolean;
   messages: readonly Message[];
-  /** What it prints once its own vote is on disk (3.6). */
+  /** Events that 3.6 logs only after it has persisted its own vote. */
   later: readonly RaftEvent[];
 }
 
@@ -157,27 +157,27 @@ const changeKinds: Readonly<Record<string, ConfChange["kind"]>> = {
   r: "remove",
 };
 
-/** Plays a file under the rules of its version. */
-export function played(text: string, version: VersionRules): Played {
-  const expected: Facts = new Map();
+/** Runs one test file under the given rules. */
+export function runInteractionTest(text: string, version: VersionRules): InteractionTestResult {
+  const expected: OutputLines = new Map();
   const cluster = new Cluster(version);
   let lacks: string | null = null;
-  for (const command of commandsIn(text)) {
+  for (const command of parseCommands(text)) {
     try {
       cluster.run(command);
     } catch (error) {
-      if (!(error instanceof Lacking)) throw error;
+      if (!(error instanceof UnsupportedFeatureError)) throw error;
       lacks = `${error.message} (line ${command.line})`;
       break;
     }
     addPrinted(expected, command);
   }
   const all = [...expected.values()].reduce((sum, own) => sum + own.length, 0);
-  return { lacks, difference: differenceOf(expected, cluster.facts), facts: all };
+  return { lacks, difference: findDifference(expected, cluster.facts), facts: all };
 }
 
 class Cluster {
-  readonly facts: Facts = new Map();
+  readonly facts: OutputLines = new Map();
   readonly #version: VersionRules;
   readonly #servers: Server[] = [];
   #inFlight: readonly Message[] = [];
@@ -191,11 +191,11 @@ class Cluster {
     const { name, words } = command;
     const [one = 0, other = 0] = words.map(Number).filter((word) => !Number.isNaN(word));
     const act = this.#commands[name];
-    if (act === undefined) throw new Lacking(name);
+    if (act === undefined) throw new UnsupportedFeatureError(name);
     act(command, one, other);
   }
 
-  /** Each with the command and its first two numbers. */
+  /** Each handler receives the command and its first two numeric arguments. */
   readonly #commands: Readonly<
     Record<string, (command: Command, one: number, other: number) => void>
   > = {
@@ -214,7 +214,7 @@ class Cluster {
     campaign: (_, one) => this.#act(this.#getServer(one), (raft) => startElection(raft, "timeout")),
     propose: (_, one) => this.#give(one, { kind: "propose", draws }),
     "propose-conf-change": ({ input, options }, one) =>
-      this.#give(one, { kind: "propose", change: changeIn(input, options), draws }),
+      this.#give(one, { kind: "propose", change: parseConfChange(input, options), draws }),
     "transfer-leadership": ({ options: { from = [], to = [] } }) =>
       this.#give(Number(from[0]), { kind: "transferLeader", to: asNodeId(Number(to[0])), draws }),
     "process-ready": ({ words }) => words.forEach((id) => this.#ready(Number(id))),
@@ -265,9 +265,9 @@ class Cluster {
       forgetLeader(this.#getServer(one), (text, level) => this.#say(`${one} prints`, text, level)),
   };
 
-  readonly #getServer = (id: number): Server => this.#servers[id - 1] ?? missing(`no member ${id}`);
+  readonly #getServer = (id: number): Server => this.#servers[id - 1] ?? fail(`no member ${id}`);
 
-  /** `level`: from which log level on it is left out. */
+  /** Records a line unless the current log level is above `level`. */
   #say(of: string, text: string, level = 4): void {
     if (this.#level <= level) addFact(this.facts, of, text);
   }
@@ -298,7 +298,7 @@ class Cluster {
     server.messages = [...server.messages, ...sent];
   }
 
-  /** The server applies what is committed later, in `#ready`. */
+  /** Steps a member. Committed entries are applied later, in `#ready`. */
   #give(id: number, input: Input): void {
     this.#take(this.#getServer(id), (node, rules) => step(node, input, rules, true));
   }
@@ -312,18 +312,18 @@ class Cluster {
       this.#give(id, { kind: "tick", fires: false, draws });
   }
 
-  /** Sends, and applies what is committed. Was there anything to do? */
+  /** Sends pending messages and applies committed entries. Returns whether there were any. */
   #ready(id: number): boolean {
     const server = this.#getServer(id);
     const { node, messages, later } = server;
-    // From 3.6 on answers wait for the disk.
+    // From 3.6 on, responses are sent after the disk write.
     const waits = this.#version.ownVote === "afterRequests" ? answers : [];
     const isLate = ({ type }: Message): boolean => waits.includes(type);
     const sent = [...messages.filter((one) => !isLate(one)), ...messages.filter(isLate)];
     [server.messages, server.later] = [[], []];
     for (const message of sent) this.#say(`${id} sends and receives`, messageText(message));
     const isBehind = (node.applied ?? node.commit) < node.commit;
-    // An answer of a stranger changes nothing, but after it the model applies what is committed.
+    // A response from an unknown peer has no effect, but makes the model apply committed entries.
     const message = createMessage(node.id, "MsgAppResp", node, {
       from: asNodeId(99),
       term: noTerm,
@@ -366,17 +366,17 @@ class Cluster {
       ];
       if (!isBusy.includes(true)) return;
     }
-    missing("it does not become stable");
+    fail("it does not become stable");
   }
 }
 
 const levelNamed = (name = ""): number => levels.findIndex((level) => level === name.toUpperCase());
 
-const missing = (what: string): never => {
+const fail = (what: string): never => {
   throw new Error(what);
 };
 
-function differenceOf(expected: Facts, facts: Facts): string | null {
+function findDifference(expected: OutputLines, facts: OutputLines): string | null {
   for (const of of new Set([...expected.keys(), ...facts.keys()])) {
     const [wanted, found] = [expected.get(of) ?? [], facts.get(of) ?? []];
     const count = Math.max(wanted.length, found.length);
@@ -409,7 +409,7 @@ function newServer(
   version: VersionRules,
 ): { readonly server: Server; readonly events: readonly RaftEvent[] } {
   const unknown = Object.keys(options).find((key) => !known.includes(key));
-  if (unknown !== undefined) throw new Lacking(`the option ${unknown}`);
+  if (unknown !== undefined) throw new UnsupportedFeatureError(`the option ${unknown}`);
   const list = (key: string): readonly NodeId[] =>
     (options[key] ?? []).map((one) => asNodeId(Number(one)));
   const isOn = (key: string): boolean => options[key]?.[0] === "true";
@@ -448,7 +448,7 @@ function newServer(
   };
 }
 
-function changeIn(input: readonly string[], options: Command["options"]): ConfChange {
+function parseConfChange(input: readonly string[], options: Command["options"]): ConfChange {
   const changes = input
     .join(" ")
     .split(/\s+/)
@@ -456,11 +456,11 @@ function changeIn(input: readonly string[], options: Command["options"]): ConfCh
   const [change = ""] = changes;
   const kind = changeKinds[change[0] ?? ""];
   const isSimple = changes.length === 1 && (options["transition"]?.[0] ?? "auto") === "auto";
-  if (kind === undefined || !isSimple) throw new Lacking("joint consensus");
+  if (kind === undefined || !isSimple) throw new UnsupportedFeatureError("joint consensus");
   return { kind, member: asNodeId(Number(change.slice(1))) };
 }
 
-/* Two inputs of the library that no server of etcd gives; the members' rules then go on from there. */
+/* Two library inputs that the model does not have are emulated here. */
 
 function reportUnreachable(server: Server, of: number, print: (text: string) => void): void {
   const { node, rules } = server;
@@ -468,7 +468,7 @@ function reportUnreachable(server: Server, of: number, print: (text: string) => 
     peer.id === of && peer.state === "replicate" ? becomeProbe(peer) : peer,
   );
   server.node = { ...node, progress };
-  const peer = progress.find(({ id }) => id === of) ?? missing(`no progress of ${of}`);
+  const peer = progress.find(({ id }) => id === of) ?? fail(`no progress of ${of}`);
   const why = `DEBUG ${node.id} failed to send message to ${of} because it is unreachable`;
   print(`${why} [${progressText(peer, server.node, rules)}]`);
 }
@@ -482,7 +482,7 @@ function forgetLeader(server: Server, print: (text: string, level: number) => vo
   server.node = { ...server.node, lead: noNode };
 }
 
-/* How rafttest prints. */
+/* Formatting in the style of rafttest. */
 
 function messageText(message: Message): string {
   const { type, from, to, term: sentAt, logTerm, index: at } = message;

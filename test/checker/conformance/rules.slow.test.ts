@@ -1,4 +1,4 @@
-/** Each rule decides something: with any other of its values, the model differs from a recording. */
+/** Checks that the recordings determine the value of every rule. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -16,19 +16,19 @@ import {
 } from "../../../model/raft/rules.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 
-/** Why no recording here tells a value from the right one. */
-const untold: Readonly<Record<string, string>> = {
+/** The values that no recording distinguishes, with the reason. */
+const exceptions: Readonly<Record<string, string>> = {
   "restartTicks=electionTickLess1AtOnce": "the server's, not the library's: see simulate and drill",
   "restartTicks=electionTickLess2OncePeersConnect": "the same",
   "restartTicks=none": "the same",
-  "learnerVotes=never": "interaction.test.ts does",
-  "repeatedVote=granted": "it matters after a vote that is half saved: museum.test.ts does",
-  "snapshotEnds=onceHeld": "interaction.test.ts does",
+  "learnerVotes=never": "see interaction.test.ts",
+  "repeatedVote=granted": "it matters after a vote that is half saved: see bugs.test.ts",
+  "snapshotEnds=onceHeld": "see interaction.test.ts",
   "tally=atLeast":
     "of three or five voters the answer that makes a quorum of either ends a campaign",
 };
 
-interface Planted {
+interface RuleChange {
   readonly name: string;
   readonly isCaught: (line: RecordedAction) => boolean;
 }
@@ -42,30 +42,33 @@ const all: readonly (readonly [string, readonly (string | boolean)[]])[] = [
   ["bug", mutationNames],
 ];
 
-/** The rules of a recording with one other value each; without those that are known to be caught. */
-function plantedIn(header: RecordingHeader, caught: ReadonlySet<string>): readonly Planted[] {
+/** Lists the single-rule changes that no recording has contradicted yet. */
+function listRuleChanges(
+  header: RecordingHeader,
+  caught: ReadonlySet<string>,
+): readonly RuleChange[] {
   const rules: Rules = rulesForRecording(header);
   return all.flatMap(([rule, values]) => {
     const own = rules[rule as keyof Rules] ?? (rule === "bug" ? null : values[0]);
     const others = values.filter((value) => value !== own && !caught.has(`${rule}=${value}`));
-    return others.map((value): Planted => {
+    return others.map((value): RuleChange => {
       const { replay } = createRecordingReplayer(header, { ...rules, [rule]: value });
       return { name: `${rule}=${value}`, isCaught: (line) => replay(line) !== null };
     });
   });
 }
 
-test("with any other value of a rule the model differs from a recording", async () => {
+test("changing any rule contradicts a recording", async () => {
   const [planted, caught] = [new Set<string>(), new Set<string>()];
   for (const name of ["sample.jsonl", "later.jsonl.gz", "chosen.jsonl.gz", "words.jsonl.gz"]) {
-    let open: readonly Planted[] = [];
+    let open: readonly RuleChange[] = [];
     let own = null as RecordingReplayer | null;
     for await (const { text, where } of readNonBlankLines(
       fileURLToPath(new URL(name, import.meta.url)),
     )) {
       const read = parseRecordingLine(text, where);
       if (read.kind === "header") {
-        open = plantedIn(read.header, caught);
+        open = listRuleChanges(read.header, caught);
         own = createRecordingReplayer(read.header);
         for (const one of open) planted.add(one.name);
       } else {
@@ -80,7 +83,7 @@ test("with any other value of a rule the model differs from a recording", async 
   const survivors = [...planted].filter((name) => !caught.has(name)).sort();
   assert.deepEqual(
     survivors,
-    Object.keys(untold).sort(),
+    Object.keys(exceptions).sort(),
     "record an execution in which this value matters",
   );
 });

@@ -1,4 +1,4 @@
-/** What clients see in a drill, without servers. */
+/** Analysis of client histories, tested without servers. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -13,7 +13,7 @@ import type { ClientOperation } from "../../../checker/drill/clients.ts";
 import { createMessageDelayer } from "../../../checker/drill/late-acknowledgements.ts";
 import type { DrillMemberName } from "../../../checker/drill/network.ts";
 
-test("a read is stale if somebody had been told something newer before it was asked", () => {
+test("a read is stale if a newer revision was observed before its invocation", () => {
   const at = (
     process: number,
     f: ClientOperation["f"],
@@ -32,14 +32,14 @@ test("a read is stale if somebody had been told something newer before it was as
   assert.deepEqual(seen(written, at(1, "read", [15, 20], 1)), { reads: 1, stale: 1, behindMs: 5 });
   assert.equal(seen(written, at(1, "read", [5, 20], 1)).stale, 0);
   assert.equal(seen(written, at(1, "read", [15, 20], 2)).stale, 0);
-  // Another read tells it too, before the write has ended.
+  // Another read can observe the revision before the write completes.
   assert.equal(
     seen(at(0, "write", [0, 90], 2), at(1, "read", [5, 20], 2), at(2, "read", [30, 40], 1)).stale,
     1,
   );
 });
 
-test("what followers send is late from the first request to read on, and goes on in order", () => {
+test("delays messages after the first ReadIndex request, and releases them in order", () => {
   const { gate, delay, isBegun, release, end } = createMessageDelayer();
   const arrived: string[] = [];
   const sent = (from: DrillMemberName, toId: string, name: string, bytes = Buffer.from("other")) =>

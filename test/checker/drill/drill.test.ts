@@ -1,4 +1,4 @@
-/** What was measured is held against the model, and each way in which it can be wrong is found. */
+/** The drill's checks, report, options and proxies, tested without etcd. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -44,7 +44,7 @@ import type {
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { UsageError } from "../../../checker/usage-error.ts";
 import { seededRunOptions } from "../../support/seeded.ts";
-import { running, until } from "../sweep/processes.ts";
+import { spawnScript, pollUntil } from "../sweep/processes.ts";
 
 const setting: ServerSettings = {
   variant: "etcd-3.4",
@@ -79,7 +79,7 @@ const logs: DrillLogAnalysis = {
   brokenChecks: [],
 };
 
-/** The leader stays. */
+/** A run without an election. */
 const stayed: DrillRun = {
   ...run,
   campaigns: 0,
@@ -128,7 +128,7 @@ const never: DrillPrediction = {
   electionsMax: 0,
 };
 
-const failing = (
+const listFailedChecks = (
   runs: readonly DrillRun[],
   expected: DrillPrediction,
   asked = setting,
@@ -139,24 +139,28 @@ const failing = (
     100,
   ).flatMap(({ description, holds }) => (holds ? [] : [description]));
 
-test("what the model allows passes every check", () => {
-  assert.deepEqual(failing([run, { ...run, timeToStableMs: 750 }], model), []);
-  assert.deepEqual(failing([stayed], never, { ...setting, preVote: true }), []);
+test("accepts runs that the model allows", () => {
+  assert.deepEqual(listFailedChecks([run, { ...run, timeToStableMs: 750 }], model), []);
+  assert.deepEqual(listFailedChecks([stayed], never, { ...setting, preVote: true }), []);
 });
 
-test("a run that the model does not allow fails the check that it should", () => {
+test("fails the matching check for a run that the model does not allow", () => {
   const wrong: readonly (readonly [string, Partial<DrillRun>])[] = [
     ["the leader is replaced", { elections: 0 }],
     ["step-downs: at most 1", { stepDowns: 2 }],
     ["each time is possible in the model", { timeToStableMs: 650 }],
     ["each time is possible in the model", { timeToStableMs: 1250 }],
   ];
-  for (const [says, change] of wrong) {
-    assert.deepEqual(failing([run, { ...run, ...change }], model), [says], JSON.stringify(change));
+  for (const [text, change] of wrong) {
+    assert.deepEqual(
+      listFailedChecks([run, { ...run, ...change }], model),
+      [text],
+      JSON.stringify(change),
+    );
   }
 });
 
-test("logs that no server of this version writes fail the check that they should", () => {
+test("fails the matching check for nonconforming logs", () => {
   const wrong: readonly (readonly [string, Partial<DrillLogAnalysis>])[] = [
     ["every Raft line conforms to the model", { verdict: "unexplained" }],
     ["every Raft line conforms to the model", { verdict: "unknown" }],
@@ -165,28 +169,37 @@ test("logs that no server of this version writes fail the check that they should
     ["every episode has a cause", { withoutCause: 1 }],
     ["the logs identify the variant", { variantTold: "etcd-3.4+prevote" }],
   ];
-  for (const [says, change] of wrong) {
-    assert.deepEqual(failing([run], model, setting, [logs, { ...logs, ...change }]), [says]);
+  for (const [text, change] of wrong) {
+    assert.deepEqual(listFailedChecks([run], model, setting, [logs, { ...logs, ...change }]), [
+      text,
+    ]);
   }
 });
 
-test("where the leader stays in the model, no campaign and no time is too little", () => {
+test("rejects any campaign when the model predicts none", () => {
   const moved = { ...stayed, campaigns: 1, timeToStableMs: 5 };
-  const found = failing([stayed, moved], never, { ...setting, preVote: true });
+  const found = listFailedChecks([stayed, moved], never, { ...setting, preVote: true });
   assert.deepEqual(found, ["campaigns: at most 0", "stable within 0 ticks"]);
 });
 
-test("a member that campaigned twice alone is another start: it is counted, not compared", () => {
+test("excludes runs with two solo campaigns or an overloaded machine", () => {
   const twice = { ...run, soloCampaigns: 2, depositions: 2, timeToStableMs: 9000 };
-  assert.deepEqual(failing([run, twice], model), []);
+  assert.deepEqual(listFailedChecks([run, twice], model), []);
   const slow = { ...run, depositions: 2, wasBusy: true };
-  assert.deepEqual(failing([run, slow], model), [], "nor one in which the machine was too busy");
-  assert.equal(failing([run, twice], model, setting, [{ ...logs, unparsed: 1 }]).length, 1);
+  assert.deepEqual(
+    listFailedChecks([run, slow], model),
+    [],
+    "nor one in which the machine was too busy",
+  );
+  assert.equal(
+    listFailedChecks([run, twice], model, setting, [{ ...logs, unparsed: 1 }]).length,
+    1,
+  );
 });
 
-/* Many runs: are their times spread as in the odds? */
+/* The distribution test. */
 
-/** So many runs of each length, in ticks. */
+/** Creates runs from a histogram of recovery times in ticks. */
 const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =>
   Object.entries(counts).flatMap(([ticks, count]) =>
     Array.from({ length: count }, () => ({ ...run, timeToStableMs: (Number(ticks) - 0.4) * 100 })),
@@ -194,25 +207,25 @@ const runsOf = (counts: Readonly<Record<number, number>>): readonly DrillRun[] =
 
 const notSpread = ["the times follow the model's distribution"];
 
-test("times that are spread otherwise than the odds fail, though each is possible", () => {
-  assert.deepEqual(failing(runsOf({ 8: 200, 10: 200 }), model), []);
-  assert.deepEqual(failing(runsOf({ 8: 180, 10: 220 }), model), [], "so much is chance");
-  assert.deepEqual(failing(runsOf({ 8: 140, 10: 260 }), model), notSpread);
-  assert.deepEqual(failing(runsOf({ 11: 400 }), model), notSpread);
+test("rejects a different distribution even if each time is possible", () => {
+  assert.deepEqual(listFailedChecks(runsOf({ 8: 200, 10: 200 }), model), []);
+  assert.deepEqual(listFailedChecks(runsOf({ 8: 180, 10: 220 }), model), [], "so much is chance");
+  assert.deepEqual(listFailedChecks(runsOf({ 8: 140, 10: 260 }), model), notSpread);
+  assert.deepEqual(listFailedChecks(runsOf({ 11: 400 }), model), notSpread);
   assert.deepEqual(
-    failing(runsOf({ 8: 7, 10: 13 }), model),
+    listFailedChecks(runsOf({ 8: 7, 10: 13 }), model),
     [],
     "20 runs show nothing of the kind",
   );
   const busy = runsOf({ 8: 60 }).map((one) => ({ ...one, wasBusy: true }));
   assert.deepEqual(
-    failing([...runsOf({ 10: 400 }), ...busy], model),
+    listFailedChecks([...runsOf({ 10: 400 }), ...busy], model),
     [],
     "those left out may be the short ones",
   );
 });
 
-test("thousands of rejoins on real servers took as long as the model says", () => {
+test("the recorded rejoins of real servers follow the model's distribution", () => {
   const file = new URL("../../golden/rejoins.json", import.meta.url);
   const { heartbeatMs, rejoins, ticks } = JSON.parse(readFileSync(file, "utf8")) as Rejoins;
   const odds = computeOdds(resolveSetup("etcd-3.1.4", { electionTick: 5, tickMs: heartbeatMs }));
@@ -231,7 +244,7 @@ interface Rejoins {
   readonly ticks: Readonly<Record<string, number>>;
 }
 
-test("servers that do as the model says hardly ever fail the comparison", (context) => {
+test("rarely rejects samples from the model's own distribution", (context) => {
   const { odds } = model;
   assert.ok(odds !== null);
   const drawn = fc.sample(
@@ -245,7 +258,7 @@ test("servers that do as the model says hardly ever fail the comparison", (conte
   assert.ok(failed.length <= 20, `${failed.length} of 1000`);
 });
 
-test("the model is asked what is done to the servers", async () => {
+test("predicts the outcome of each fault", async () => {
   const silent = createSilentContext(noLimits);
   const most = async (fault: FaultName, preVote: boolean) => {
     const variant = preVote ? "etcd-3.4+prevote" : "etcd-3.4";
@@ -288,7 +301,7 @@ const drill: DrillReport = {
   assumptions: ["none"],
 };
 
-test("a drill fits its schema, and one that does not is refused with where", () => {
+test("validates a report against its schema", () => {
   assert.ok(parseDocument("quorate-drill", JSON.stringify(drill)).ok);
   const without = parseDocument("quorate-drill", JSON.stringify({ ...drill, etcd: 3 }));
   assert.ok(!without.ok && without.error.includes("etcd"));
@@ -299,7 +312,7 @@ test("a drill fits its schema, and one that does not is refused with where", () 
   assert.ok(!lacking.ok && lacking.error.includes("rows"));
 });
 
-test("the table has a line per setting, and says what does not hold", () => {
+test("prints a row per setting and lists the failed checks", () => {
   const [, , row = ""] = formatMarkdownTable(buildDrillTable(drill.rows)).split("\n");
   assert.equal(
     row,
@@ -308,7 +321,7 @@ test("the table has a line per setting, and says what does not hold", () => {
   assert.deepEqual(listFailedDrillChecks(drill), ["rejoin, etcd-3.4: does not hold: all is well"]);
 });
 
-test("many runs are told as a table of their own, with what they cannot show", () => {
+test("prints the distribution of many runs and the test's resolution", () => {
   const [row] = drill.rows;
   assert.ok(row !== undefined);
   const textOf = (runs: readonly DrillRun[]): string =>
@@ -326,26 +339,26 @@ test("many runs are told as a table of their own, with what they cannot show", (
   );
 });
 
-/* What a drill refuses: anything that could lead it to a cluster that is not its own. */
+/* Option validation. */
 
-test("times that etcd or the model would refuse are refused before anything starts", () => {
+test("rejects invalid timing before starting a server", () => {
   validateDrillTiming(100, 500);
   assert.throws(() => validateDrillTiming(100, 400), /at least 5 times/);
   assert.throws(() => validateDrillTiming(3000, 60_000), /up to 50000/);
   assert.throws(() => validateDrillTiming(10, 500), /more than 20 heartbeats/);
 });
 
-/** A program that says this when it is asked its version. */
-function program(context: TestContext, says: string): string {
+/** Creates a fake executable with the given version output. */
+function program(context: TestContext, text: string): string {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "etcd");
-  writeFileSync(path, `#!/bin/sh\necho '${says}'\n`);
+  writeFileSync(path, `#!/bin/sh\necho '${text}'\n`);
   chmodSync(path, 0o755);
   return path;
 }
 
-test("a program that is missing, no etcd, or too old is one clear error", (context) => {
+test("rejects an executable that is missing, not etcd, or too old", (context) => {
   const refused = (path: string, why: RegExp): void => {
     assert.throws(
       () => inspectEtcdBinary(path),
@@ -364,7 +377,7 @@ test("a program that is missing, no etcd, or too old is one clear error", (conte
   assert.deepEqual(inspectEtcdBinary(relative(".", path)), { path, version: "3.5.16" });
 });
 
-test("each version is asked only for what it can do, and has its own rules in the model", () => {
+test("maps each version to its variants and rejects unsupported options", () => {
   const asked = {
     heartbeatMs: 100,
     electionMs: 500,
@@ -398,7 +411,7 @@ test("each version is asked only for what it can do, and has its own rules in th
   assert.throws(() => variantsFor("3.5.9", { logger: "capnslog" }), /zap only/);
 });
 
-/* The relays of a drill: who is cut off neither calls nor is called, and nobody else notices. */
+/* The TCP proxies. */
 
 interface Fake {
   readonly net: TcpProxies;
@@ -406,8 +419,8 @@ interface Fake {
   readonly ports: Readonly<Record<string, number>>;
 }
 
-/** Members that answer every request with their own name. */
-async function members(context: TestContext, names: readonly string[]): Promise<Fake> {
+/** Starts fake members that respond with their own name. */
+async function startFakeMembers(context: TestContext, names: readonly string[]): Promise<Fake> {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   const net = createTcpProxies();
   const ports: Record<string, number> = {};
@@ -426,11 +439,11 @@ async function members(context: TestContext, names: readonly string[]): Promise<
   return { net, ports };
 }
 
-/** The member "one", whose id is 1. */
+/** Isolates the member "one", whose id is 1. */
 const cutOff: BrokenLinkPredicate = (from, to) => from === null || from === "1" || to === "one";
 
-/** What a member answers to one who says this of itself; null: no answer. */
-const asked = (port: number | undefined, from: string | null): Promise<string | null> =>
+/** Sends a request as member `from`. Returns the response, or null on failure. */
+const sendRequest = (port: number | undefined, from: string | null): Promise<string | null> =>
   new Promise((done) => {
     const headers = from === null ? {} : { "X-Server-From": from };
     const call = request({ host: "127.0.0.1", port, headers, agent: false }, (answer) => {
@@ -440,22 +453,22 @@ const asked = (port: number | undefined, from: string | null): Promise<string | 
     call.end();
   });
 
-test("a member that is cut off neither reaches its peers nor is reached, until it heals", async (context) => {
-  const { net, ports } = await members(context, ["one", "two"]);
-  assert.equal(await asked(ports["two"], "1"), "two");
+test("isolates a member in both directions until the partition heals", async (context) => {
+  const { net, ports } = await startFakeMembers(context, ["one", "two"]);
+  assert.equal(await sendRequest(ports["two"], "1"), "two");
   net.breakLinks(cutOff);
-  assert.equal(await asked(ports["two"], "1"), null, "from the one that is cut off");
-  assert.equal(await asked(ports["one"], "2"), null, "to the one that is cut off");
-  assert.equal(await asked(ports["two"], null), null, "from one that does not say who it is");
-  assert.equal(await asked(ports["two"], "3"), "two", "from another");
+  assert.equal(await sendRequest(ports["two"], "1"), null, "from the one that is cut off");
+  assert.equal(await sendRequest(ports["one"], "2"), null, "to the one that is cut off");
+  assert.equal(await sendRequest(ports["two"], null), null, "from one that does not say who it is");
+  assert.equal(await sendRequest(ports["two"], "3"), "two", "from another");
   net.heal();
-  assert.equal(await asked(ports["two"], "1"), "two");
-  assert.equal(await asked(ports["one"], "2"), "one");
-  assert.equal(await asked(ports["one"], null), "one");
+  assert.equal(await sendRequest(ports["two"], "1"), "two");
+  assert.equal(await sendRequest(ports["one"], "2"), "one");
+  assert.equal(await sendRequest(ports["one"], null), "one");
 });
 
-/** A connection that stays: each call is one request on it, answered or ended (null). */
-function held(port: number | undefined): (from: string | null) => Promise<string | null> {
+/** Opens a persistent connection. Each call sends a request, and returns null if it is closed. */
+function openConnection(port: number | undefined): (from: string | null) => Promise<string | null> {
   const socket = connect(port ?? 0, "127.0.0.1");
   socket.on("error", () => undefined);
   return (from) =>
@@ -463,36 +476,36 @@ function held(port: number | undefined): (from: string | null) => Promise<string
       if (socket.destroyed) return done(null);
       socket.once("data", (data) => done(String(data).split("\r\n\r\n").at(1) ?? ""));
       socket.once("close", () => done(null));
-      const says = from === null ? "" : `X-Server-From: ${from}\r\n`;
-      socket.write(`GET / HTTP/1.1\r\nHost: x\r\n${says}\r\n`);
+      const text = from === null ? "" : `X-Server-From: ${from}\r\n`;
+      socket.write(`GET / HTTP/1.1\r\nHost: x\r\n${text}\r\n`);
     });
 }
 
-test("a cut ends the connections that there are, those of others stay", async (context) => {
-  const { net, ports } = await members(context, ["one", "two"]);
-  const [cut, other] = [held(ports["two"]), held(ports["two"])];
+test("closes only the connections of a cut link", async (context) => {
+  const { net, ports } = await startFakeMembers(context, ["one", "two"]);
+  const [cut, other] = [openConnection(ports["two"]), openConnection(ports["two"])];
   assert.deepEqual([await cut("1"), await other("3")], ["two", "two"]);
   net.breakLinks(cutOff);
   assert.deepEqual([await cut("1"), await other("3")], [null, "two"]);
 });
 
 test("a prober's connection is cut once a member uses it", async (context) => {
-  const { net, ports } = await members(context, ["two"]);
+  const { net, ports } = await startFakeMembers(context, ["two"]);
   net.breakLinks((from) => from === "1");
-  const ask = held(ports["two"]);
+  const ask = openConnection(ports["two"]);
   assert.deepEqual([await ask(null), await ask("1")], ["two", null]);
 });
 
-/* However a drill ends, its servers end with it. */
+/* Clean-up. */
 
-/** Starts a server that says its number and sleeps, and is killed before it can clean up. */
+/** Kills a process that has started a fake server, and returns the server's pid. */
 async function killedWithServer(folder: string): Promise<number> {
   const script = `
     import { createSelfCleaningFolder, spawnServer } from "./checker/drill/servers.ts";
     createSelfCleaningFolder(${JSON.stringify(folder)});
     spawnServer(["/bin/sh", "-c", "echo $$; exec sleep 60"], ${JSON.stringify(folder)}, console.log);
   `;
-  const drill = await running(script);
+  const drill = await spawnScript(script);
   const [said] = (await once(drill.stdout, "data")) as [Buffer];
   drill.kill("SIGKILL");
   return Number(said.toString());
@@ -506,9 +519,9 @@ const runs = (pid: number): boolean => {
   }
 };
 
-test("when a drill is killed, its servers are ended, and its folder is removed", async () => {
+test("stops the servers and removes the folder when the drill is killed", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-drill-"));
   const pid = await killedWithServer(folder);
-  await until("the server ends", 10, () => !runs(pid));
-  await until("its folder is removed", 10, () => !existsSync(folder));
+  await pollUntil("the server ends", 10, () => !runs(pid));
+  await pollUntil("its folder is removed", 10, () => !existsSync(folder));
 });

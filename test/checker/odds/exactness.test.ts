@@ -8,7 +8,7 @@ import { freeRunningExpiryProbability } from "../../../checker/analysis/markov/s
 import { areOddsExact, computeOdds } from "../../../checker/check/odds.ts";
 import { resolveSetup } from "../../../checker/check/setup.ts";
 import type { ModelSetup } from "../../../checker/check/setup.ts";
-import { returning } from "../../integration/hashicorp-raft/scenario.ts";
+import { createRejoinScenario } from "../../integration/hashicorp-raft/scenario.ts";
 import { quorate } from "../commands/in-process.ts";
 import { chanceError, differenceOf, simulated } from "../verdicts/simulation.ts";
 
@@ -58,7 +58,7 @@ test("an approximation is marked on the figures, and exits 3", async () => {
 test("appends of single entries are solved exactly where they change the result", () => {
   // The leader is deposed while mn-0 catches up, so mn-0 votes for mn-1 unless one append was enough.
   const setupWith = (oneEntryPerAppend: boolean): ModelSetup => {
-    const base = returning(1);
+    const base = createRejoinScenario(1);
     const cluster = base.cluster!.map((member, i) => ({
       ...member,
       log: [{ term: 7, last: [15, 20, 18][i]! }],

@@ -1,4 +1,4 @@
-/** Real processes for tests: quorate itself, scripts, and a redis-server of one's own. */
+/** Starts child processes for tests: quorate, scripts and Redis. */
 
 import { spawn } from "node:child_process";
 import type { ChildProcess, ChildProcessWithoutNullStreams } from "node:child_process";
@@ -11,17 +11,17 @@ import { join } from "node:path";
 import { build } from "esbuild";
 
 import { bundle } from "../../../.ci/build.ts";
-import { root } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/figures.ts";
 
-/** Where the packages are that no bundle has. */
-const folder = mkdtempSync(join(root, "node_modules", ".quorate-"));
+/** The bundle is placed inside node_modules so that it can resolve external packages. */
+const folder = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
 process.once("exit", () => rmSync(folder, { recursive: true }));
 await bundle(folder);
 
-/** The command line: from its sources each start would take ten times as long. */
-export const cli = [process.execPath, join(folder, "cli.js")] as const;
+/** The bundled CLI, which starts ten times faster than the sources. */
+export const bundledCliCommand = [process.execPath, join(folder, "cli.js")] as const;
 
-export async function freePort(): Promise<number> {
+export async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
@@ -32,23 +32,23 @@ export async function freePort(): Promise<number> {
 
 export interface RedisServer {
   readonly url: string;
-  /** As a power cut does: SIGKILL. */
+  /** Sends SIGKILL. */
   readonly kill: () => Promise<void>;
-  /** On the same port, with what its append-only file holds. */
+  /** Restarts on the same port, from the append-only file. */
   readonly start: () => Promise<void>;
 }
 
-/** Keeps an append-only file in `folder`; what else it is told is `more`. */
-export async function redisServer(
+/** Starts Redis with an append-only file in `folder` and any additional arguments. */
+export async function startRedisServer(
   folder: string,
   more: readonly string[] = [],
 ): Promise<RedisServer> {
-  const port = await freePort();
+  const port = await findFreePort();
   let server: ChildProcess | null = null;
   const start = async (): Promise<void> => {
     const bound = ["--port", String(port), "--bind", "127.0.0.1", "--dir", folder, "--save", ""];
     server = spawn("redis-server", [...bound, "--appendonly", "yes", ...more], { stdio: "ignore" });
-    await until("Redis listens", 30, () => isListening(port));
+    await pollUntil("Redis listens", 30, () => isListening(port));
   };
   await start();
   return {
@@ -74,21 +74,21 @@ const isListening = (port: number): Promise<boolean> =>
     socket.on("error", () => resolve(false));
   });
 
-export interface Quorate {
+export interface QuorateProcess {
   readonly child: ChildProcess;
-  /** The exit code, or null where a signal ended it. */
+  /** The exit code, or null if the process was killed by a signal. */
   readonly ended: Promise<number | null>;
   readonly out: () => string;
   readonly err: () => string;
 }
 
-export function quorate(
+export function spawnQuorate(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
-): Quorate {
-  const [node, program] = cli;
+): QuorateProcess {
+  const [node, program] = bundledCliCommand;
   const child = spawn(node, [program, ...args], {
-    cwd: root,
+    cwd: repositoryRoot,
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, NO_COLOR: "1", ...env },
   });
@@ -101,10 +101,10 @@ export function quorate(
   return { child, ended, out: () => texts.out, err: () => texts.err };
 }
 
-/** A process that runs this TypeScript, which imports by paths from the root. */
-export async function running(contents: string): Promise<ChildProcessWithoutNullStreams> {
+/** Runs TypeScript source in a new process. Imports are relative to the repository root. */
+export async function spawnScript(contents: string): Promise<ChildProcessWithoutNullStreams> {
   const outfile = join(folder, "script.mjs");
-  const stdin = { contents, resolveDir: root, loader: "ts" } as const;
+  const stdin = { contents, resolveDir: repositoryRoot, loader: "ts" } as const;
   await build({
     stdin,
     outfile,
@@ -116,14 +116,14 @@ export async function running(contents: string): Promise<ChildProcessWithoutNull
   return spawn(process.execPath, [outfile]);
 }
 
-/** Looks every 50 ms, at most for `seconds`. */
-export async function until(
+/** Polls a condition, and throws if it is not true within `seconds`. */
+export async function pollUntil(
   what: string,
   seconds: number,
-  isSo: () => Promise<boolean> | boolean,
+  condition: () => Promise<boolean> | boolean,
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (Date.now() > deadline) throw new Error(`not within ${seconds} s: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

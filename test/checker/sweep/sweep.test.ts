@@ -1,4 +1,4 @@
-/** Sweeps: what they ask, what they keep, and what etcd's election timeouts taught. */
+/** Sweep plans, the result cache, and the stored sweep of election timeouts. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { validateJobOutcome } from "../../../checker/sweep/queue.ts";
 import { openResultCache } from "../../../checker/sweep/store.ts";
 import type { SweepReport, SweepPlan } from "../../../traces/schema/sweep.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
-import { root } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/figures.ts";
 import { quorate } from "../commands/in-process.ts";
 
 function folderFor(context: TestContext): string {
@@ -24,7 +24,7 @@ function folderFor(context: TestContext): string {
   return folder;
 }
 
-test("a sweep gives what its commands print, and asks again only what is new", async (context) => {
+test("returns the same results as the equivalent commands, and runs only new jobs", async (context) => {
   const folder = folderFor(context);
   const swept = async (matrix: object): Promise<SweepReport> => {
     const path = join(folder, "plan.json");
@@ -65,9 +65,11 @@ test("a sweep gives what its commands print, and asks again only what is new", a
   assert.deepEqual(second.cells[0], first.cells[0]);
 });
 
-const plan = readSweepPlan(join(root, "test", "checker", "sweep", "election-ticks.plan.json"));
+const plan = readSweepPlan(
+  join(repositoryRoot, "test", "checker", "sweep", "election-ticks.plan.json"),
+);
 
-test("an answer that was damaged, or that time cut, is asked again", async (context) => {
+test("does not reuse a corrupt or timed-out result", async (context) => {
   const folder = folderFor(context);
   const store = openResultCache(folder, "rules");
   const [cell, other] = plan.cells;
@@ -98,7 +100,7 @@ test("an answer that was damaged, or that time cut, is asked again", async (cont
   );
 });
 
-test("what Redis returns counts only if it is an answer to the question", async () => {
+test("rejects an invalid or foreign result from Redis", async () => {
   const [cell] = plan.cells;
   assert.ok(cell !== undefined);
   const answer = await runJob({ ...cell, ask: "odds" }, createSilentContext(noLimits));
@@ -118,9 +120,9 @@ test("what Redis returns counts only if it is an answer to the question", async 
   }
 });
 
-/** `quorate sweep test/checker/sweep/election-ticks.plan.json --format csv`: half an hour of a core. */
+/** The CSV output for election-ticks.plan.json, which takes about 30 CPU minutes. */
 const [head = [], ...rows] = readFileSync(
-  join(root, "test", "golden", "election-ticks.csv"),
+  join(repositoryRoot, "test", "golden", "election-ticks.csv"),
   "utf8",
 )
   .trimEnd()
@@ -133,7 +135,7 @@ const [head = [], ...rows] = readFileSync(
 
 const stored = rows.map((row) => new Map(head.map((title, at) => [title, row[at] ?? ""])));
 
-test("the stored answers are what the checker finds now", async () => {
+test("recomputes two cells of the stored sweep", async () => {
   assert.equal(stored.length, plan.cells.length);
   const quick = plan.cells.filter(({ fields, setup }) => {
     const { electionTick, loss } = fields;
@@ -160,7 +162,7 @@ test("the stored answers are what the checker finds now", async () => {
   }
 });
 
-test("with pre-vote the wait is at most two election timeouts, and four less two ticks if a message is lost", () => {
+test("with PreVote, recovery takes at most two timeouts, or four minus two ticks with one loss", () => {
   for (const row of stored.filter((one) => one.get("variant")?.includes("+prevote"))) {
     const electionTick = Number(row.get("electionTick"));
     if (row.get("loss") === "0")
@@ -173,7 +175,7 @@ test("with pre-vote the wait is at most two election timeouts, and four less two
     assert.equal(row.get("recovery, worst (s)"), "unbounded");
 });
 
-/* Plans: a matrix becomes cells, each named by what it asks. */
+/* Plan expansion. */
 
 const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan => ({
   format: "quorate-sweep-plan",
@@ -183,9 +185,9 @@ const planOf = (more: Partial<SweepPlan> & Pick<SweepPlan, "matrix">): SweepPlan
 });
 
 const commandsOf = (plan: SweepPlan): readonly string[] =>
-  expandSweepPlan(plan, root).map(({ command }) => command);
+  expandSweepPlan(plan, repositoryRoot).map(({ command }) => command);
 
-test("a matrix is every combination, the first axis slowest, and a range has both its ends", () => {
+test("expands a matrix in order, with inclusive ranges", () => {
   assert.deepEqual(
     commandsOf(
       planOf({
@@ -201,7 +203,7 @@ test("a matrix is every combination, the first axis slowest, and a range has bot
   );
 });
 
-test("a cell is left out where all of an exclusion fits, and included cells come last", () => {
+test("omits excluded cells and appends included ones", () => {
   const plan = planOf({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"], loss: [0, 1] },
     exclude: [{ electionTick: "4..9", loss: 1 }, { electionTick: [5, 6] }],
@@ -215,7 +217,7 @@ test("a cell is left out where all of an exclusion fits, and included cells come
   ]);
 });
 
-test("each cell has its own limits: those of the last override that fits, else the plan's", () => {
+test("takes a cell's limits from the last matching override", () => {
   const plan = planOf({
     matrix: { variant: ["etcd-3.4"], electionTick: ["3..5"] },
     limits: { maxStates: 10 },
@@ -224,15 +226,15 @@ test("each cell has its own limits: those of the last override that fits, else t
       { match: { electionTick: 5 }, limits: { maxSeconds: 1 } },
     ],
   });
-  const limits = expandSweepPlan(plan, root).map((cell) => cell.limits);
+  const limits = expandSweepPlan(plan, repositoryRoot).map((cell) => cell.limits);
   assert.deepEqual(limits, [{ maxStates: 10 }, { maxStates: 20 }, { maxSeconds: 1 }]);
 });
 
-test("a cell's id is of its question: what asks the same is one cell, and what differs is another", () => {
+test("gives equal ids to equivalent cells only", () => {
   const ids = (more: object): readonly string[] =>
     expandSweepPlan(
       planOf({ matrix: { variant: ["etcd-3.4"], delay: ["sync"], ...more } }),
-      root,
+      repositoryRoot,
     ).map(({ id }) => id);
   const changes = [
     {},
@@ -248,7 +250,7 @@ test("a cell's id is of its question: what asks the same is one cell, and what d
   assert.throws(() => ids({ ask: ["odds"], delay: [0] }), /odds take no network/);
 });
 
-test("a variant's file beside the plan is part of the question", (context) => {
+test("includes the contents of a variant file in the id", (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "plan.json");
@@ -264,7 +266,7 @@ test("a variant's file beside the plan is part of the question", (context) => {
   assert.notEqual(idWith(true), idWith(false));
 });
 
-test("a plan that cannot be asked is one error, with the place and how to mend it", () => {
+test("reports the location of an error in a plan", () => {
   const plan = planOf({ matrix: { variant: ["etcd-3.4"] } });
   const cases: readonly (readonly [unknown, RegExp])[] = [
     [{ ...plan, matrix: { variant: ["etcd-9"] } }, /unknown variant "etcd-9"/],
@@ -301,7 +303,7 @@ test("a plan that cannot be asked is one error, with the place and how to mend i
     const read = parseDocument("quorate-sweep-plan", JSON.stringify(document));
     if (!read.ok) return read.error;
     try {
-      return `no error, but ${expandSweepPlan(read.value, root).length} cells`;
+      return `no error, but ${expandSweepPlan(read.value, repositoryRoot).length} cells`;
     } catch (error) {
       return String(error);
     }

@@ -1,4 +1,4 @@
-/** A worker thread begins from the sources, whatever the main thread runs under. */
+/** Starting worker threads from the TypeScript sources. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads";
 
 import { resolveWorkerUrl } from "../../../checker/sweep/worker-entry.ts";
 
-test("a thread whose file is missing fails with its name", async () => {
+test("names the missing entry point of a worker", async () => {
   const worker = new Worker(resolveWorkerUrl("missing-worker"));
   const [error] = (await once(worker, "error")) as [Error];
   assert.match(error.message, /missing-worker\.ts/);

@@ -10,7 +10,7 @@ import test from "node:test";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { root } from "../../support/figures.ts";
+import { repositoryRoot } from "../../support/figures.ts";
 import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("etcd", "etcd-server");
@@ -59,7 +59,7 @@ for (const options of ["--fault rejoin", "--logger capnslog --pre-vote off --tic
       createFolder(context),
     ];
     const { status, stdout, stderr } = spawnSync(process.execPath, args, {
-      cwd: root,
+      cwd: repositoryRoot,
       encoding: "utf8",
     });
     assert.equal(status, 0, stdout + stderr);
@@ -70,7 +70,11 @@ for (const signal of ["SIGTERM", "SIGKILL"] as const) {
   test(`leaves no server or folder behind after ${signal}`, async (context) => {
     const folder = createFolder(context);
     const env = { ...process.env, TMPDIR: folder };
-    const drill = spawn(process.execPath, drillArguments, { cwd: root, env, stdio: "ignore" });
+    const drill = spawn(process.execPath, drillArguments, {
+      cwd: repositoryRoot,
+      env,
+      stdio: "ignore",
+    });
     context.after(() => drill.kill());
     const closed = once(drill, "close");
     await waitFor("the servers", () => countProcesses(folder) >= 3);
@@ -88,7 +92,7 @@ test("leaves no folder behind when it is killed before the first server starts",
     process.kill(process.pid, "SIGKILL");`;
   const args = ["--import", "tsx", "--input-type=module", "-e", script];
   const { signal } = spawnSync(process.execPath, args, {
-    cwd: root,
+    cwd: repositoryRoot,
     env: { ...process.env, TMPDIR: folder },
   });
   assert.equal(signal, "SIGKILL");

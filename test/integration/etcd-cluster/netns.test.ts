@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { createNamespaceNetwork } from "../../../checker/drill/netns.ts";
 import type { DrillMemberName, DrillNetwork } from "../../../checker/drill/network.ts";
 
-/** On the machine of `from`, reads what `to` sends to whoever connects. */
+/** Connects from one namespace to another and returns the response, or "" on failure. */
 const readFrom = (net: DrillNetwork, from: DrillMemberName, to: DrillMemberName): string => {
   const { hostname, port } = new URL(net.urlsOf(to).peer);
   const script = `
@@ -20,7 +20,7 @@ const readFrom = (net: DrillNetwork, from: DrillMemberName, to: DrillMemberName)
   return spawnSync(program, args, { encoding: "utf8" }).stdout;
 };
 
-test("a machine is cut off, loses one link, or reboots, and comes back as it was", async (context) => {
+test("isolates, disconnects and reboots a host, and restores it", async (context) => {
   const net = await createNamespaceNetwork();
   const servers: ChildProcess[] = [];
   context.after(() => {

@@ -9,14 +9,14 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { etcd34Rules, etcd35Rules, etcd36Rules } from "../../../model/cluster/variants.ts";
-import { played } from "../../checker/conformance/interaction.ts";
+import { runInteractionTest } from "../../checker/conformance/interaction.ts";
 
 const versions = { "3.4": etcd34Rules, "3.5": etcd35Rules, "3.6": etcd36Rules } as const;
 
 const ofDebian = "/usr/share/gocode/src/go.etcd.io/etcd/raft/testdata";
 const given = (process.env["QUORATE_RAFT_TESTDATA"] ?? "").split(",").filter((one) => one !== "");
 
-/** What the model lacks, as the player names it. */
+/** The features that the model is known not to support. */
 const lacking =
   /^(joint consensus|the option (async-storage-writes|max-committed-size-per-ready)) /;
 
@@ -32,7 +32,7 @@ for (const one of [`3.4:${ofDebian}`, ...given]) {
     assert.ok(files.length > 0, `${folder} has no .txt files`);
     let whole = 0;
     for (const name of files) {
-      const { lacks, difference } = played(
+      const { lacks, difference } = runInteractionTest(
         readFileSync(join(folder, name), "utf8"),
         versions[version],
       );

@@ -13,10 +13,10 @@ import { createRecordingReplayer } from "../../../checker/conformance/replay.ts"
 import { buildDriver } from "../../../checker/modules/etcd-library/build.ts";
 import { connectToDriver } from "../../../checker/modules/etcd-library/connection.ts";
 import type { DriverResponse } from "../../../checker/modules/etcd-library/connection.ts";
-import { chosen } from "./chosen.ts";
-import { membersWalk } from "./members.ts";
-import type { MembersWalk } from "./members.ts";
-import { rendered } from "./schedule.ts";
+import { handWrittenSchedules } from "./hand-written-schedules.ts";
+import { generateMembershipSchedule } from "./random-schedules.ts";
+import type { MembershipSchedule } from "./random-schedules.ts";
+import { toDriverInput } from "./schedule.ts";
 
 const recordings = new URL("../../checker/conformance/", import.meta.url);
 
@@ -30,9 +30,9 @@ function runOnLibrary(requests: readonly object[]): DriverResponse[] {
 }
 
 /** Asserts that model and library agree on every step, and returns the library's recording. */
-function assertAgreement(walks: readonly MembersWalk[]): DriverResponse[] {
+function assertAgreement(walks: readonly MembershipSchedule[]): DriverResponse[] {
   const requests = walks.map(
-    ({ start, transitions, rules }) => rendered(start, transitions, rules).lines,
+    ({ start, transitions, rules }) => toDriverInput(start, transitions, rules).lines,
   );
   const recording = runOnLibrary(requests.flat());
   assert.equal(
@@ -73,18 +73,20 @@ test("the driver reproduces a recording that an independent program made", () =>
 });
 
 test("model and library agree on the hand-written schedules", () => {
-  const recording = assertAgreement(chosen);
+  const recording = assertAgreement(handWrittenSchedules);
   if (process.env["UPDATE"] === undefined) return;
   const text = recording.map((line) => `${JSON.stringify(line)}\n`).join("");
   writeFileSync(new URL("chosen.jsonl.gz", recordings), gzipSync(text, { level: 9 }));
 });
 
 test("model and library agree on random walks with membership changes, snapshots and reads", () => {
-  assertAgreement(Array.from({ length: 60 }, (_, seed) => membersWalk(seed, 150, seed % 2 === 0)));
+  assertAgreement(
+    Array.from({ length: 60 }, (_, seed) => generateMembershipSchedule(seed, 150, seed % 2 === 0)),
+  );
 });
 
 test("the comparison fails if the model has another rule", () => {
-  const walks = chosen.map((walk) => ({
+  const walks = handWrittenSchedules.map((walk) => ({
     ...walk,
     rules: { ...walk.rules, newLeader: "3.1" as const },
   }));

@@ -1,7 +1,6 @@
 /**
- * What happens to nodes, one move after another, in a form from which moves can be left out: a
- * message is named for the move that sent it, not numbered, and a move whose message was never sent
- * is passed over.
+ * Schedules of steps for the Go driver. A message is named after the step that sent it, and a step
+ * whose message was never sent is skipped, so any step can be removed.
  */
 
 import type { RecordingHeader, JsonObject } from "../../../checker/conformance/recording.ts";
@@ -15,15 +14,15 @@ import { compactLog } from "../../../model/raft/membership.ts";
 import { createSnapshotStatusMessage, step } from "../../../model/raft/step.ts";
 import { toDriverHeader } from "../../../checker/modules/etcd-library/step.ts";
 
-/** `name` is unique in its schedule; `draws`: the random timeouts, as many as are needed. */
-export type Move = { readonly name: string; readonly hold?: boolean } & (
+/** One step. `name` is unique in its schedule, and `draws` supplies its random timeouts. */
+export type ScheduleStep = { readonly name: string; readonly hold?: boolean } & (
   | {
       readonly type: "proposeChange";
       readonly node: NodeId;
       readonly change: ConfChange;
       readonly draws: readonly number[];
     }
-  /** Passed over where that is not applied, or forgotten already. */
+  /** Skipped if the index is not applied or is already compacted. */
   | { readonly type: "compact"; readonly node: NodeId; readonly to: Index }
   | {
       readonly type: "reportSnapshot";
@@ -55,27 +54,27 @@ export type Move = { readonly name: string; readonly hold?: boolean } & (
   | { readonly type: "drop" | "duplicate"; readonly message: string }
 );
 
-export const sentName = (transition: string, position: number): string =>
+export const sentMessageName = (transition: string, position: number): string =>
   `${transition}.${position}`;
-/** The message that a duplicate puts in flight. */
-export const copyName = (transition: string): string => `${transition}.copy`;
-/** A message that is in flight at the start. */
-export const startName = (position: number): string => sentName("start", position);
+/** Names the message that a duplicate step creates. */
+export const duplicateMessageName = (transition: string): string => `${transition}.copy`;
+/** Names a message that is initially in flight. */
+export const initialMessageName = (position: number): string => sentMessageName("start", position);
 
-export interface Start {
+export interface ScheduleStart {
   readonly name: string;
   readonly nodes: readonly NodeState[];
   readonly inFlight: readonly Message[];
 }
 
-export interface Rendered {
-  /** As the driver takes them, in order: the trace's header first. */
+export interface DriverInput {
+  /** The driver's input, starting with the header. */
   readonly lines: readonly [RecordingHeader, ...JsonObject[]];
-  /** The moves of the lines after the header; those passed over are not among them. */
-  readonly transitions: readonly Move[];
-  /** The model's nodes after each of these; null where the library is to panic. */
+  /** The steps that were not skipped. */
+  readonly transitions: readonly ScheduleStep[];
+  /** The acting node after each step, or null after a panic or a network action. */
   readonly after: readonly (NodeState | null)[];
-  /** What the last of them sent. */
+  /** The messages that the last step sent. */
   readonly sent: readonly Message[];
 }
 
@@ -84,8 +83,12 @@ interface Sent {
   readonly message: Message;
 }
 
-/** Runs the moves through the model, which numbers the messages and counts the draws. */
-export function rendered(start: Start, transitions: readonly Move[], rules: Rules): Rendered {
+/** Converts a schedule to driver input, using the model to number messages and count draws. */
+export function toDriverInput(
+  start: ScheduleStart,
+  transitions: readonly ScheduleStep[],
+  rules: Rules,
+): DriverInput {
   const nodes = new Map(start.nodes.map((node) => [node.id, node]));
   const bag = new Map<string, Sent>();
   let last = 0;
@@ -94,18 +97,18 @@ export function rendered(start: Start, transitions: readonly Move[], rules: Rule
     bag.set(name, { id: last, message });
     return last;
   };
-  for (const [at, message] of start.inFlight.entries()) put(startName(at), message);
+  for (const [at, message] of start.inFlight.entries()) put(initialMessageName(at), message);
   const lines: [RecordingHeader, ...JsonObject[]] = [
     { ...toDriverHeader(start.nodes, start.inFlight, rules), trace: start.name },
   ];
-  const taken: Move[] = [];
+  const taken: ScheduleStep[] = [];
   const after: (NodeState | null)[] = [];
   let sent: readonly Message[] = [];
   for (const transition of transitions) {
     const found = "message" in transition ? bag.get(transition.message) : null;
     if (found === undefined) continue;
     if (transition.type === "compact") {
-      const forgetful = forgetting(nodes.get(transition.node), transition.to);
+      const forgetful = tryCompact(nodes.get(transition.node), transition.to);
       if (forgetful === null) continue;
       nodes.set(transition.node, forgetful);
       taken.push(transition);
@@ -118,18 +121,19 @@ export function rendered(start: Start, transitions: readonly Move[], rules: Rule
     if (isBagMove(transition)) {
       lines.push({ action: bagAction(transition.type, found?.id ?? 0) });
       if (transition.type === "duplicate" && found !== null)
-        put(copyName(transition.name), found.message);
+        put(duplicateMessageName(transition.name), found.message);
       after.push(null);
       continue;
     }
     const { id, input } = inputOf(transition, found, nodes);
-    const node = nodeIn(nodes, id);
+    const node = getNode(nodes, id);
     const { drawn } = step(node, input, rules, transition.hold);
     const draws = drawsOf(transition.draws, drawn, rules);
     const made = step(node, { ...input, draws }, rules, transition.hold);
     nodes.set(id, made.node);
     sent = made.sent;
-    for (const [at, message] of made.sent.entries()) put(sentName(transition.name, at), message);
+    for (const [at, message] of made.sent.entries())
+      put(sentMessageName(transition.name, at), message);
     lines.push({ action: nodeAction(transition, found?.id ?? 0, id, draws) });
     after.push(made.panic === null ? made.node : null);
     if (made.panic !== null) break;
@@ -137,7 +141,7 @@ export function rendered(start: Start, transitions: readonly Move[], rules: Rule
   return { lines, transitions: taken, after, sent };
 }
 
-function nodeIn(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
+function getNode(nodes: ReadonlyMap<NodeId, NodeState>, id: NodeId): NodeState {
   const node = nodes.get(id);
   if (node === undefined) throw new Error(`a move at node ${id}, which does not exist`);
   return node;
@@ -149,17 +153,17 @@ const drawsOf = (
   { electionTick }: Rules,
 ): readonly number[] => Array.from({ length: count }, (_, at) => given[at] ?? electionTick);
 
-type BagMove = Extract<Move, { readonly type: "drop" | "duplicate" }>;
-type NodeMove = Exclude<Move, BagMove | { readonly type: "compact" }>;
+type BagMove = Extract<ScheduleStep, { readonly type: "drop" | "duplicate" }>;
+type NodeMove = Exclude<ScheduleStep, BagMove | { readonly type: "compact" }>;
 
-/** Is it applied, and still in the log? */
-export const mayForget = ({ log, commit, applied = commit }: NodeState, to: Index): boolean =>
+/** Tests whether an index is applied and still in the log. */
+export const canCompactTo = ({ log, commit, applied = commit }: NodeState, to: Index): boolean =>
   to > log.base.last && to <= applied;
 
-const forgetting = (node: NodeState | undefined, to: Index): NodeState | null =>
-  node !== undefined && mayForget(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
+const tryCompact = (node: NodeState | undefined, to: Index): NodeState | null =>
+  node !== undefined && canCompactTo(node, to) ? { ...node, log: compactLog(node.log, to) } : null;
 
-const isBagMove = (transition: Move): transition is BagMove =>
+const isBagMove = (transition: ScheduleStep): transition is BagMove =>
   transition.type === "drop" || transition.type === "duplicate";
 
 function inputOf(
@@ -177,7 +181,7 @@ function inputOf(
       return { id: transition.node, input: { kind: "propose", change: transition.change, draws } };
     case "reportSnapshot": {
       const message = createSnapshotStatusMessage(
-        nodeIn(nodes, transition.node),
+        getNode(nodes, transition.node),
         transition.of,
         transition.reject,
       );

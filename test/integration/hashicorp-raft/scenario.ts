@@ -2,8 +2,8 @@ import type { ScenarioFile } from "../../../traces/schema/documents.ts";
 
 const log = [{ term: 7, last: 20 }];
 
-/** mn-1 was away, and comes back so many terms ahead. */
-export const returning = (termsAhead: number): ScenarioFile => ({
+/** Creates a scenario in which mn-1 rejoins `termsAhead` terms ahead of the others. */
+export const createRejoinScenario = (termsAhead: number): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
   name: "returning",

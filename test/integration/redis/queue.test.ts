@@ -1,4 +1,4 @@
-/** A sweep through a real Redis, which goes away in the middle of it and comes back. */
+/** Sweeps through a real Redis server. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,15 +7,20 @@ import { join } from "node:path";
 import test from "node:test";
 
 import { quorate as inProcess } from "../../checker/commands/in-process.ts";
-import { freePort, quorate, redisServer, until } from "../../checker/sweep/processes.ts";
+import {
+  findFreePort,
+  spawnQuorate,
+  startRedisServer,
+  pollUntil,
+} from "../../checker/sweep/processes.ts";
 import { requireProgram } from "../../support/programs.ts";
 
 requireProgram("redis-server", "redis-server");
 
-test("a sweep outlives its Redis, and its worker says so in a line and ends when told", async (context) => {
+test("survives a Redis restart, and stops a disconnected worker on SIGTERM", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
-  const redis = await redisServer(folder, ["--requirepass", "sesame"]);
+  const redis = await startRedisServer(folder, ["--requirepass", "sesame"]);
   context.after(redis.kill);
   const plan = join(folder, "plan.json");
   const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], ask: ["odds"] };
@@ -25,20 +30,25 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   );
   const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
 
-  const sweep = quorate(["sweep", plan, "--store", join(folder, "store"), "--format", "csv"], env);
-  await until("the sweep waiting for a worker", 60, () =>
+  const sweep = spawnQuorate(
+    ["sweep", plan, "--store", join(folder, "store"), "--format", "csv"],
+    env,
+  );
+  await pollUntil("the sweep waiting for a worker", 60, () =>
     sweep.err().includes("waiting for a worker"),
   );
   await redis.kill();
-  await until("the sweep misses Redis", 60, () => sweep.err().includes("Redis is unreachable"));
+  await pollUntil("the sweep misses Redis", 60, () => sweep.err().includes("Redis is unreachable"));
   await redis.start();
-  const worker = quorate(["worker", "--jobs", "1"], env);
+  const worker = spawnQuorate(["worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
   assert.equal(await sweep.ended, 0, sweep.err());
   assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
 
   await redis.kill();
-  await until("the worker misses Redis", 60, () => worker.err().includes("Redis is unreachable"));
+  await pollUntil("the worker misses Redis", 60, () =>
+    worker.err().includes("Redis is unreachable"),
+  );
   await new Promise((resolve) => setTimeout(resolve, 2_500));
   worker.child.kill("SIGTERM");
   assert.equal(await worker.ended, 0);
@@ -46,8 +56,8 @@ test("a sweep outlives its Redis, and its worker says so in a line and ends when
   assert.doesNotMatch(worker.err() + sweep.err(), /sesame|\n {4}at /);
 });
 
-test("where cannot connect to Redis is one error that does not show a password", async () => {
-  const port = await freePort();
+test("reports a connection failure without the password", async () => {
+  const port = await findFreePort();
   const { code, err } = await inProcess("worker", "--queue", `redis://:secret@127.0.0.1:${port}`);
   assert.equal(code, 2);
   const expected =
@@ -55,10 +65,10 @@ test("where cannot connect to Redis is one error that does not show a password",
   assert.match(err, expected);
 });
 
-test("an answer that a time limit cut short is not reused by the next sweep", async (context) => {
+test("does not reuse a timed-out result in the next sweep", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-"));
   context.after(() => rmSync(folder, { recursive: true }));
-  const redis = await redisServer(folder, []);
+  const redis = await startRedisServer(folder, []);
   context.after(redis.kill);
   const plan = join(folder, "plan.json");
   const matrix = { variant: ["etcd-3.4"], members: [5], delay: [1], ask: ["ElectionRounds:50"] };
@@ -73,9 +83,9 @@ test("an answer that a time limit cut short is not reused by the next sweep", as
     }),
   );
   const env = { QUORATE_QUEUE: redis.url };
-  const startSweep = () => quorate(["sweep", plan, "--store", join(folder, "store")], env);
+  const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(folder, "store")], env);
 
-  const worker = quorate(["worker", "--jobs", "1"], env);
+  const worker = spawnQuorate(["worker", "--jobs", "1"], env);
   context.after(() => worker.child.kill("SIGKILL"));
   assert.equal(await startSweep().ended, 3);
   worker.child.kill("SIGTERM");
@@ -83,7 +93,7 @@ test("an answer that a time limit cut short is not reused by the next sweep", as
 
   const second = startSweep();
   context.after(() => second.child.kill("SIGKILL"));
-  await until("the second sweep waiting for a worker", 120, () =>
+  await pollUntil("the second sweep waiting for a worker", 120, () =>
     second.err().includes("waiting for a worker"),
   );
 });

@@ -20,8 +20,8 @@ import { createStatusTracker } from "../../../traces/logs/diagnosis/follow.ts";
 import type { History } from "../../../traces/logs/history/history.ts";
 import { readLogs } from "../../../traces/logs/ingest/read-logs.ts";
 import { discoverLocalLogs } from "../../../traces/logs/ingest/discover.ts";
-import { root } from "../../support/figures.ts";
-import { cli, until } from "../../checker/sweep/processes.ts";
+import { repositoryRoot } from "../../support/figures.ts";
+import { bundledCliCommand, pollUntil } from "../../checker/sweep/processes.ts";
 import { historyOf, id, json } from "./reading.ts";
 
 const other = "9c64fba479c5e94";
@@ -31,8 +31,8 @@ const line = (says: string, ageMs = 0): string =>
   `${json(`"${new Date(Date.now() - ageMs).toISOString()}"`, '"logger":"raft",', says)}\n`;
 
 function explaining(...args: readonly string[]) {
-  const [node, program] = cli;
-  const child = spawn(node, [program, "explain", ...args], { cwd: root, stdio: "pipe" });
+  const [node, program] = bundledCliCommand;
+  const child = spawn(node, [program, "explain", ...args], { cwd: repositoryRoot, stdio: "pipe" });
   const said = { out: "", err: "" };
   child.stdout.on("data", (text: Buffer) => (said.out += text.toString()));
   child.stderr.on("data", (text: Buffer) => (said.err += text.toString()));
@@ -42,7 +42,7 @@ function explaining(...args: readonly string[]) {
 
 test("a pipe that ends is explained", async () => {
   const { child, said, ended } = explaining();
-  child.stdin.end(readFileSync(join(root, "test/traces/logs/samples/incident.txt")));
+  child.stdin.end(readFileSync(join(repositoryRoot, "test/traces/logs/samples/incident.txt")));
   assert.equal(await ended, 0);
   assert.match(said.out, /^No stable leader for 13\.0 s/);
 });
@@ -50,7 +50,7 @@ test("a pipe that ends is explained", async () => {
 test("reports changes in a busy log as they happen, and prints one document on Ctrl-C", async (context) => {
   const { child, said, ended } = explaining("--format", "json");
   const waitFor = (status: RegExp): Promise<void> =>
-    until(String(status), 60, () => status.test(said.err));
+    pollUntil(String(status), 60, () => status.test(said.err));
   const noise = setInterval(() => child.stdin.write(line("apply request took too long")), 100);
   context.after(() => {
     clearInterval(noise);

@@ -1,4 +1,4 @@
-/** Random schedules in which members come and go, logs are compacted, and what is committed waits. */
+/** Random schedules with membership changes, compaction and delayed application of entries. */
 
 import { createSeededRandom } from "../../../checker/check/simulate.ts";
 import type { SeededRandom } from "../../../checker/check/simulate.ts";
@@ -9,20 +9,31 @@ import { asIndex, noIndex, asNodeId, noNode, noTerm } from "../../../model/raft/
 import type { NodeState } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import { copyName, mayForget, rendered, sentName, startName } from "./schedule.ts";
-import type { Move, Start } from "./schedule.ts";
+import {
+  duplicateMessageName,
+  canCompactTo,
+  toDriverInput,
+  sentMessageName,
+  initialMessageName,
+} from "./schedule.ts";
+import type { ScheduleStep, ScheduleStart } from "./schedule.ts";
 
-export interface MembersWalk {
-  readonly start: Start;
-  readonly transitions: readonly Move[];
+export interface MembershipSchedule {
+  readonly start: ScheduleStart;
+  readonly transitions: readonly ScheduleStep[];
   readonly rules: Rules;
 }
 
 /**
- * The same for the same seed. Between 1 and 3 voters, at times a learner; the others are to join.
- * `hasReads`: servers also ask to read, now and then with an id that they have used before.
+ * Generates a deterministic schedule that starts with one to three voters and at most one learner.
+ *
+ * @param hasReads - Adds ReadIndex requests, some of which reuse an id.
  */
-export function membersWalk(seed: number, steps: number, hasReads = false): MembersWalk {
+export function generateMembershipSchedule(
+  seed: number,
+  steps: number,
+  hasReads = false,
+): MembershipSchedule {
   const random = createSeededRandom(seed);
   const pick = <Item>(items: readonly Item[]): Item => {
     const found = items[random.below(items.length)];
@@ -49,28 +60,30 @@ export function membersWalk(seed: number, steps: number, hasReads = false): Memb
   const timeout = (): number => rules.electionTick + random.below(rules.electionTick);
   const nodes = rules.members.map((id) => createNode(id, disk, rules, timeout()));
   const start = { name: `members, seed ${seed}`, nodes, inFlight: [] };
-  const transitions: Move[] = [];
+  const transitions: ScheduleStep[] = [];
   let state: Schedule = { nodes, flying: [] };
   while (transitions.length < steps) {
     const name = String(transitions.length);
     const draws = [timeout(), timeout(), timeout()];
-    // Half a walk is with slow servers, which apply what is committed at one step in eight.
+    // During half of the walk, servers apply committed entries in only one step out of eight.
     const holds = random.below(8) < (Math.floor(transitions.length / 40) % 2 === 0 ? 1 : 7);
     const common = { name, draws, ...(holds ? { hold: true } : {}) };
     const reads = hasReads && random.below(6) === 0;
-    const transition = reads ? readIn(rules, common, random) : moveIn(state, common, rules, random);
+    const transition = reads
+      ? pickRead(rules, common, random)
+      : pickStep(state, common, rules, random);
     if (transition === null) continue;
     transitions.push(transition);
-    state = after(state, transition, rules);
+    state = applyStep(state, transition, rules);
   }
   return { start, transitions, rules };
 }
 
-const readIn = (
+const pickRead = (
   { members }: Rules,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   random: SeededRandom,
-): Move => ({
+): ScheduleStep => ({
   ...common,
   type: "readIndex",
   node: asNodeId(1 + random.below(members.length)),
@@ -82,13 +95,13 @@ interface Schedule {
   readonly flying: readonly { readonly name: string; readonly message: Message }[];
 }
 
-/** Mostly time and messages; null: what was thought of is not possible now. */
-function moveIn(
+/** Picks a random step, mostly a tick or a delivery. Returns null if it is not enabled. */
+function pickStep(
   { nodes, flying }: Schedule,
   common: { readonly name: string; readonly draws: readonly number[]; readonly hold?: boolean },
   rules: Rules,
   random: SeededRandom,
-): Move | null {
+): ScheduleStep | null {
   const node = nodes[random.below(nodes.length)];
   const leader = nodes.find(({ role }) => role === "leader") ?? node;
   const sent = flying[random.below(Math.min(flying.length, 4))];
@@ -116,7 +129,7 @@ function moveIn(
   }
   if (chance < 96) {
     const to = asIndex(node.log.base.last + 1 + random.below(4));
-    return mayForget(node, to) ? { name, type: "compact", node: node.id, to } : null;
+    return canCompactTo(node, to) ? { name, type: "compact", node: node.id, to } : null;
   }
   if (chance < 97)
     return sent === undefined ? null : { name, type: "duplicate", message: sent.name };
@@ -124,25 +137,26 @@ function moveIn(
   return { ...common, type: "restart", node: node.id, advance: random.below(rules.electionTick) };
 }
 
-/** What a move leads to, by way of the schedule that it is a part of. */
-function after({ nodes, flying }: Schedule, transition: Move, rules: Rules): Schedule {
+/** Returns the state after one step. */
+function applyStep({ nodes, flying }: Schedule, transition: ScheduleStep, rules: Rules): Schedule {
   const inFlight = flying.map(({ message }) => message);
   const named =
     "message" in transition ? flying.findIndex(({ name }) => name === transition.message) : -1;
-  const own: Move =
-    "message" in transition ? { ...transition, message: startName(named) } : transition;
-  const made = rendered({ name: "", nodes, inFlight }, [own], rules);
+  const own: ScheduleStep =
+    "message" in transition ? { ...transition, message: initialMessageName(named) } : transition;
+  const made = toDriverInput({ name: "", nodes, inFlight }, [own], rules);
   const next = made.after[0];
   if (transition.type === "duplicate") {
     const { message } = flying[named] ?? { message: null };
-    const copies = message === null ? [] : [{ name: copyName(transition.name), message }];
+    const copies =
+      message === null ? [] : [{ name: duplicateMessageName(transition.name), message }];
     return { nodes, flying: [...flying, ...copies] };
   }
   return {
     nodes: nodes.map((node) => (next?.id === node.id ? next : node)),
     flying: [
       ...flying.filter((_, at) => at !== named),
-      ...made.sent.map((message, at) => ({ name: sentName(transition.name, at), message })),
+      ...made.sent.map((message, at) => ({ name: sentMessageName(transition.name, at), message })),
     ],
   };
 }

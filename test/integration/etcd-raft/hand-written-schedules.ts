@@ -6,45 +6,45 @@ import type { Log } from "../../../model/raft/node.ts";
 import { createNode } from "../../../model/raft/restart.ts";
 import { mergeEntryRuns, lastTerm } from "../../../model/raft/log.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
-import type { MembersWalk } from "./members.ts";
-import type { Move } from "./schedule.ts";
+import type { MembershipSchedule } from "./random-schedules.ts";
+import type { ScheduleStep } from "./schedule.ts";
 
 const draws = [5, 5, 5];
-const ticks = (name: string, count: number): readonly Move[] =>
+const ticks = (name: string, count: number): readonly ScheduleStep[] =>
   Array.from({ length: count }, (_, at) => ({
     name: `${name}${at + 1}`,
     type: "tick",
     node: asNodeId(1),
     draws,
   }));
-const deliver = (name: string, message: string): Move => ({
+const deliver = (name: string, message: string): ScheduleStep => ({
   name,
   type: "deliver",
   message,
   draws,
 });
 
-/** The first two messages of a move, which are for members 2 and 3. */
-const both = (name: string, from: string): readonly Move[] =>
+/** Delivers the first two messages of a step, to members 2 and 3. */
+const both = (name: string, from: string): readonly ScheduleStep[] =>
   [2, 3].map((to) => deliver(`${name}${to}`, `${from}.${to - 2}`));
-/** What is committed stays unapplied. */
-const slowly = (transition: Move): Move => ({ ...transition, hold: true });
+/** Defers the application of committed entries. */
+const slowly = (transition: ScheduleStep): ScheduleStep => ({ ...transition, hold: true });
 
-/** Member 1 stands for election, and the second one's vote makes it the leader. */
-const elected: readonly Move[] = [
+/** Member 1 campaigns and wins with the vote of member 2. */
+const elected: readonly ScheduleStep[] = [
   ...ticks("wait", 3),
   deliver("vote", "wait3.0"),
   deliver("won", "vote.0"),
 ];
 
-/** The last entry of its snapshot, and the terms of the entries after it. */
+/** A snapshot position and the terms of the entries after it. */
 interface OwnLog {
   readonly base?: { readonly term: number; readonly last: number };
   readonly terms: readonly number[];
 }
 
 interface Own {
-  /** By member; empty where none is given. */
+  /** The log of each member. The default is empty. */
   readonly logs?: readonly OwnLog[];
   readonly oneEntryPerAppend?: boolean;
 }
@@ -54,9 +54,9 @@ function schedule(
   name: string,
   members: number,
   voters: number,
-  transitions: readonly Move[],
+  transitions: readonly ScheduleStep[],
   { logs = [], oneEntryPerAppend = false }: Own = {},
-): MembersWalk {
+): MembershipSchedule {
   const rules: Rules = {
     ...etcd34Rules,
     checkQuorum: true,
@@ -86,7 +86,7 @@ function schedule(
 
 const short: OwnLog = { base: { term: 2, last: 3 }, terms: [2] };
 
-export const chosen: readonly MembersWalk[] = [
+export const handWrittenSchedules: readonly MembershipSchedule[] = [
   schedule("a leader that only a learner answers steps down", 4, 3, [
     ...elected,
     deliver("learnt", "won.2"),

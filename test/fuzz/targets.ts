@@ -1,4 +1,4 @@
-/** Kinds of hostile input: how one is made from real ones, and which command is given it. */
+/** The fuzz targets: an input generator and the command that reads it. */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,36 +19,39 @@ import { formatResult, formatSavedFiles } from "../../checker/report/check.ts";
 import { formatGithub } from "../../checker/report/github.ts";
 import { formatJunit } from "../../checker/report/junit.ts";
 import type { CheckReport } from "../../traces/schema/documents.ts";
-import { breachOf, endOf } from "./oracle.ts";
-import { mutatedBytes, mutatedJson, one, strangeTexts } from "./mutate.ts";
+import { findOutputViolation, captureOutcome } from "./oracle.ts";
+import { mutateBytes, mutateJson, pickRandom, hostileStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
 
-/** One case: makes its input in the folder, runs a command on it, and says what is invalid, or null. */
-export type Kind = (random: SeededRandom, folder: string) => Promise<string | null>;
+/** Writes an input to `folder` and runs a command on it. Returns the failure, or null. */
+export type FuzzTarget = (random: SeededRandom, folder: string) => Promise<string | null>;
 
-export const kinds = {
+export const fuzzTargets = {
   log: (random: SeededRandom, folder: string) =>
-    explained(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
+    fuzzExplain(put(folder, "mn-0.log", mutateBytes(logOf(random), random)), random),
   "generated log": (random: SeededRandom, folder: string) =>
-    explained(put(folder, "mn-0.log", generatedLog(random)), random),
+    fuzzExplain(put(folder, "mn-0.log", generatedLog(random)), random),
   "compressed log": (random: SeededRandom, folder: string) =>
-    explained(put(folder, "mn-0.log.gz", zippedLog(random)), random),
+    fuzzExplain(put(folder, "mn-0.log.gz", zippedLog(random)), random),
   "validated log": (random: SeededRandom, folder: string) =>
-    validated(put(folder, "mn-0.log", mutatedBytes(logOf(random), random)), random),
+    fuzzValidate(put(folder, "mn-0.log", mutateBytes(logOf(random), random)), random),
   trace: (random: SeededRandom, folder: string) =>
-    traced(put(folder, "a.trace.json", mutatedDocument(one(random, seeds.traces), random)), random),
+    fuzzTrace(
+      put(folder, "a.trace.json", mutatedDocument(pickRandom(random, seeds.seedTraces), random)),
+      random,
+    ),
   recording: (random: SeededRandom, folder: string) =>
-    conformed(put(folder, "a.jsonl", mutatedRecording(random))),
+    fuzzConform(put(folder, "a.jsonl", mutatedRecording(random))),
   variant: (random: SeededRandom, folder: string) =>
-    variantRead(put(folder, "a.json", mutatedDocument(seeds.variant, random))),
+    variantRead(put(folder, "a.json", mutatedDocument(seeds.seedVariant, random))),
   scenario: (random: SeededRandom, folder: string) =>
-    scenarioRead(put(folder, "a.json", mutatedDocument(seeds.scenario, random))),
+    scenarioRead(put(folder, "a.json", mutatedDocument(seeds.seedScenario, random))),
   plan: (random: SeededRandom, folder: string) =>
-    planRead(put(folder, "a.json", mutatedDocument(seeds.plan, random))),
-  report: (random: SeededRandom) => reported(random),
-} as const satisfies Readonly<Record<string, Kind>>;
+    planRead(put(folder, "a.json", mutatedDocument(seeds.seedPlan, random))),
+  report: (random: SeededRandom) => fuzzReport(random),
+} as const satisfies Readonly<Record<string, FuzzTarget>>;
 
-export type KindName = keyof typeof kinds;
+export type FuzzTargetName = keyof typeof fuzzTargets;
 
 function put(folder: string, name: string, content: Buffer | string): string {
   const path = join(folder, name);
@@ -56,16 +59,16 @@ function put(folder: string, name: string, content: Buffer | string): string {
   return path;
 }
 
-const logOf = (random: SeededRandom): Buffer => Buffer.from(one(random, seeds.logs));
+const logOf = (random: SeededRandom): Buffer => Buffer.from(pickRandom(random, seeds.seedLogs));
 
-/** Lines that hold what etcd's hold, and what no etcd would write. */
+/** Generates lines in etcd's formats with extreme values. */
 function generatedLog(random: SeededRandom): string {
   const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
   return sample.join("\n");
 }
 
 const word = fc.oneof(
-  fc.constantFrom(...strangeTexts),
+  fc.constantFrom(...hostileStrings),
   fc.string({ unit: "binary", maxLength: 30 }),
 );
 const number = fc.oneof(
@@ -77,7 +80,7 @@ const hex = fc.oneof(
   fc.constantFrom("8296553e8d2c027d", "4bc7141c11bf71da", "0", "f".repeat(16), "f".repeat(17)),
   word,
 );
-const said = fc.oneof(
+const raftMessage = fc.oneof(
   fc
     .tuple(hex, fc.constantFrom("follower", "candidate", "leader", "pre-candidate"), number)
     .map(([node, role, term]) => `${node} became ${role} at term ${term}`),
@@ -109,9 +112,9 @@ const object = fc
       ts: fc.oneof(stamp, fc.double()),
       caller: word,
       logger: word,
-      msg: said,
-      log: said,
-      MESSAGE: said,
+      msg: raftMessage,
+      log: raftMessage,
+      MESSAGE: raftMessage,
       args: fc.array(word),
       "election-timeout": word,
       name: word,
@@ -122,85 +125,106 @@ const object = fc
   )
   .map((fields) => JSON.stringify(fields));
 const line = fc.oneof(
-  said,
+  raftMessage,
   object,
-  fc.tuple(stamp, said).map(([at, text]) => `${at} I | raft: ${text}`),
+  fc.tuple(stamp, raftMessage).map(([at, text]) => `${at} I | raft: ${text}`),
   fc
-    .tuple(said, stamp)
+    .tuple(raftMessage, stamp)
     .map(
       ([text, at]) =>
         `{"level":"info","ts":${JSON.stringify(at)},"logger":"raft","msg":${JSON.stringify(text)}}`,
     ),
-  fc.tuple(word, said).map(([host, text]) => `Mar 13 05:51:08 ${host} etcd[813]: ${text}`),
+  fc.tuple(word, raftMessage).map(([host, text]) => `Mar 13 05:51:08 ${host} etcd[813]: ${text}`),
   fc.json(),
 );
 const logLines = fc.array(line, { minLength: 1, maxLength: 30 });
 
 function zippedLog(random: SeededRandom): Buffer {
-  const zipped = gzipSync(mutatedBytes(logOf(random), random), { level: 1 });
-  return random.below(2) === 0 ? zipped : mutatedBytes(zipped, random);
+  const zipped = gzipSync(mutateBytes(logOf(random), random), { level: 1 });
+  return random.below(2) === 0 ? zipped : mutateBytes(zipped, random);
 }
 
 const mutatedDocument = (text: string, random: SeededRandom): Buffer | string =>
-  random.below(3) === 0 ? mutatedBytes(Buffer.from(text), random) : mutatedJson(text, random);
+  random.below(3) === 0 ? mutateBytes(Buffer.from(text), random) : mutateJson(text, random);
 
 function mutatedRecording(random: SeededRandom): Buffer | string {
-  if (random.below(3) === 0) return mutatedBytes(Buffer.from(seeds.recording), random);
-  const lines = seeds.recording.trimEnd().split("\n");
+  if (random.below(3) === 0) return mutateBytes(Buffer.from(seeds.seedRecording), random);
+  const lines = seeds.seedRecording.trimEnd().split("\n");
   const at = random.below(3) === 0 ? 0 : random.below(lines.length);
-  return lines.map((text, place) => (place === at ? mutatedJson(text, random) : text)).join("\n");
+  return lines.map((text, place) => (place === at ? mutateJson(text, random) : text)).join("\n");
 }
 
-async function explained(path: string, random: SeededRandom): Promise<string | null> {
-  const format = one(random, ["text", "text", "json"] as const);
+async function fuzzExplain(path: string, random: SeededRandom): Promise<string | null> {
+  const format = pickRandom(random, ["text", "text", "json"] as const);
   const options = { format, member: [], model: false, quiet: true } as const;
-  const ended = await endOf((out) => runExplainCommand([path], options, out));
-  return breachOf(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
+  const ended = await captureOutcome((out) => runExplainCommand([path], options, out));
+  return findOutputViolation(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
-async function validated(path: string, random: SeededRandom): Promise<string | null> {
-  const format = one(random, ["text", "json"] as const);
+async function fuzzValidate(path: string, random: SeededRandom): Promise<string | null> {
+  const format = pickRandom(random, ["text", "json"] as const);
   const options = {
-    variant: one(random, ["auto", "etcd-3.1.4"]),
+    variant: pickRandom(random, ["auto", "etcd-3.1.4"]),
     member: [],
     format,
     quiet: true,
     maxSeconds: 0.05,
   };
-  const ended = await endOf((out) => runValidateCommand([path], options, out));
-  return breachOf(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
+  const ended = await captureOutcome((out) => runValidateCommand([path], options, out));
+  return findOutputViolation(ended, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
-async function traced(path: string, random: SeededRandom): Promise<string | null> {
+async function fuzzTrace(path: string, random: SeededRandom): Promise<string | null> {
   const exporter = traceExporters[random.below(traceExporters.length + 1)];
   if (exporter === undefined) {
-    return breachOf(await endOf((out) => runReplayCommand(path, out)), [0, 1], "terminal");
+    return findOutputViolation(
+      await captureOutcome((out) => runReplayCommand(path, out)),
+      [0, 1],
+      "terminal",
+    );
   }
   const { name: to } = exporter;
   const shape = to === "html" ? "html" : "file";
-  return breachOf(
-    await endOf(async (out) => out(await exportTrace(readTraceFile(path), to, path))),
+  return findOutputViolation(
+    await captureOutcome(async (out) => out(await exportTrace(readTraceFile(path), to, path))),
     [0],
     shape,
   );
 }
 
-async function conformed(path: string): Promise<string | null> {
-  return breachOf(await endOf((out) => runConformCommand([path], out)), [0, 1], "terminal");
+async function fuzzConform(path: string): Promise<string | null> {
+  return findOutputViolation(
+    await captureOutcome((out) => runConformCommand([path], out)),
+    [0, 1],
+    "terminal",
+  );
 }
 
 const variantRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`read ${readVariantFile(path).name}`)), [0], "terminal");
+  findOutputViolation(
+    await captureOutcome((out) => out(`read ${readVariantFile(path).name}`)),
+    [0],
+    "terminal",
+  );
 
 const scenarioRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`read ${readScenarioFile(path).name}`)), [0], "terminal");
+  findOutputViolation(
+    await captureOutcome((out) => out(`read ${readScenarioFile(path).name}`)),
+    [0],
+    "terminal",
+  );
 
 const planRead = async (path: string): Promise<string | null> =>
-  breachOf(await endOf((out) => out(`${readSweepPlan(path).cells.length} cells`)), [0], "terminal");
+  findOutputViolation(
+    await captureOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
+    [0],
+    "terminal",
+  );
 
-/** What stands in a report may be of a property of a user's own, and of files' names. */
-async function reported(random: SeededRandom): Promise<string | null> {
-  const text = (): string => one(random, strangeTexts) + one(random, strangeTexts);
+/** Reports can contain untrusted text from user properties and file names. */
+async function fuzzReport(random: SeededRandom): Promise<string | null> {
+  const text = (): string =>
+    pickRandom(random, hostileStrings) + pickRandom(random, hostileStrings);
   const result = {
     variant: text(),
     scenario: text(),
@@ -223,7 +247,7 @@ async function reported(random: SeededRandom): Promise<string | null> {
   const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
   if (commands.length > 0)
     return `a line of the report is a command of its own: ${JSON.stringify(commands)}`;
-  const xml = breachOf(
+  const xml = findOutputViolation(
     { exit: 0, out: escapeControlCharacters(formatJunit(report)), error: "" },
     [0],
     "xml",
@@ -237,5 +261,5 @@ async function reported(random: SeededRandom): Promise<string | null> {
     ),
     error: "",
   };
-  return xml ?? breachOf(plain, [0], "terminal");
+  return xml ?? findOutputViolation(plain, [0], "terminal");
 }
