@@ -83,6 +83,7 @@ const quietMs = 5000;
  */
 export function splitIntoEpisodes(history: History): LogEpisode[] {
   const { all, clocks } = computeCausalOrder(history);
+  const unknownState: LoggedState = {};
   const readers = listObservedMembers(history)
     .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
     .map((member) => ({
@@ -91,7 +92,7 @@ export function splitIntoEpisodes(history: History): LogEpisode[] {
         ({ kind }) => electionLineKinds.has(kind) || kind === "newRaft",
       ),
       next: 0,
-      state: {} as LoggedState,
+      state: { ...unknownState },
     }));
   type Reader = (typeof readers)[number];
 
