@@ -517,10 +517,10 @@ function progressOf(
 }
 
 /** The last index up to which two logs are the same. */
-function agreedUpTo(one: Log, other: Log): Index {
+function agreedUpTo(a: Log, b: Log): Index {
   let agreed = noIndex;
-  for (const [at, run] of one.runs.entries()) {
-    const same = other.runs[at];
+  for (const [i, run] of a.runs.entries()) {
+    const same = b.runs[i];
     if (same === undefined || same.term !== run.term) break;
     agreed = asIndex(Math.min(run.last, same.last));
     if (run.last !== same.last) break;

@@ -114,9 +114,9 @@ function everyDraw(
     input,
     Array.from({ length: mostDraws }, () => first),
   );
-  const timeouts = Array.from({ length: first }, (_, at) => first + at);
+  const timeouts = Array.from({ length: first }, (_, i) => first + i);
   let choices: readonly (readonly number[])[] = [[]];
-  for (let at = 0; at < drawn; at += 1) {
+  for (let i = 0; i < drawn; i += 1) {
     choices = choices.flatMap((chosen) => timeouts.map((timeout) => [...chosen, timeout]));
   }
   return choices;

@@ -104,8 +104,14 @@ function movesOfStep(
 ): readonly MemberTransition[] {
   return steps
     .outcomes(member.node, input)
-    .map((one) =>
-      createMemberTransition({ ...action, draws: one.draws }, processIndex, member, one, effects),
+    .map((outcome) =>
+      createMemberTransition(
+        { ...action, draws: outcome.draws },
+        processIndex,
+        member,
+        outcome,
+        effects,
+      ),
     );
 }
 

@@ -275,7 +275,7 @@ export function findReleaseVariant(name: string): Variant | null {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)\.(\d+)([+-].+)?$/.exec(name) ?? [];
   const version = releases[minor];
-  const base = variants.find((one) => one.name === `${version?.like ?? ""}${options}`);
+  const base = variants.find((variant) => variant.name === `${version?.like ?? ""}${options}`);
   const isMixed = version?.like !== `etcd-${minor}` && options !== "";
   if (version === undefined || base === undefined || isMixed) return null;
   const changed = version.changed.findLast(({ from }) => from <= Number(patch));

@@ -51,8 +51,8 @@ export const lastIndexOfEntries = (entries: readonly EntryRun[], after: Index): 
 
 /** The log up to and including an index; its base stays. */
 export function truncate(log: Log, to: Index): Log {
-  const starts = log.runs.map((_, at) => log.runs[at - 1]?.last ?? log.base.last);
-  const kept = log.runs.filter((_, at) => (starts[at] ?? to) < to).map((run) => upTo(run, to));
+  const starts = log.runs.map((_, i) => log.runs[i - 1]?.last ?? log.base.last);
+  const kept = log.runs.filter((_, i) => (starts[i] ?? to) < to).map((run) => upTo(run, to));
   return { base: log.base, runs: kept };
 }
 
@@ -68,7 +68,7 @@ export function mergeEntryRuns(
   termOf = ({ term }: EntryRun): Term => term,
 ): readonly EntryRun[] {
   const terms = runs.map(termOf);
-  return runs.filter(({ change }, at) => change !== undefined || terms[at + 1] !== terms[at]);
+  return runs.filter(({ change }, i) => change !== undefined || terms[i + 1] !== terms[i]);
 }
 
 /** The log with one more entry. */

@@ -95,7 +95,7 @@ export function normalizeIdleTimer(
   const resetsTimer =
     deliversBeforeNextTick(searchConfig) &&
     node.lead === noNode &&
-    inbox.some((one) => resetsTimerOf(one.message, node.term));
+    inbox.some((message) => resetsTimerOf(message.message, node.term));
   const electionElapsed = resetsTimer ? 0 : Math.min(node.electionElapsed, rules.electionTick);
   const { timeout, timeoutOpen } = timeoutOfAtLeast(rules.electionTick, rules);
   const isSame =

@@ -310,13 +310,13 @@ function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly TermIn
   const starts = [base, ...runs].map(({ last }) => last + 1);
   return [
     { term: base.term, first: base.last, last: base.last },
-    ...runs.map((run, at) => ({ term: run.term, first: starts[at] ?? run.last, last: run.last })),
+    ...runs.map((run, i) => ({ term: run.term, first: starts[i] ?? run.last, last: run.last })),
   ];
 }
 
 const boundariesOf = (runs: readonly EntryRun[]): NumberingSignature["boundaries"] =>
-  runs.slice(1).map((next, at) => {
-    const before = runs[at] ?? next;
+  runs.slice(1).map((next, i) => {
+    const before = runs[i] ?? next;
     return { at: before.last, before: before.term, after: next.term };
   });
 

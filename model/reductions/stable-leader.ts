@@ -156,8 +156,8 @@ function hearsInTime(
   const leaderTerm = leaderMessage.message.term;
   const wait = network.loss > 0 ? network.silence : network.delay - leaderMessage.age;
   const mayWin =
-    node.term < leaderTerm && inbox.some((one) => isOfOldElection(one.message, leaderTerm));
-  const isGranted = inbox.some((one) => isGrant(one.message));
+    node.term < leaderTerm && inbox.some((message) => isOfOldElection(message.message, leaderTerm));
+  const isGranted = inbox.some((message) => isGrant(message.message));
   const mayCampaign = node.role === "preCandidate" && isGranted;
   return node.electionElapsed + wait < node.timeout && !mayWin && !mayCampaign;
 }

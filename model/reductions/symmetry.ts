@@ -97,18 +97,18 @@ export function findSortingPermutation(
   const permutation = keys.map((_, processIndex) => processIndex);
   for (const processIndexes of classes) {
     const sorted = [...processIndexes].sort((a, b) => compare(keys[a], keys[b]) || a - b);
-    sorted.forEach((processIndex, at) => {
-      permutation[processIndex] = processIndexes[at] ?? processIndex;
+    sorted.forEach((processIndex, i) => {
+      permutation[processIndex] = processIndexes[i] ?? processIndex;
     });
   }
   return permutation.every((to, processIndex) => to === processIndex) ? null : permutation;
 }
 
-function compare(one: MemberSortKey | undefined, other: MemberSortKey | undefined): number {
-  if (one === undefined || other === undefined) throw new Error("a slot without a sort key");
-  if (one.text !== other.text) return one.text < other.text ? -1 : 1;
-  const differs = one.numbers.findIndex((number, at) => number !== other.numbers[at]);
-  return (one.numbers[differs] ?? 0) - (other.numbers[differs] ?? 0);
+function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): number {
+  if (a === undefined || b === undefined) throw new Error("a slot without a sort key");
+  if (a.text !== b.text) return a.text < b.text ? -1 : 1;
+  const differs = a.numbers.findIndex((number, i) => number !== b.numbers[i]);
+  return (a.numbers[differs] ?? 0) - (b.numbers[differs] ?? 0);
 }
 
 /** Every permutation within the classes, without the identity. */

@@ -227,11 +227,11 @@ test("names are the same exactly where keys are, of nodes, messages and members"
   const members = [member, ...otherMembers].map(nameOf);
   assert.equal(new Set(members).size, members.length);
   assert.deepEqual(
-    [node, ...others].map((one) => names.node(structuredClone(one))),
+    [node, ...others].map((state) => names.node(structuredClone(state))),
     nodes,
   );
   assert.deepEqual(
-    [member, ...otherMembers].map((one) => nameOf(structuredClone(one))),
+    [member, ...otherMembers].map((member) => nameOf(structuredClone(member))),
     members,
   );
 });

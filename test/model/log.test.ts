@@ -18,13 +18,13 @@ const plains: fc.Arbitrary<Plain> = fc
   .tuple(fc.nat({ max: 3 }), fc.array(fc.nat({ max: 2 }), { minLength: 1, maxLength: 9 }))
   .map(([base, steps]) => ({
     base,
-    terms: steps.map((_, at) => steps.slice(0, at + 1).reduce((sum, step) => sum + step, 1)),
+    terms: steps.map((_, i) => steps.slice(0, i + 1).reduce((sum, step) => sum + step, 1)),
   }));
 
 const runsOf = (terms: readonly number[], after: number): readonly EntryRun[] =>
   logs.append(
     { base: { term: asTerm(0), last: asIndex(after) }, runs: [] },
-    terms.map((value, at) => ({ term: asTerm(value), last: asIndex(after + at + 1) })),
+    terms.map((value, i) => ({ term: asTerm(value), last: asIndex(after + i + 1) })),
   ).runs;
 
 const logOf = ({ base, terms }: Plain): Log => ({
@@ -69,7 +69,7 @@ test("the first entry that differs is the first whose term is another", () => {
     const log = logOf(own);
     const after = asIndex(own.base);
     const entries = runsOf(offered.terms, own.base);
-    const expected = offered.terms.findIndex((value, at) => value !== own.terms[at + 1]);
+    const expected = offered.terms.findIndex((value, i) => value !== own.terms[i + 1]);
     assert.equal(
       logs.findConflict(log, after, entries),
       expected < 0 ? null : indexAfter(after, expected + 1),
@@ -116,9 +116,9 @@ test("the entries after an index begin just after it, at the ends of runs too", 
 
 test("one more entry lengthens the last run of its term, or begins one", () => {
   const empty = logOf({ base: 4, terms: [2] });
-  const one = logs.appendOne(empty, asTerm(2));
-  assert.deepEqual(one, { base: empty.base, runs: [{ term: 2, last: 5 }] });
-  const two = logs.appendOne(one, asTerm(2));
+  const log = logs.appendOne(empty, asTerm(2));
+  assert.deepEqual(log, { base: empty.base, runs: [{ term: 2, last: 5 }] });
+  const two = logs.appendOne(log, asTerm(2));
   assert.deepEqual(two.runs, [{ term: 2, last: 6 }]);
   const three = logs.appendOne(two, asTerm(3));
   assert.deepEqual(three.runs, [...two.runs, { term: 3, last: 7 }]);

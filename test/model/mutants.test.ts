@@ -49,8 +49,8 @@ const stepsBetween = (system: Cluster, from: State, to: State) =>
 function assertBreaks(system: Cluster, property: ClusterProperty, path: readonly State[]): void {
   const seenBy = ({ localStates }: State): readonly MemberObservation[] =>
     localStates.map((localState, processIndex) => system.observe(processIndex, localState));
-  path.slice(1).forEach((to, at) => {
-    assert.ok(stepsBetween(system, path[at] ?? to, to).length > 0, `no step to state ${at + 1}`);
+  path.slice(1).forEach((to, i) => {
+    assert.ok(stepsBetween(system, path[i] ?? to, to).length > 0, `no step to state ${i + 1}`);
   });
   const [from, to] = path.slice(-2);
   assert.ok(from !== undefined && to !== undefined);
@@ -126,9 +126,9 @@ for (const variant of asked) {
       );
       const limits = upTo(isSlowSuite ? 8_000 : 1_500);
       const explored = await exploring(system, { properties: safetyProperties, limits });
-      safetyProperties.forEach(({ name }, at) => {
-        assert.equal(explored.violations[at], null, `${scenario}: ${name}`);
-        if ((explored.relevant[at] ?? 0) > 0) idle.delete(name);
+      safetyProperties.forEach(({ name }, i) => {
+        assert.equal(explored.violations[i], null, `${scenario}: ${name}`);
+        if ((explored.relevant[i] ?? 0) > 0) idle.delete(name);
       });
     }
     assert.deepEqual([...idle], []);

@@ -111,7 +111,7 @@ function rulesOf(version: string, fields: Readonly<Record<string, string>>): Rul
     maxInflight: 256,
     oneEntryPerAppend: false,
     ...rules,
-    members: Array.from({ length: members }, (_, at) => asNodeId(at + 1)),
+    members: Array.from({ length: members }, (_, i) => asNodeId(i + 1)),
   };
 }
 
@@ -136,7 +136,7 @@ function place(
 ): readonly string[] {
   const number = (name: string): number => Number(fields[name] ?? "0");
   const terms = (fields["log"] ?? "").split(",").filter((text) => text !== "");
-  const runs = terms.map((text, at) => ({ term: asTerm(Number(text)), last: asIndex(at + 1) }));
+  const runs = terms.map((text, i) => ({ term: asTerm(Number(text)), last: asIndex(i + 1) }));
   const disk = {
     term: asTerm(number("term")),
     vote: asNodeId(number("vote")),
