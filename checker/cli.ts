@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 /**
- * The command line: reads arguments, runs one command, sets the exit code: 0, 1, 2 or 3.
- * A command's code is imported when it runs, so that `--help` begins at once.
+ * The command-line entry point. Commands are imported on demand, so that `--help` starts quickly.
  */
 
 import { realpathSync, writeSync } from "node:fs";
@@ -43,8 +42,8 @@ const standard: OutputStreams = {
 };
 
 /**
- * Node's stream to a file takes a part for the whole, as a disk that fills up writes it. So files are
- * written here, until all is there or the disk says that it is full.
+ * Writes to standard output. Node's file stream ignores partial writes, as on a full disk, so files
+ * are written directly until done or an error occurs.
  */
 function print(text: string): void {
   const stdout: Writable = process.stdout;
@@ -59,7 +58,7 @@ function print(text: string): void {
   }
 }
 
-/** Leaves out defaults that say nothing: false, and an empty list. */
+/** Omits the defaults false and [] from an option's help text. */
 function withoutPlainDefault(option: Option): string {
   const defaultValue: unknown = option.defaultValue;
   const isPlain =
@@ -114,7 +113,7 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
     .configureHelp({
       optionDescription: withoutPlainDefault,
       subcommandTerm: (one) => [one.name(), ...one.registeredArguments.map(argumentText)].join(" "),
-      // The first page is about commands; each has a page about its options.
+      // The top-level help lists only commands.
       visibleOptions: (one) => (one.parent === null ? [] : new Help().visibleOptions(one)),
     })
     .addHelpCommand(
@@ -146,7 +145,7 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
   }
 }
 
-/** Of a fault of quorate's own, as sysexits.h has it: it must not be taken for a verdict. */
+/** The exit code of an internal error (EX_SOFTWARE), which is distinct from every verdict. */
 const exitOfFault = 70;
 
 function endByFault(error: unknown): void {
@@ -158,8 +157,8 @@ function endByFault(error: unknown): void {
 }
 
 /**
- * A closed pipe (`quorate … | head`) is the reader's choice, not an error: the command goes on to its
- * verdict, so that a script sees the exit code. Any other failure to print the answer is one, exit code 2.
+ * Handles output errors. A closed pipe (`quorate … | head`) is ignored, so the exit code is still
+ * the verdict. Any other error exits with 2.
  */
 function guardOutput(): void {
   process.stderr.on("error", () => undefined);

@@ -1,7 +1,9 @@
 import type { Result } from "../traces/util/result.ts";
 import { isRunningFromSource } from "./sweep/worker-entry.ts";
 
-/** A mistake of the user, in one sentence: where, what, and how to fix it. Exit code 2. */
+/**
+ * Invalid input. The message gives the location, the problem and what was expected. Exit code 2.
+ */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 
@@ -11,7 +13,11 @@ export class UsageError extends Error {
   }
 }
 
-/** The value that was read, or a usage error that says what is wrong with it. */
+/**
+ * Returns the value of a result.
+ *
+ * @throws UsageError, prefixed with `where`, if the result is an error.
+ */
 export function unwrap<Value>(read: Result<Value>, where?: string): Value {
   if (!read.ok) throw new UsageError(where === undefined ? read.error : `${where}: ${read.error}`);
   return read.value;

@@ -1,6 +1,6 @@
 /** Memoized pure functions. */
 
-/** By object; the value is forgotten with the object. */
+/** Memoizes by object identity. Entries are garbage collected with their keys. */
 export function memoizeByObject<Key extends object, Value>(
   compute: (key: Key) => Value,
 ): (key: Key) => Value {
@@ -14,7 +14,7 @@ export function memoizeByObject<Key extends object, Value>(
   };
 }
 
-/** By text. */
+/** Memoizes a function of one string. */
 export function memoizeByString<Value>(compute: (text: string) => Value): (text: string) => Value {
   const known = new Map<string, Value>();
   return (text) => {

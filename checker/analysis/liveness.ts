@@ -1,4 +1,4 @@
-/** What must happen in the end, and what can always still happen. */
+/** Liveness and reachability checks on an explored graph. */
 
 import type { StateGraph } from "../explore/graph.ts";
 import { findSccs, flagBackwardReachable, flagStatesWithEdge, findSccsCached } from "./scc.ts";
@@ -6,15 +6,15 @@ import { findShortLasso, findShortestPath } from "./paths.ts";
 import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
 
 export interface EventuallyOptions {
-  /** Bits of edges on which time passes. */
+  /** The label bits of edges on which time passes. */
   readonly time: number;
-  /** Bits of edges on which the environment makes something fail. */
+  /** The label bits of fault edges. */
   readonly faults: number;
-  /** As in LassoOptions. */
+  /** See `LassoOptions`. */
   readonly isTelling?: LassoOptions["isTelling"];
 }
 
-/** How many states are meant, and the shortest path to one, along any edges. */
+/** The size of a set of states, and the shortest path to one of them. */
 interface Some {
   readonly states: number;
   readonly path: GraphPath;
@@ -26,18 +26,18 @@ export type EventuallyResult =
   | ({ readonly kind: "stuck" } & Some);
 
 /**
- * Does every execution, from every reachable state on, reach a good state (AG AF good)? The environment
- * makes only finitely much fail, and time passes for ever where it can.
+ * Checks that every execution from every reachable state reaches a good state (AG AF good). It
+ * assumes that faults eventually stop and that time keeps passing where it can.
  *
- * `violated`: a reachable cycle without faults avoids the good states, and time passes on it. Such a cycle
- * exists exactly if an edge with a time bit has both ends in one component of the graph without good states
- * and faults. If there is none, no execution avoids the good states for ever while time passes: after its
- * last fault it would take such an edge twice.
+ * The result is `violated` if a reachable, fault-free cycle on which time passes avoids the good
+ * states. Such a cycle exists exactly if a time edge lies within one component of the graph without
+ * good states and faults. Otherwise no execution avoids the good states forever, as it would take
+ * such an edge twice after its last fault.
  *
- * `stuck`: there is no such cycle, but from a reachable state, without further faults, neither a good state
- * nor an edge on which time passes can be reached: a deadlock, or endlessly many steps in no time.
+ * The result is `stuck` if there is no such cycle, but some state reaches neither a good state nor
+ * a time edge without faults. That is a deadlock or a Zeno execution.
  *
- * In a partial graph, frontier states might be good. What is violated or stuck remains so.
+ * In a partial graph, frontier states count as good, so both results are sound.
  */
 export function checkAlwaysEventually(
   graph: StateGraph,
@@ -64,8 +64,9 @@ export type ReachabilityResult =
   | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & Some);
 
 /**
- * Can a good state be reached from every reachable state (AG EF good), along edges without any bit of
- * `without`? In a partial graph frontier states might be good, so a violation remains one.
+ * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
+ * with a bit of `without`. Frontier states count as good, so a violation in a partial graph is
+ * real.
  */
 export function checkAlwaysReachable(
   graph: StateGraph,
@@ -93,7 +94,7 @@ function lassoInTime(
   return lasso;
 }
 
-/** Does an edge with a wanted bit, and none of `without`, have both ends in one component? */
+/** Tests whether an edge with a wanted bit, and none of `without`, lies within one component. */
 function hasEdgeInside(
   { states, starts, targets, edgeLabels }: StateGraph,
   componentOf: Int32Array,
@@ -114,7 +115,7 @@ function hasEdgeInside(
   return false;
 }
 
-/** How many states have no flag, and the shortest path to one; null: none. */
+/** Counts the unflagged states and finds the nearest. Returns null if there are none. */
 function unflagged(graph: StateGraph, flags: Uint8Array): Some | null {
   let states = 0;
   for (const flag of flags) if (flag === 0) states += 1;
@@ -127,22 +128,19 @@ function unflagged(graph: StateGraph, flags: Uint8Array): Some | null {
 /* Stability, computed on the explored graph. */
 
 export interface StableStateOptions {
-  /** Bits of edges that end stability. */
+  /** The label bits of edges that end stability. */
   readonly restless: number;
-  /** Bits of edges on which the environment makes something fail. */
+  /** The label bits of fault edges. */
   readonly faults: number;
 }
 
 /**
- * 1 for each stable state: it has a leader, and no execution from it without further faults ever takes a
- * restless edge or reaches a state without a leader. (A leader that loses its quorum steps down; that is
- * neither a campaign nor a deposition.)
+ * Flags the stable states: those from which no fault-free execution takes a `restless` edge or
+ * reaches a state without a leader. A state is unstable exactly if it reaches a state that has no
+ * leader or has such an edge.
  *
- * A state is unstable by itself if it has no leader or a restless edge. All states that reach an unstable
- * one are unstable too, and no others: an execution that leaves stability passes through such a state.
- *
- * In a partial graph a state with 0 is unstable, and one with 1 may still turn out to be. So a lasso that
- * avoids the 1s avoids the stable states, and a cut search causes no false violation.
+ * In a partial graph, unflagged states are certainly unstable, but flagged ones may be unstable
+ * too. A lasso that avoids the flagged states is therefore a real violation.
  */
 export function findStableStates(
   graph: StateGraph,

@@ -1,4 +1,4 @@
-/** Paths through the graph, found breadth first, so that each is as short as possible. */
+/** Shortest paths and short lassos in the state graph. */
 
 import type { StateGraph } from "../explore/graph.ts";
 
@@ -17,7 +17,7 @@ export interface Lasso {
   readonly cycle: GraphPath;
 }
 
-/** Is an edge not part of the path, possibly part of it, or its last one? */
+/** Whether to skip an edge, follow it, or end the path with it. */
 export type EdgeDecision = "ignore" | "follow" | "arrive";
 
 /** `length` counts the edges from the path's first state up to and including this edge. */
@@ -28,7 +28,7 @@ export type EdgeVisitor = (
   length: number,
 ) => EdgeDecision;
 
-/** The shortest path from state 0 to one that satisfies `isGoal`, along any edges; null: none. */
+/** Returns the shortest path from the initial state to a goal, or null if there is none. */
 export function findShortestPath(
   graph: StateGraph,
   isGoal: (state: number) => boolean,
@@ -41,14 +41,14 @@ export function findShortestPath(
 
 export const emptyPath: GraphPath = { states: [0], edges: [] };
 
-/** Is the exploration complete, so that every state's successors are known? */
+/** Tests whether the graph has no frontier states. */
 export function isFullyExplored(graph: StateGraph): boolean {
   const { states, targets } = graph;
   for (const target of targets) if (target >= states) return false;
   return states > 0;
 }
 
-/** The state that an edge leaves: the last one whose edges start at or before it. */
+/** Returns the state that an edge leaves: the last one whose edges start at or before it. */
 export function findEdgeSource(graph: StateGraph, edge: number): number {
   let low = 0;
   let high = graph.states;
@@ -64,10 +64,7 @@ export function findEdgeSource(graph: StateGraph, edge: number): number {
 const unseen = 0;
 const isStart = -1;
 
-/**
- * Breadth-first walks, one after another, in 8 bytes per state. The arrays serve many walks, and each
- * clears only what it has used.
- */
+/** Runs repeated breadth-first searches in 8 bytes per state, reusing its arrays. */
 export class BfsPathFinder {
   readonly #graph: StateGraph;
   /** The edge by which a state was reached, plus one. */
@@ -81,9 +78,8 @@ export class BfsPathFinder {
   }
 
   /**
-   * The shortest path of one edge or more from a state, along edges that `judge` follows up to one at which
-   * it arrives; null: none. A frontier state can only be the last one. The search order
-   * is fixed, so the same graph gives the same path.
+   * Returns the shortest non-empty path that the visitor accepts, or null. Only its last state can
+   * be on the frontier. The result is deterministic.
    */
   find(from: number, judge: EdgeVisitor): GraphPath | null {
     if (from >= this.#graph.states) return null;
@@ -95,7 +91,7 @@ export class BfsPathFinder {
     return path;
   }
 
-  /** `last`: the edge at which it arrived; null: none. */
+  /** Runs one search. `last` is the accepted edge, or null. */
   #walk(judge: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
     const { states, starts, targets } = this.#graph;
     const arrivals = this.#arrivals;
@@ -137,23 +133,22 @@ export class BfsPathFinder {
   }
 }
 
-/* A short lasso through one component, to show that something can go on for ever. */
+/* Constraints on the cycle of a lasso. */
 
 export interface LassoOptions {
-  /** Bits of edges that the cycle must not have, as when the components were computed. */
+  /** The label bits of excluded edges. They must match those used for the components. */
   readonly without: number;
   /** The cycle must have such an edge; both its ends are in one component. */
   readonly isWanted: (edge: number, source: number) => boolean;
-  /** If a wanted edge leaves such a state, the cycle has one that does. */
+  /** A cycle through a wanted edge that leaves such a state is preferred. */
   readonly isTelling?: ((state: number) => boolean) | undefined;
 }
 
-/** So many wanted edges are tried. */
+/** The number of candidate edges to try. */
 const candidatesMax = 64;
 
 /**
- * A lasso whose cycle stays in one component (`of` as in Components): short, as the
- * wanted edges nearest to state 0 are tried. null: no such edge is reachable.
+ * Finds a short lasso through a wanted edge near the initial state. Returns null if there is none.
  */
 export function findShortLasso(
   graph: StateGraph,
@@ -189,7 +184,7 @@ export function findShortLasso(
   return stem === null ? null : { stem, cycle: turnedTo(cycle, stem.states.at(-1) ?? 0) };
 }
 
-/** The shortest cycle that starts with this edge; null: it has more edges than `most`. */
+/** Returns the shortest cycle that starts with an edge, or null if it exceeds the length limit. */
 function cycleThrough(
   graph: StateGraph,
   edge: number,
@@ -208,7 +203,7 @@ function cycleThrough(
   return back === null ? null : { states: [source, ...back.states], edges: [edge, ...back.edges] };
 }
 
-/** The same cycle, from another of its states on. */
+/** Rotates a cycle so that it starts at `first`. */
 function turnedTo({ states, edges }: GraphPath, first: number): GraphPath {
   const at = Math.max(0, states.indexOf(first));
   return {

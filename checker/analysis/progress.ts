@@ -26,7 +26,7 @@ import type { Verdict } from "../../traces/schema/documents.ts";
 
 export type ClusterSearchResult = SearchResult<Member, Environment>;
 
-/** The path that shows a finding: an execution that attains it, or one that goes on for ever. */
+/** The evidence for a finding: a worst-case execution or a lasso. */
 export type WitnessPath =
   | { readonly kind: "witness"; readonly path: GraphPath }
   | {
@@ -44,9 +44,9 @@ export interface WithheldVerdict {
 
 export interface WorstCaseFinding {
   readonly name: WorstCaseMetric;
-  /** null: unknown, as the search was cut or a bound was hit. */
+  /** Null if the search was incomplete or hit a bound. */
   readonly worst: number | "unbounded" | null;
-  /** The most that was found, if `worst` is null. */
+  /** A lower bound, if `worst` is null. */
   readonly atLeast: number | null;
   readonly withheld?: WithheldVerdict;
   readonly shown: WitnessPath | null;
@@ -67,7 +67,7 @@ export interface ProgressFindings {
   readonly stableStates: number;
 }
 
-/** Bounds of the search, which may hide something. All other bounds belong to the question. */
+/** The bounds that can hide behaviour. All others are part of the scenario or network. */
 export const searchBoundNames = ["capacity", "campaigns", "farGap"] as const;
 export type SearchBoundName = (typeof searchBoundNames)[number];
 
@@ -108,7 +108,7 @@ export function analyzeProgress(
   const isWhole = explored.frontier === 0 && limitingBounds.length === 0;
   const hasLeader = statesWithLeader(explored);
   const stable = stableIn(graph, hasLeader);
-  // Leaders that stay for ever, but might not, show less than a cluster without one.
+  // A cycle without a leader is a clearer counterexample than one with an unstable leader.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
   const options = { isWhole, isTelling: isLeaderless };
   const liveness: LivenessFinding[] = [];
@@ -131,13 +131,13 @@ export function analyzeProgress(
   };
 }
 
-/** 1 for each state with a leader that stays, unless something else fails. */
+/** Flags the states whose leader is stable in the absence of further faults. */
 const stableIn = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
   findStableStates(graph, hasLeader, { restless, faults: edgeLabelBits.fault });
 
 /**
- * Can the first leader stay in its place, whatever the environment still does? null: unknown, as the search
- * was cut. `isOver`: has everything been done in this state that will be?
+ * Tests whether the initial leader can survive the scenario's faults. Returns null if the search
+ * was incomplete. `isOver` identifies the states in which all faults have ended.
  */
 export function canKeepInitialLeader(
   explored: ClusterSearchResult,
@@ -154,15 +154,12 @@ export function canKeepInitialLeader(
   return path !== null || (isFullyExplored(graph) ? false : null);
 }
 
-/**
- * What ends stability. A failed campaign does not, as by a member that leases lock out: it neither deposes
- * the leader nor elects another.
- */
-const restless = edgeLabelBits.election | edgeLabelBits.deposition;
+/** The edges that end stability. A failed campaign neither deposes nor elects a leader. */
+const restless = edgeLabelBits.election | edgeLabelBits.stepDown;
 
 /**
- * 1 for each state with a leader that has its quorum. If every member is well, a leader has one: a quorum
- * elected it, and a member that leaves its term deposes it.
+ * Flags the states whose leader has a quorum. In a healthy cluster every leader does, because a
+ * quorum elected it and any member that leaves its term deposes it.
  */
 function statesWithLeader({ graph, flagStates, stateAt }: ClusterSearchResult): Uint8Array {
   const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
@@ -201,7 +198,7 @@ function worstOf(
     case "Elections":
       return counting(edgeLabelBits.election);
     case "StepDowns":
-      return counting(edgeLabelBits.deposition);
+      return counting(edgeLabelBits.stepDown);
     case "TimeToStableLeader":
       if ((labels & edgeLabelBits.election) === 0 && !stable.includes(0)) return zero;
       return findWorstCase(graph, {
@@ -211,15 +208,15 @@ function worstOf(
         isTelling: isLeaderless,
       });
     case "Disruptions":
-      return counting(edgeLabelBits.deposition, disruptions(graph, explored));
+      return counting(edgeLabelBits.stepDown, disruptions(graph, explored));
   }
 }
 
-/** Counts depositions by a member that could not be elected, of a leader that had its quorum. */
+/** Weights the step-downs that an unelectable member forces on a leader with a quorum. */
 function disruptions(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
     const own = graph.edgeLabels[edge] ?? 0;
-    if ((own & edgeLabelBits.deposition) === 0 || decodeSenderLabel(own) === 0) return 0;
+    if ((own & edgeLabelBits.stepDown) === 0 || decodeSenderLabel(own) === 0) return 0;
     return isDisruptiveServer(explored.stateAt(source).localStates, decodeSenderLabel(own)) ? 1 : 0;
   };
 }
@@ -244,7 +241,7 @@ interface AboutEveryone {
   readonly isTrue: (members: readonly Member[]) => boolean;
 }
 
-/** What all members that can reach the leader do, again and again. */
+/** Conditions that must hold infinitely often for all members that can reach the leader. */
 export const allMemberLivenessGoals: readonly AboutEveryone[] = [
   { name: "EventuallyFollowed", isTrue: isLeaderFollowedByAll },
   {

@@ -4,9 +4,9 @@ import type { StateGraph } from "../explore/graph.ts";
 
 /** The part of the graph that an analysis covers. */
 export interface Subgraph {
-  /** Edges with any of these mark bits are left out; 0: none. */
+  /** Edges with any of these label bits are excluded. */
   readonly without: number;
-  /** States with 1 here are left out, with their edges; null: none. */
+  /** Flagged states are excluded, with their edges. */
   readonly avoid: Uint8Array | null;
 }
 
@@ -18,7 +18,7 @@ export const entireGraph: Subgraph = { without: 0, avoid: null };
  */
 export interface SccDecomposition {
   readonly count: number;
-  /** Per state its component's number; -1: left out. */
+  /** The component of each state, or -1 if the state is excluded. */
   readonly componentOf: Int32Array<ArrayBuffer>;
   /** All states that are not left out, by component, lowest number first. */
   readonly order: Int32Array<ArrayBuffer>;
@@ -38,10 +38,7 @@ export function findSccs(graph: StateGraph, subgraph: Subgraph = entireGraph): S
 /** The components of graphs that are still in use. */
 const shared = new WeakMap<StateGraph, Map<number, SccDecomposition>>();
 
-/**
- * Components of all states, memoized by graph; their arrays must not be changed. If no edge has a bit of
- * `without`, the components are those of the whole graph.
- */
+/** Memoizes `findSccs` by graph and excluded labels. Callers must not modify the result. */
 export function findSccsCached(graph: StateGraph, without: number): SccDecomposition {
   const known = shared.get(graph) ?? new Map<number, SccDecomposition>();
   shared.set(graph, known);
@@ -184,7 +181,7 @@ class Tarjan {
   }
 }
 
-/* Which states can reach which others, in one pass. */
+/* Backward reachability. */
 
 /**
  * Sets the flag of every state from which a flagged one can be reached, in the part of the graph that the
@@ -212,7 +209,7 @@ export function flagBackwardReachable(
   }
 }
 
-/** Is the state flagged, or does one of its edges lead to a flagged one? */
+/** Tests whether a state or one of its successors is flagged. */
 function leadsToFlag(
   { states, starts, targets, edgeLabels }: StateGraph,
   state: number,
@@ -230,8 +227,8 @@ function leadsToFlag(
 }
 
 /**
- * A new array with 1 for each state that has a wanted edge without any bit of `without`. The successors of
- * frontier states are unknown; `isWanted` decides what an edge to one means.
+ * Flags each state that has a wanted edge without a bit of `without`. `isWanted` also decides on
+ * edges to frontier states.
  */
 export function flagStatesWithEdge(
   { states, starts, targets, edgeLabels }: StateGraph,

@@ -1,4 +1,4 @@
-/** Exact worst cases: the most that can be counted along any one execution. */
+/** Computes the maximum total edge weight of any execution. */
 
 import type { StateGraph } from "../explore/graph.ts";
 import { findSccsCached } from "./scc.ts";
@@ -7,51 +7,48 @@ import { BfsPathFinder, emptyPath, findShortLasso } from "./paths.ts";
 import type { Lasso, LassoOptions, GraphPath } from "./paths.ts";
 
 /**
- * What an edge counts, an integer from 0 on: by its marks, in a table of 256 entries, or by the edge
- * itself. A function is called about three times per edge.
+ * Non-negative integer weights, as a table indexed by label or as a function of the edge. A
+ * function is called about three times per edge.
  */
 export type EdgeWeights = Uint8Array | ((edge: number, source: number) => number);
 
 export interface WorstCaseOptions {
   readonly weights: EdgeWeights;
-  /** Edges count only if their source has 0 here; null: everywhere. */
+  /** Edges that leave a flagged state have weight 0. */
   readonly until: Uint8Array | null;
   /**
-   * Counting ends with the last edge of an execution that has any of these mark bits. An execution without
-   * one counts nothing. 0: counting does not end.
+   * Weights count only up to an execution's last edge with one of these label bits, and not at all
+   * if it has none. With 0, all edges count.
    */
   readonly endsWith: number;
-  /** As in LassoOptions. */
+  /** See `LassoOptions`. */
   readonly isTelling?: LassoOptions["isTelling"];
 }
 
 export type WorstCasePath =
   | {
       readonly kind: "bounded";
-      /** In a partial graph, the most found so far. */
+      /** In a partial graph, this is a lower bound. */
       readonly worst: number;
-      /** A shortest path on which that much is counted. */
+      /** A shortest path with that weight. */
       readonly path: GraphPath;
     }
   | { readonly kind: "unbounded"; readonly lasso: Lasso };
 
-/** A table of weights: 1 for edges with any of these mark bits. */
+/** Returns weights of 1 for edges with any of these label bits, and 0 for the others. */
 export const weightsForEdgeLabels = (bits: number): Uint8Array =>
   Uint8Array.from({ length: 256 }, (_none, edgeLabels) => ((edgeLabels & bits) === 0 ? 0 : 1));
 
 /**
- * The most counted along any execution from state 0, finite or infinite.
+ * Returns the maximum weight of any finite or infinite execution from the initial state.
  *
- * It is unbounded exactly if an edge that counts has both ends in one component: a cycle goes through it,
- * and each further round counts more. Otherwise an execution counts only on its way from one component to a
- * lower one, and the worst case is a longest path over components.
+ * It is unbounded exactly if an edge of positive weight lies within one component, and so on a
+ * cycle. Otherwise it is a longest path in the acyclic graph of components.
  *
- * For example, the ticks until a stable leader's election: `weights` count time, `until` is the stable
- * states, and `endsWith` is the bit of elections. So time in stable states does not count, nor does time
- * after the last election, in which the others only learn of the leader. If a later fault ends stability,
- * the time after it counts too, up to the next election. A cycle in which time passes outside the stable
- * states makes the result unbounded. If nothing fails after an execution has become stable, its last
- * election is the stable leader's.
+ * For the time to a stable leader, `weights` counts time, `until` flags the stable states, and
+ * `endsWith` is the election bit. Time in stable states and after the last election is then
+ * excluded. If a later fault ends stability, the time until the next election is added. A cycle on
+ * which time passes outside the stable states makes the result unbounded.
  */
 export function findWorstCase(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
   const { endsWith, isTelling } = options;
@@ -91,13 +88,12 @@ function weighing(
   return (edge, source) => (until[source] === 0 ? weigh(edge, source) : 0);
 }
 
-/** No path from here ends with an edge that ends counting. */
+/** Marks a component that reaches no `endsWith` edge. */
 const noEnd = -1;
 
 /**
- * Per component, the most counted along a path from it; false: unbounded. All its states have the same
- * value, as paths between them count nothing. Every edge leads to its own component or one that is done, so
- * one pass in order is enough.
+ * Computes the longest path from each component, in one pass in reverse topological order. Returns
+ * false if it is unbounded.
  */
 function fillLongest(
   graph: StateGraph,
@@ -120,7 +116,7 @@ function fillLongest(
   return true;
 }
 
-/** The most counted from a state, given the values of its targets; Infinity: unbounded. */
+/** Returns the maximum weight from a state given those of its successors, or Infinity. */
 function mostFrom(
   { states, starts, targets, edgeLabels }: StateGraph,
   source: number,
@@ -134,7 +130,7 @@ function mostFrom(
   for (let edge = starts[source] as number; edge < end; edge += 1) {
     const target = targets[edge] as number;
     const weight = weigh(edge, source);
-    // At the frontier nothing is known to be counted, nor that counting ends.
+    // Assume nothing about the successors of a frontier state.
     let rest = endsWith === 0 ? 0 : noEnd;
     if (target < states) {
       const into = componentOf[target] as number;
@@ -148,8 +144,8 @@ function mostFrom(
 }
 
 /**
- * The shortest path on which the most is counted: breadth first along edges whose weight and whose target's
- * value make up the value of their source. The path ends as soon as nothing is left to count.
+ * Finds the shortest path of maximum weight, by breadth-first search over the edges that attain
+ * their source's value.
  */
 function shortestWorst(
   { states, edgeLabels }: StateGraph,

@@ -31,7 +31,7 @@ import { withProgressReductions } from "./plan.ts";
 import type { ModelSetup } from "./setup.ts";
 import { withModuleSafeguards } from "./module-safeguards.ts";
 
-/** `write`: for the traces that show each finding; null: without traces. */
+/** Computes one row. If `write` is given, it receives a trace for each finding. */
 export async function computeComparisonRow(
   setup: ModelSetup,
   run: SearchContext,
@@ -45,7 +45,7 @@ export async function computeComparisonRow(
 
 const safetyAsked: RequestedProperties = { properties: safetyProperties, progress: [] };
 
-/** A row whose safety is still to be decided, by another search. */
+/** Computes a row without its safety verdict, which needs a separate search. */
 export async function computeProgressRow(
   setup: ModelSetup,
   run: SearchContext,
@@ -112,7 +112,7 @@ export async function computeProgressRow(
   );
 }
 
-/** The row with the verdict on safety, which says itself where its search was cut. */
+/** Adds the result of the safety search to a row. */
 export const withSafetyVerdict = (
   row: ComparisonRow,
   { results, explorations }: Findings,
@@ -129,7 +129,7 @@ const tracesOf = (results: Findings["results"]): ComparisonRow["traces"] =>
     results.flatMap(({ property, trace }) => (trace === undefined ? [] : [[property, trace]])),
   );
 
-/** Counts what these searches have seen as well. */
+/** Adds the state and transition counts of further searches to a row. */
 const withSearches = (
   row: ComparisonRow,
   searches: readonly Pick<SearchStatistics, "states" | "transitions" | "depth">[],
@@ -166,7 +166,7 @@ const shown = (
     return property === null ? [] : [evaluateProgress(property, analysis.progress, analysis)];
   });
 
-/** File names by the property that each trace shows. */
+/** Writes the traces and returns their file names by property. */
 const written = (
   evaluated: readonly ResultWithTrace[],
   write: TraceWriter,

@@ -1,4 +1,4 @@
-/** A cluster as the machine on which traces are recorded and replayed, and real steps along found paths. */
+/** Converts paths of canonical states into concrete steps, for recording and replaying traces. */
 
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
@@ -23,7 +23,7 @@ import type { ClusterProperty } from "../properties/invariants.ts";
 
 const digitsOfHash = 12;
 
-/** Without reductions: a replay may take any step that the model allows. */
+/** Creates an unreduced state machine, on which a replay may take any step of the model. */
 export function createStateMachine(cluster: Cluster): StateMachine {
   return {
     members: cluster.members,
@@ -37,8 +37,8 @@ export function createStateMachine(cluster: Cluster): StateMachine {
 }
 
 /**
- * Terms and logs leave those of a member behind that never comes back. Nobody reads them, so they are as
- * those of a member that is up: otherwise an endless election would return to no earlier state.
+ * Normalizes the state of permanently crashed members. Their terms and logs fall ever further
+ * behind, so a livelock would otherwise never repeat a state.
  */
 function withoutDead(cluster: Cluster, { localStates, shared }: MachineState): MachineState {
   const alive = localStates.find(({ up }) => up);
@@ -65,12 +65,12 @@ interface MarkedStep {
 
 export const listEnabledSteps = (cluster: Cluster, state: MachineState): readonly MarkedStep[] =>
   computeSuccessors(cluster, state).steps.map(({ transition, edgeLabels, after }) => {
-    // A cluster's moves are its members' moves, which carry what the rules did besides.
+    // A cluster's transitions are member transitions, which also carry events and messages.
     const { action, events, sent } = transition as MemberTransition;
     return { step: { action, events, sent, after }, edgeLabels };
   });
 
-/** Why a step, or the state after it, violates a property; null: it does not. */
+/** Describes how a step or its target state violates a property, or returns null. */
 export function checkStepViolation(
   cluster: Cluster,
   { checkState, checkTransition }: ClusterProperty,
@@ -102,10 +102,10 @@ export const substituteMemberNames = (text: string, members: readonly MemberIden
 type IsWanted = (before: MachineState, after: MachineState) => boolean;
 
 /**
- * The real steps, with real terms, positions and members, along the states of a search (without the initial
- * one). Each of those stands for states that differ only by a relabelling, so a real step always exists;
- * null: there is none, as the search met far gaps (canonical.ts), and different states counted as one.
- * `isLast`: a condition on the last step.
+ * Finds concrete steps along a path of canonical states, given without its initial state.
+ *
+ * @param isLast - A condition that the last step must satisfy.
+ * @returns Null if the path is spurious, which can happen only after a far gap (canonical.ts).
  */
 export function concretizePath(
   cluster: Cluster,
@@ -128,17 +128,16 @@ export function concretizePath(
   return taken;
 }
 
-/** An edge of a graph: its target and marks. */
+/** The target and the labels of an edge. */
 export interface PathEdge {
   readonly to: MachineState;
   readonly edgeLabels: number;
 }
 
 /**
- * For each edge of a path, the real steps. Its states may also stand for others that progress cannot tell
- * apart, so their successors need not match. But both states have the same steps in the same order, and the
- * position of a step finds the real one. Ample deliveries follow that an edge makes at once (idle-members.ts).
- * null: as in `walk`.
+ * Returns the concrete steps of each edge of a path, or null if the path is spurious. An abstract
+ * state and its concrete state list their steps in the same order, so steps are matched by
+ * position. An edge includes the ample deliveries that follow it (idle-members.ts).
  */
 export function concretizeGraphPath(
   cluster: Cluster,
@@ -170,7 +169,7 @@ export function concretizeGraphPath(
   return walked;
 }
 
-/** The position among all steps of an ample one that sends nothing and needs no guard; -1: none. */
+/** Returns the position of an ample step that has no message or shared effect, or -1. */
 function freeDelivery(cluster: Cluster, state: MachineState): number {
   const free = state.localStates.flatMap((localState, processIndex) => {
     const { transitions, ample } = cluster.transitions(processIndex, localState);
@@ -187,8 +186,8 @@ function freeDelivery(cluster: Cluster, state: MachineState): number {
 }
 
 /**
- * Does this canonical state stand for a given state? Members with equal sort keys may stand in another
- * order (symmetry.ts), so every renaming is tried, unless the signatures rule them all out.
+ * Creates a test for whether `canonical` represents a state. It tries every permutation, because
+ * members with equal sort keys may be in any order (symmetry.ts).
  */
 function isRepresentativeOf(
   cluster: Cluster,
@@ -216,7 +215,7 @@ function sortedSignatures({ canonical }: Cluster, { localStates }: MachineState)
   return JSON.stringify(signatures.sort());
 }
 
-/** What a trace says about its machine. */
+/** The fields of a trace that determine its state machine. */
 export type TraceSetup = Pick<Trace, "variant" | "rules" | "scenarioSettings" | keyof SearchConfig>;
 
 export const createClusterForTrace = ({

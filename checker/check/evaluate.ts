@@ -139,7 +139,10 @@ export async function runPlannedSearch(
   };
 }
 
-/** `keepsGraph`: analyses of the graph follow. They need every state, so the search never stops early. */
+/**
+ * Checks invariants in one search. With `keepsGraph`, the search continues after violations and
+ * keeps the graph for analysis.
+ */
 export async function evaluateInvariants(
   setup: ModelSetup,
   properties: readonly ClusterProperty[],
@@ -148,7 +151,7 @@ export async function evaluateInvariants(
 ): Promise<SearchEvaluation> {
   const cluster = clusterFor(setup, properties);
   const label = `${setup.variant.name}, ${setup.scenario.name}`;
-  // If the search keeps less of a state, a violation is certain only once it is found among whole states.
+  // A violation found under an abstraction must be confirmed without it.
   let isUnconfirmed = false;
   const explored = await explore(cluster, {
     properties,
@@ -169,7 +172,7 @@ export async function evaluateInvariants(
     cluster.abstraction === "safety" &&
     explored.violations.some((violation) => violation !== null)
   ) {
-    // The violation is searched for again among whole states, which its trace needs.
+    // Search again without the abstraction, to get a concrete trace.
     const searchConfig = overrideConfig(setup.searchConfig, { abstraction: "none" });
     return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
   }
@@ -208,18 +211,17 @@ const mayBeLonger =
 /** A violation, and the search that found it. */
 interface Counterexample extends FinishedSearch {
   readonly violation: Violation<Member, Environment>;
-  /** false: a shorter counterexample is not ruled out. */
+  /** Whether the counterexample is known to be the shortest. */
   readonly isShortest: boolean;
 }
 
-/** Without the partial-order reduction there may be so many states for each one with it. */
+/** The unreduced search may use this many times as many states as the reduced one. */
 const statesMore = 8;
 const statesLeast = 50_000;
 
 /**
- * Per property its shortest violation, as far as known; null: none was found. Ample deliveries (partial-order.ts)
- * may be superfluous steps. So violated properties are searched for again with every interleaving, as long
- * as that is cheap.
+ * Returns the shortest known violation of each property, or null. Partial-order reduction can add
+ * needless steps, so a limited second search runs without it.
  */
 async function shortestViolations(
   searched: FinishedSearch,
@@ -260,10 +262,7 @@ async function shortestViolations(
   });
 }
 
-/**
- * Real steps to a violation; the last one violates the property. null: there are none, as different states
- * counted as one ("farGap").
- */
+/** Records the trace of a violation. Returns null if the path is spurious because of a far gap. */
 function counterexample(
   { setup, cluster, explored, violation }: Counterexample,
   property: ClusterProperty,
@@ -330,7 +329,7 @@ function resultOf(
   };
 }
 
-/** Bounds of the search, not of the question, that refused steps which might lead to a violation. */
+/** Lists the search bounds that were hit and could have hidden a violation. */
 const hidingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
   searchBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
 

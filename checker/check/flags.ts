@@ -1,10 +1,10 @@
-/** Options of the command line, by the names that programs use. */
+/** Converts option names of the API to command-line flags. */
 
-/** `soloCampaigns` is `--solo-campaigns`. */
+/** Converts a name such as `soloCampaigns` to `solo-campaigns`. */
 export const toFlagName = (name: string): string =>
   name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-/** The command line arguments for these options. */
+/** Returns the command line arguments for these options. */
 export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);

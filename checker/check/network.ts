@@ -3,10 +3,7 @@
 import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
-/**
- * The network of every question about elections and time, unless one is given: `check`, `compare`, `odds` and
- * `links` then have the same answer.
- */
+/** The default network of `check`, `compare`, `odds` and `links`. */
 export const instant = { delay: "sync" } as const;
 
 const networkNames = {
@@ -28,7 +25,7 @@ export function describeNetwork({
   return parts.join(", ");
 }
 
-/** Of elections, in etcd's own terms. */
+/** Describes the heartbeat interval and the election timeout. */
 export const describeTiming = ({
   tickMs,
   electionTick,

@@ -27,11 +27,9 @@ import { createCluster } from "./setup.ts";
 import type { ModelSetup } from "./setup.ts";
 
 export interface OddsOptions {
-  /**
-   * Seconds for which to give the probability of "so long or longer"; default: the length of the incident.
-   */
+  /** The durations, in seconds, whose tail probability to report. Defaults to the incident's. */
   readonly atLeast?: readonly number[] | undefined;
-  /** For one order of ticks. */
+  /** The state limit for each tick order. */
   readonly maxStates?: number | undefined;
 }
 
@@ -150,8 +148,8 @@ interface Solved {
 const scaledFrom = 12;
 
 /**
- * The error that is reported is that of scaling from half of `scaledFrom` to all of it; it falls with more
- * ticks.
+ * Solves the chain, or scales up the solution for a shorter timeout. The reported error is that of
+ * scaling from half of `scaledFrom` to `scaledFrom`.
  */
 function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
@@ -186,7 +184,7 @@ function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   };
 }
 
-/** All orders of ticks are equally likely. */
+/** Solves the chain of each tick order and averages the results. */
 function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])[]): Solved {
   const chains = orders.map(rounds.chain);
   return {
@@ -199,7 +197,7 @@ function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])
   };
 }
 
-/** For one order. Five members have far more states than three, and 120 orders instead of 6. */
+/** Returns the default state limit per tick order. Five members have 120 orders instead of 6. */
 const mostStatesOf = (members: number): number => (members > 3 ? 4_000 : 14_000);
 
 export function permutations(items: readonly number[]): readonly (readonly number[])[] {

@@ -22,13 +22,13 @@ export interface PlannedSearch extends RequestedProperties {
 /** Safety compares members only with each other, or with their own earlier state. */
 const withSafetyReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "safety" });
-/** A count names no member. No other reduction is known to be sound for it. */
+/** Counters do not refer to members, so symmetry is sound. No abstraction is known to be. */
 const withCounterReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true });
 /** The read property compares log indexes and names no member. */
 const withReadReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: true, abstraction: "reads" });
-/** A cycle of representatives may return with its members exchanged, so members keep their names. */
+/** Symmetry is off, because a cycle of representatives may return with its members permuted. */
 export const withProgressReductions = (searchConfig: SearchConfig): SearchConfig =>
   enableReductions(searchConfig, { symmetry: false, abstraction: "progress" });
 
@@ -94,7 +94,7 @@ export function planSearches(
   return searches;
 }
 
-/** The regime without any reduction that could hide something from a user's property. */
+/** Disables every reduction that could hide a state from a user's property. */
 export const withoutReductions = (searchConfig: SearchConfig): SearchConfig =>
   overrideConfig(withConcreteTerms(searchConfig), {
     por: false,

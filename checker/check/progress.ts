@@ -29,7 +29,10 @@ export interface ResultWithTrace {
   readonly trace: Trace | null;
 }
 
-/** `regime`: what was asked; the search may be one of a stricter network. */
+/**
+ * Evaluates a progress property for the requested configuration. The findings may come from a
+ * search on a stricter network.
+ */
 export function evaluateProgress(
   property: ProgressProperty,
   progress: ProgressFindings,
@@ -99,10 +102,7 @@ function findingFor(
   return { verdict: "holds", worst, reason: `at most ${counted(worst)}`, shown };
 }
 
-/**
- * The findings that real executions show. Where different states counted as one, a path through them may
- * not exist: then nothing is known.
- */
+/** Downgrades to unknown any finding whose path has no concrete execution. */
 export function confirmProgressFindings(
   findings: ProgressFindings,
   searched: FinishedSearch,
@@ -132,8 +132,8 @@ const noSteps = "no steps lead along the path";
 const lapsMax = 8;
 
 /**
- * A lasso goes round its cycle twice, with the real terms and positions. null: no real execution shows it,
- * as different states counted as one ("farGap").
+ * Records the trace of a finding, with a lasso's cycle repeated twice. Returns null if the path is
+ * spurious because of a far gap.
  */
 function traceOf(
   { setup, cluster, explored }: FinishedSearch,
@@ -150,7 +150,7 @@ function traceOf(
       to: explored.stateAt(states[at + 1] ?? 0),
       edgeLabels: explored.graph?.edgeLabels[edge] ?? 0,
     }));
-  // Whoever replays the trace sees whole states.
+  // Traces are replayed without abstraction.
   const whole: ModelSetup = {
     ...setup,
     searchConfig: overrideConfig(setup.searchConfig, { abstraction: "none" }),
@@ -162,7 +162,7 @@ function traceOf(
     return steps === null ? unshown(noSteps) : recordTrace(header, machine, steps.flat());
   }
   const { stem, cycle } = shown.lasso;
-  // Values that the graph does not keep may still change in the first laps: the lasso starts after them.
+  // Abstracted values may still change in the first iterations, so the cycle starts after them.
   for (let before = 0; before < lapsMax; before += 1) {
     const loopIterations = Array.from({ length: before + 2 }, () => edgesOf(cycle)).flat();
     const steps = concretizeGraphPath(cluster, [...edgesOf(stem), ...loopIterations]);

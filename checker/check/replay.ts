@@ -1,4 +1,4 @@
-/** Replays traces in the model, and believes one only if it shows what it claims. */
+/** Replays a trace in the model and verifies its claim. */
 
 import { edgeLabelBits, decodeSenderLabel } from "../../model/cluster/edge-labels.ts";
 import type { Cluster } from "../../model/cluster/system.ts";
@@ -33,8 +33,10 @@ import { requireModule } from "../modules/load.ts";
 import { UsageError } from "../usage-error.ts";
 
 /**
- * Are a trace's rules those of its variant, does every step fit, and does it show what it claims? `property`:
- * what a counterexample violates; null: none of the known ones. A user's own that is not given is not judged.
+ * Verifies a trace's rules, steps and claimed result.
+ *
+ * @param property - The invariant that a counterexample violates. If it is a user's property and
+ *   null is passed, the claim is not checked.
  */
 export function verifyTrace(trace: Trace, property: ClusterProperty | null): StepReplayResult {
   requireModule({ name: trace.variant, rules: trace.rules });
@@ -92,9 +94,9 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
     : refused(`its reason is not that of the model: ${reason}.`);
 }
 
-/* Progress: what an execution has, or what its cycle repeats for ever. */
+/* Verification of lassos and worst-case witnesses. */
 
-/** What a lasso or a witness claims and does not show, or null. */
+/** Describes a claim that a lasso or witness does not support, or returns null. */
 function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState[]): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
@@ -122,7 +124,7 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
   const [cycle, within] = [taken.slice(loop, end), states.slice(loop, end + 1)];
   const isShown =
     mayRepeat[property.finding](cycle, within) ||
-    // A leader may also stay for any time, and still lose its place in the end.
+    // A leader is also unstable if it can remain indefinitely and still be deposed later.
     (aboutStability.includes(property.finding) &&
       mayEnd(cluster, states[loop] ?? cluster.initial[0]));
   if (!isShown) return `nothing in its cycle breaks ${name}`;
@@ -151,7 +153,7 @@ function keepsTicking(cluster: Cluster, from: MachineState): boolean {
   return lastTick > maxSteps / 2;
 }
 
-/** Time does not count while a leader would stay if nothing more failed, which takes a search to see. */
+/** Removes the time label from steps in stable states. Finding those requires a search. */
 const withoutCalm = (
   taken: readonly number[],
   cluster: Cluster,
@@ -164,7 +166,7 @@ const withoutCalm = (
       : own;
   });
 
-/** The marks of each step (environment.ts). */
+/** Returns the edge labels of each step. */
 function marksAlong(
   { steps }: Trace,
   cluster: Cluster,
@@ -187,15 +189,15 @@ const has =
 
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
   taken.filter((own, at) => {
-    const isDeposition = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
+    const isDeposition = (own & edgeLabelBits.stepDown) !== 0 && decodeSenderLabel(own) !== 0;
     return (
       isDeposition && isDisruptiveServer(states[at]?.localStates ?? [], decodeSenderLabel(own))
     );
   }).length;
 
-/** Somebody is elected or deposed in the cycle, or nobody leads a quorum at some time. */
+/** Tests whether the cycle has an election, a step-down, or a state without a working leader. */
 const isRestless: Repeats = (cycle, states) =>
-  has(edgeLabelBits.election | edgeLabelBits.deposition)(cycle) ||
+  has(edgeLabelBits.election | edgeLabelBits.stepDown)(cycle) ||
   states.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
 
 const aboutStability: readonly ProgressProperty["finding"][] = [
@@ -204,17 +206,17 @@ const aboutStability: readonly ProgressProperty["finding"][] = [
   "StableLeaderReachable",
 ];
 
-/** Of a search for the end of a leadership. */
+/** The state limit of the search for a later change of leader. */
 const maxStates = 20_000;
 
-/** May somebody be elected or deposed later, though nothing more fails? */
+/** Tests whether an election or step-down is reachable without further faults. */
 function mayEnd(cluster: Cluster, from: MachineState): boolean {
   const found = new Set<string>();
   const open = [canonicalize(cluster, from)];
   for (let at = 0; at < open.length && at < maxStates; at += 1) {
     for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[at] ?? from)) {
       if ((taken & edgeLabelBits.fault) !== 0) continue;
-      if ((taken & (edgeLabelBits.election | edgeLabelBits.deposition)) !== 0) return true;
+      if ((taken & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
       const next = canonicalize(cluster, step.after);
       const key = stateKey(cluster, next);
       if (!found.has(key)) open.push(next);
@@ -233,11 +235,11 @@ const neverShared =
     return states.every(({ localStates }) => property?.isTrue(localStates) === false);
   };
 
-/** Would a cycle, repeated for ever, refute this? */
+/** For each finding, tests whether repeating a cycle forever refutes it. */
 const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
   ElectionRounds: has(edgeLabelBits.campaign),
   Elections: has(edgeLabelBits.election),
-  StepDowns: has(edgeLabelBits.deposition),
+  StepDowns: has(edgeLabelBits.stepDown),
   Disruptions: (cycle, states) => disruptions(cycle, states) > 0,
   TimeToStableLeader: isRestless,
   EventuallyStableLeader: isRestless,
@@ -247,7 +249,7 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
   StableLeaderReachable: isRestless,
 };
 
-/** How much of what is counted an execution has; null: this finding is no count. */
+/** Computes a worst-case metric for one execution. Returns null for a liveness property. */
 function countIn(
   finding: WorstCaseMetric | LivenessName,
   taken: readonly number[],
@@ -260,7 +262,7 @@ function countIn(
     case "Elections":
       return count(edgeLabelBits.election);
     case "StepDowns":
-      return count(edgeLabelBits.deposition);
+      return count(edgeLabelBits.stepDown);
     case "Disruptions":
       return disruptions(taken, states);
     case "TimeToStableLeader": {
@@ -272,7 +274,7 @@ function countIn(
   }
 }
 
-/** A count must be the one in the reason. That nothing leads on from a state takes a search to see. */
+/** Checks that a witness has the count that its reason states. */
 function unseenIn(
   { finding }: ProgressProperty,
   reason: string,

@@ -28,7 +28,7 @@ export interface PlannedCheck extends CheckRequest {
   };
 }
 
-/** Two entries suffice for every mutant, including Figure 8 of the Raft paper. */
+/** Two entries suffice forevery mutant, including Figure 8 of the Raft paper. */
 const defaultMaxEntries = 2;
 
 const timingOptions = ["tickMs", "electionTick", "electionTimeout"];

@@ -13,7 +13,7 @@ import { unwrap } from "../usage-error.ts";
 
 export interface SearchContext {
   readonly limits: SearchLimits;
-  /** When the time of its searches began (`nowMs`); absent: it begins with the next question. */
+  /** When the time limit started, by `nowMs`. If absent, it starts with the next search. */
   readonly startMs?: number;
   readonly progress: ProgressReporter;
   readonly nowMs: () => number;
@@ -30,7 +30,7 @@ export interface LimitOptions {
 /** A search stops before it fills the machine's memory. */
 const memoryShare = 0.5;
 
-/** Bytes of the machine, or of its container if that has fewer. */
+/** Returns the memory of the machine or its container, whichever is smaller, in bytes. */
 function memory(): number {
   const granted = process.constrainedMemory();
   return granted > 0 ? Math.min(granted, totalmem()) : totalmem();
@@ -53,12 +53,11 @@ export const workerResourceLimits = (): ResourceLimits => ({
   maxYoungGenerationSizeMb: 192,
 });
 
-/** Of the heap's limit, new objects have this much for themselves. */
+/** The part of the heap limit that is reserved for the young generation. */
 const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
 
 /**
- * V8 collects garbage before the heap reaches the middle between what was left last time and the limit. So a
- * heap that is so full holds little else.
+ * V8 collects before the heap grows halfway to its limit, so a heap this full is mostly live data.
  */
 const heapShare = 0.85;
 
@@ -74,7 +73,7 @@ export interface ProgressReporter {
   readonly show: (label: string, now: SearchProgress) => void;
   /** Shows a phase without numbers, such as an analysis. */
   readonly note: (text: string) => void;
-  /** Prints a line that stays. */
+  /** Prints a permanent line. */
   readonly say: (text: string) => void;
   /** Clears the line. */
   readonly done: () => void;
@@ -88,13 +87,13 @@ export const silentProgress: ProgressReporter = {
   done: nothing,
 };
 
-/** The run with its time begun, unless it has. */
+/** Starts the clock of the time limit, unless it is already running. */
 export const startSearchClock = (run: SearchContext): SearchContext => ({
   startMs: run.nowMs(),
   ...run,
 });
 
-/** The limits of what begins now, if so many searches are to share the time that is left. */
+/** Returns the limits for one of `count` searches that share the remaining time. */
 export function remainingLimits(
   { limits, startMs, nowMs }: SearchContext,
   count = 1,
@@ -103,7 +102,7 @@ export function remainingLimits(
   return { ...limits, maxSeconds: Math.max(0, limits.maxSeconds - elapsedMs / 1000) / count };
 }
 
-/** The run of the next of `count` searches, with its share of the time. */
+/** Returns the context for the next of `count` searches that share the remaining time. */
 export const allocateTimeShare = (count: number, run: SearchContext): SearchContext => ({
   ...run,
   startMs: run.nowMs(),
@@ -132,7 +131,7 @@ export async function mapWithTimeShares<Item, Result>(
   return results;
 }
 
-/** Without progress or interrupts. */
+/** Creates a context that reports no progress and is never interrupted. */
 export const createSilentContext = (limits: SearchLimits): SearchContext => ({
   limits,
   progress: silentProgress,
@@ -220,10 +219,12 @@ export async function runWithProgress<Result>(
   }
 }
 
-/** Writes a trace and returns its file name; null: it was not written. */
+/** Writes a trace and returns its file name, or null if it was not written. */
 export type TraceWriter = (trace: Trace, verdict?: Verdict) => string | null;
 
-/** `below`: a folder within `folder`, which also begins the returned names. */
+/**
+ * Creates a writer for the subfolder `below` of `folder`. Returned names are relative to `folder`.
+ */
 export const createTraceWriter =
   (folder: string, below = ""): TraceWriter =>
   (trace) => {

@@ -153,7 +153,7 @@ function toVariant(given: string | VariantFile | Variant): Variant {
 const toScenario = (given: string | ScenarioFile): Scenario =>
   typeof given === "string" ? findScenario(given) : parseScenario(given, "scenario");
 
-/** A variant or mutant by its name, a version of etcd such as 3.5.9, or the variant in a JSON file. */
+/** Resolves a variant or mutant name, an etcd version such as 3.5.9, or a variant file. */
 export function resolveVariant(name: string): Variant {
   if (name.endsWith(leaseReadsSuffix))
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));

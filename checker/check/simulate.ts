@@ -1,27 +1,27 @@
 /**
- * Random walks, far beyond what a search can explore. They find violations and shorten them, but prove
+ * Random simulation with shrinking. It finds violations beyond the reach of a search, but verifies
  * nothing.
  */
 
 import type { Action } from "../../model/cluster/actions.ts";
 import type { StateMachine, MachineState, MachineStep } from "../../traces/trace/record.ts";
 
-/** Why a step violates a property, or null. */
+/** Describes how a step violates a property, or returns null. */
 export type ViolationCheck = (before: MachineState, after: MachineState) => string | null;
 
 export interface RandomWalkResults {
-  /** Walks that were started. */
+  /** The number of walks started. */
   readonly walks: number;
-  /** Steps of all walks together. */
+  /** The total number of steps. */
   readonly steps: number;
-  /** Per property: the first walk that violates it, up to that step; null: none does. */
+  /** For each property, the first violating walk, or null. */
   readonly found: readonly (ViolatingWalk | null)[];
   /** Why it stopped before all walks were done, or null. */
   readonly stopReason: "time" | "interrupted" | null;
 }
 
 export interface ViolatingWalk {
-  /** Of this walk alone. */
+  /** The seed that reproduces this walk. */
   readonly seed: number;
   readonly path: readonly MachineStep[];
 }
@@ -30,7 +30,7 @@ export interface RandomWalkOptions {
   /** The seed of the first walk; each further walk adds 1. */
   readonly seed: number;
   readonly walks: number;
-  /** The most steps of a walk. */
+  /** The maximum length of a walk. */
   readonly steps: number;
   /** Called after each step: the reason to stop now, or null. */
   readonly stop: () => RandomWalkResults["stopReason"];
@@ -39,7 +39,9 @@ export interface RandomWalkOptions {
   readonly onWalk: (walks: number, steps: number) => void;
 }
 
-/** Each walk gets its own machine: a machine memoizes its steps, and would fill the memory. */
+/**
+ * Runs random walks. Each gets a new machine, because a machine's step cache grows without bound.
+ */
 export async function simulate(
   machineOf: () => StateMachine,
   violations: readonly ViolationCheck[],
@@ -101,9 +103,8 @@ const weightOfReads = 3;
 const factors = [0.05, 0.3, 1, 1, 3] as const;
 
 /**
- * Enabled actions from the initial state on, one after another, until nothing more can happen. The same
- * machine and seed give the same walk. Each walk prefers other kinds of actions, so that all walks together
- * see more.
+ * Yields random enabled steps until none is left. The seed determines the walk and its bias towards
+ * certain kinds of action.
  */
 export function* randomWalk(machine: StateMachine, seed: number): Generator<MachineStep, void> {
   const random = createSeededRandom(seed);
@@ -134,14 +135,11 @@ function pick<Item>(items: readonly Item[], random: SeededRandom): Item {
 }
 
 export interface SeededRandom {
-  /** A whole number from 0, below this. */
+  /** Returns a non-negative integer below `bound`. */
   readonly below: (bound: number) => number;
 }
 
-/**
- * The same numbers for the same seed, on every machine (mulberry32). Only the lower 32 bits of the seed
- * count.
- */
+/** Creates a deterministic generator (mulberry32) from the lower 32 bits of the seed. */
 export function createSeededRandom(seed: number): SeededRandom {
   let state = seed >>> 0;
   const next = (): number => {
@@ -164,7 +162,7 @@ export function shrink(
   violation: ViolationCheck,
 ): readonly MachineStep[] {
   let best = path;
-  /** Is the path without these actions still a violation, and shorter? */
+  /** Tests whether omitting some actions leaves a shorter counterexample. */
   const goesWithout = (isLeftOut: (at: number) => boolean): boolean => {
     const actions = best.flatMap(({ action }, at) => (isLeftOut(at) ? [] : [action]));
     const found = followed(machine, actions, violation);
@@ -194,8 +192,8 @@ const pairs = (count: number): readonly (readonly number[])[] =>
 const mostForPairs = 40;
 
 /**
- * Takes the actions as far as they are enabled, and leaves out the others. An action may differ from the
- * original in its numbers, as terms shift when others are left out. null: nothing is violated.
+ * Replays the actions that are enabled, ignoring differences in terms and indexes. Returns null if
+ * no violation occurs.
  */
 function followed(
   machine: StateMachine,
@@ -216,7 +214,7 @@ function followed(
   return null;
 }
 
-/** An action without its terms, positions and draws. */
+/** Returns an action without its terms, positions and draws. */
 function kindOf(action: Action): string {
   const start = `${action.kind} ${action.member}`;
   if ("message" in action) return `${start} ${action.message.type} ${action.message.from}`;

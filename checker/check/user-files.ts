@@ -1,4 +1,4 @@
-/** A user's own rules and scenarios, from JSON files, and properties, by name or from modules. */
+/** Loads variants and scenarios from JSON files, and properties from modules. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -48,19 +48,22 @@ import type { AdaptedUserProperty, UserProperty } from "../properties/user-prope
 import { currentPropertyName } from "./renamed.ts";
 import type { RequestedProperties } from "../properties/properties.ts";
 
-/** Is this the name of a file? */
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
 export const readVariantFile = (path: string): Variant => madeVariant(readTextFile(path), path);
 export const readScenarioFile = (path: string): Scenario => madeScenario(readTextFile(path), path);
 
-/** A program's object is checked like a file; `where` names it in errors. */
+/** Validates a variant object as if it were a file. `where` names it in errors. */
 export const parseVariant = (file: VariantFile, where: string): Variant =>
   madeVariant(JSON.stringify(file), where);
 export const parseScenario = (file: ScenarioFile, where: string): Scenario =>
   madeScenario(JSON.stringify(file), where);
 
-/** A file as text, or a usage error that names it. */
+/**
+ * Reads a UTF-8 file.
+ *
+ * @throws UsageError if it cannot be read.
+ */
 export function readTextFile(path: string): string {
   try {
     return readFileSync(path, "utf8");
@@ -198,7 +201,7 @@ export function parseMember(text: string, names: readonly string[], where: strin
     : numberOf(text, names, where);
 }
 
-/** `a--b` is broken both ways, `a->b` only from a to b; members by name or number. */
+/** Parses a two-way link `a--b` or a one-way link `a->b`, with member names or numbers. */
 export function parseLink(text: string, names: readonly string[], where: string): Link {
   const [, from = "", arrow = "", to = ""] = /^(.+?)(--|->)(.+)$/.exec(text) ?? [];
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
@@ -213,7 +216,7 @@ export function parseLink(text: string, names: readonly string[], where: string)
   return { from: asNodeId(one ?? 0), to: asNodeId(other ?? 0), oneWay: arrow === "->" };
 }
 
-/** In the order of the members' numbers, with every field filled in. */
+/** Sorts the members by number and fills in their defaults. */
 function clusterOf(
   given: readonly ScenarioFileMember[],
   names: readonly string[],
@@ -297,7 +300,7 @@ function named<Item extends { readonly name: string }>(
   );
 }
 
-/** Otherwise a trace or report could take one for the other. */
+/** Rejects a built-in name, which would be ambiguous in traces and reports. */
 function refuseTaken(
   name: string,
   known: readonly { readonly name: string }[],
@@ -372,16 +375,12 @@ export function resolveProperties(
   };
 }
 
-/** Is this the name of a file? */
 const isModule = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
 
-/**
- * What the file exports as `property` (one) or `properties` (a list). TypeScript is read where Node reads
- * it; its types are not checked.
- */
+/** Imports a module's `property` or `properties` export. TypeScript types are not checked. */
 export async function importUserProperties(path: string): Promise<readonly UserProperty[]> {
   const exported = await imported(path);
-  // Node gives what a CommonJS file exports as `default`.
+  // Node exposes the exports of a CommonJS module as `default`.
   const { property, properties }: typeof exported = {
     ...(exported["default"] as object),
     ...exported,
@@ -414,7 +413,11 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
   }
 }
 
-/** The value as a property, or a usage error that begins with `where`. */
+/**
+ * Checks the shape of a user's property.
+ *
+ * @throws UsageError, prefixed with `where`, if it is invalid.
+ */
 export function validateUserProperty(value: unknown, where: string): UserProperty {
   const wrong =
     typeof value === "object" && value !== null

@@ -29,21 +29,21 @@ import { formatTerminalTable } from "../report/table.ts";
 import { UsageError, formatCommandHint, unwrap } from "../usage-error.ts";
 
 export interface BugsOptions {
-  /** Rules to hold against every exhibit, by name or as a file. */
+  /** A variant, by name or file, to test against every known bug. */
   readonly variant?: string;
   readonly out?: string;
   readonly format: "text" | "json";
   readonly quiet: boolean;
 }
 
-/** One exhibit under one set of rules. */
+/** The result of one known bug's scenario under one variant. */
 export interface KnownBugResult {
   readonly exhibit: KnownBug;
   readonly result: PropertyResult;
   readonly summary: CheckSummary;
-  /** The worst case of ticks until there is a stable leader; null: not asked, or none. */
+  /** The worst-case ticks to a stable leader, or null if unbounded or not computed. */
   readonly ticks: number | null;
-  /** The best trace for the result: a cycle if there is one, or a fix's longest way to a stable leader. */
+  /** The most informative trace: a lasso if there is one, or the worst case under the fix. */
   readonly trace: Trace | null;
   readonly explorations: readonly SearchStatistics[];
 }
@@ -51,8 +51,8 @@ export interface KnownBugResult {
 const maxSeconds = 120;
 
 /**
- * 0: every bug is shown and every fix proved, or the variant has none of the bugs; 1: not so; 3: a search
- * was cut.
+ * Runs `bugs`. Returns 0 if every bug is reproduced and every fix verified, or if the variant has
+ * none of the bugs; 1 if not; 3 if a search was incomplete.
  */
 export async function runBugsCommand(
   name: string | undefined,
@@ -91,7 +91,7 @@ function exhibitNamed(name: string): KnownBug {
 
 const curedName = ({ name }: KnownBug): string => `${name}+fix`;
 
-/** The rules with the bug, then those with the fix, if there is one. */
+/** Returns the rules with the bug, then those with the fix, if there is one. */
 export function buildBuggyAndFixedVariants(exhibit: KnownBug): readonly Variant[] {
   const rules = { ...resolveVariant(exhibit.extends).rules, ...exhibit.rules };
   const withBug = {
@@ -128,7 +128,7 @@ function setupFor(
   });
 }
 
-/** Also asks for a cycle, which shows best that nothing can help, and for the time that a fix takes. */
+/** Checks a known bug's property, and also looks for a lasso and the recovery time. */
 export async function checkKnownBug(
   exhibit: KnownBug,
   variant: Variant,
@@ -165,13 +165,13 @@ export async function checkKnownBug(
   };
 }
 
-/** null: there is nothing to step through. */
+/** Returns the file name of a result's HTML report, or null if it has none. */
 const pageOf = (one: KnownBugResult): string | null =>
   one.trace === null || one.result.verdict === "unknown"
     ? null
     : `${isCure(one) ? curedName(one.exhibit) : one.exhibit.name}.html`;
 
-/** Writes each trace, as a file and as a page, and a first page with links to all. */
+/** Writes each trace as JSON and HTML, and an index page. */
 async function writeAll(
   shown: readonly KnownBugResult[],
   missing: readonly KnownBug[],
@@ -198,7 +198,7 @@ async function writeAll(
   );
 }
 
-/** The story above a trace, the way back, and the way to the other trace of the exhibit. */
+/** Returns the heading and the navigation links of a trace's report. */
 function frameOf(one: KnownBugResult, { bug, fix }: Pair): PageFrame {
   const { name, title, description, fixDescription } = one.exhibit;
   const back = { text: "← All known bugs", href: `index.html#${name}` };
@@ -239,7 +239,7 @@ const reportOf = (shown: readonly KnownBugResult[]): CheckReport => ({
 const isCure = ({ exhibit, result }: KnownBugResult): boolean =>
   result.variant === curedName(exhibit);
 
-/** If Raft has no fix for a bug, a user's own rules are not to blame for it. */
+/** Computes the exit code. A bug that has no fix does not count against a user's variant. */
 function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
   const isAsWanted = (one: KnownBugResult): boolean =>
     isOwn
@@ -312,7 +312,7 @@ function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
   return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
 
-/** The exhibits in which a user's own rules fail, for whatever reason, with the cures; the others by name. */
+/** Lists the scenarios in which a user's variant fails, with their fixes, and names the others. */
 function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): readonly string[] {
   const by = (verdict: PropertyResult["verdict"]): readonly KnownBugResult[] =>
     shown.filter(({ result }) => result.verdict === verdict);
@@ -337,7 +337,7 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
   ];
 }
 
-/** In a few words. */
+/** Summarizes a result in a few words. */
 function inWords({ result, ticks }: KnownBugResult): string {
   const { verdict, property, worst, depth } = result;
   if (verdict === "vacuous") return "vacuous: the property is not exercised";

@@ -28,7 +28,7 @@ export interface CheckCommandOptions extends ModelOptions, LimitOptions {
   /** The directory for traces; false saves none. */
   readonly out?: string | false;
   readonly format: "text" | "json" | "junit" | "github";
-  /** Also what each search saw, and which bounds it reached. */
+  /** Also prints the statistics and bound hits of each search. */
   readonly verbose: boolean;
   readonly quiet: boolean;
 }

@@ -1,4 +1,4 @@
-/** `quorate compare --property LinearizableReads`: which way to read is safe in which network? */
+/** `quorate compare --property LinearizableReads`: compares read modes across network models. */
 
 import { leaseReadsSuffix, withLeaseReads } from "../../model/cluster/variants.ts";
 import type { Variant } from "../../model/cluster/variants.ts";
@@ -46,7 +46,9 @@ const networks: readonly Network[] = [
   { title: "any delay, any clocks", options: { scenario: "reads", delay: "async" } },
 ];
 
-/** Each variant by quorum and by lease. 1: some read is stale; 3: a search was cut. */
+/**
+ * Checks quorum and lease reads of each variant. Returns 1 for a stale read and 3 if incomplete.
+ */
 export async function compareReads(
   names: readonly string[],
   options: CompareReadsOptions,

@@ -38,7 +38,7 @@ interface Swept {
 }
 
 export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOptions, Swept {
-  /** Only this; see compare-reads.ts. */
+  /** Restricts the comparison to one property; see compare-reads.ts. */
   readonly property?: string;
   readonly out?: string;
   readonly format: "text" | "json" | "md";
@@ -48,7 +48,7 @@ export interface CompareOptions extends Omit<ModelOptions, keyof Swept>, LimitOp
 
 type Out = (text: string) => void;
 
-/** By default on a prompt network: it takes seconds to explore every built-in variant completely. */
+/** Runs `compare`, by default on a synchronous network, and returns the exit code. */
 export async function runCompareCommand(
   names: readonly string[],
   options: CompareOptions,
@@ -72,7 +72,7 @@ const ordersOfChanges = [
   ["learner", "promote", "remove"],
 ];
 
-/** One job for each row, by regime and then in the order of the variants. */
+/** Creates a job for each row, ordered by network and then by variant. */
 function createComparisonJobs(names: readonly string[], options: CompareOptions): readonly Job[] {
   const { network = [], order, loss, electionTick } = options;
   const delays = [...network, ...(options.delay ?? [])];
@@ -100,8 +100,7 @@ interface FoundRow {
 }
 
 /**
- * Prints the rows in the order of the jobs, whichever ends first. As text, the table of a regime is printed
- * as soon as it is complete.
+ * Runs the jobs and prints rows in job order. As text, each table is printed once it is complete.
  */
 async function compared(
   jobs: readonly Job[],
@@ -129,7 +128,7 @@ async function compared(
         for (const line of tablesOf(rowsOf(unprinted.shift() ?? []))) out(line);
       }
     };
-    // Of the built-in variants the last has the longest searches, and then the first.
+    // Start with the last and the first built-in variant, which take longest.
     const ordered = byRegime(jobs).flatMap((some) => [...some.slice(-1), ...some.slice(0, -1)]);
     await askForRows(ordered, ask, onRow, signal);
   });
@@ -195,7 +194,7 @@ interface Answered {
   readonly elapsedMs: number;
 }
 
-/* A looser network has all executions of a stricter one, and more: if that search is cut, so is this one. */
+/* An incomplete search. The same search on a more permissive network would be incomplete too. */
 
 interface Cut {
   readonly search: Job;
@@ -211,7 +210,7 @@ const wasCut = (answer: JobResult): boolean =>
 const isLimit = (cut: string | null): boolean =>
   cut === "states" || cut === "time" || cut === "memory";
 
-/** Do they differ only in the network, and is the first one's at least as strict? */
+/** Tests whether two jobs differ only in that the first has a network at least as strict. */
 function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
   const [a, b] = [strict.searchConfig.network, loose.searchConfig.network];
   const { delay, order, loss, dup } = b;
@@ -225,7 +224,7 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
   return hasNoMore && (a.order === "fifo" || order === "any") && isJsonEqual(onLoose, loose);
 }
 
-/** The answer without a search, from one that was cut on a stricter network. */
+/** Derives an unknown result from an incomplete search on a stricter network. */
 function cutToo(answer: JobResult, { setup }: Job): JobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
@@ -343,6 +342,6 @@ function summaryOf(
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
-/** The command that checks safety alone, without the comparison's limits. */
+/** Returns the command that checks safety alone, without the comparison's limits. */
 const safetyOf = ({ command }: Job): string =>
   `${command.replace(/^compare/, "check").replaceAll(/ --max-[\w-]+ \S+/g, "")} --property safety`;

@@ -21,7 +21,7 @@ interface Counts {
   readonly differences: number;
 }
 
-/** Prints the first difference of each trace that differs, then the counts. 0: no differences; 1: some. */
+/** Prints the first mismatch of each trace, then the totals. Returns 1 if there is any, else 0. */
 export async function runConformCommand(
   paths: readonly string[],
   out: (line: string) => void,
@@ -39,7 +39,7 @@ const sum = (a: Counts, b: Counts): Counts => ({
   differences: a.differences + b.differences,
 });
 
-/** One file, line by line. After the first difference in a trace, its other actions are only counted. */
+/** Replays one file. After a trace's first mismatch, its remaining actions are only counted. */
 async function conformFile(file: string, out: (line: string) => void): Promise<Counts> {
   let trace: { readonly header: RecordingHeader; readonly replay: RecordingReplayer } | null = null;
   let [traces, actions, differences] = [0, 0, 0];

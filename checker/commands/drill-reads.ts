@@ -1,4 +1,6 @@
-/** `quorate drill --fault late-acknowledgements`: do these servers have the stale read of etcd#20418? */
+/**
+ * `quorate drill --fault late-acknowledgements`: tests servers for the stale read of etcd#20418.
+ */
 
 import { resolveVariant } from "../check/setup.ts";
 import { countOperations, countStaleReads } from "../drill/clients.ts";
@@ -26,7 +28,7 @@ export interface StaleReadDrillResult {
   readonly histories: readonly (readonly ClientOperation[])[];
 }
 
-/** One cluster after another, as each must be alone with its clock. */
+/** Runs the fault on one cluster at a time, because it is sensitive to timing. */
 export async function runStaleReadDrill(
   program: EtcdBinary,
   setting: ServerSettings,

@@ -1,4 +1,4 @@
-/** `quorate drill`: makes real servers fail, and compares them with the model. */
+/** `quorate drill`: injects faults into real servers and compares them with the model. */
 
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, copyFileSync, writeFileSync } from "node:fs";
@@ -50,14 +50,18 @@ export interface DrillOptions {
   readonly preVote: Switch;
   readonly tickAdvance: Switch;
   readonly logger: "zap" | "capnslog";
-  /** Clients write and read all the time. */
+  /** Runs client reads and writes throughout the drill. */
   readonly clients: boolean;
   readonly out?: string;
   readonly format: "text" | "json" | "md";
   readonly quiet: boolean;
 }
 
-/** 0: all is as in the model; 1: something is not; 2: no drill was possible (thrown); 3: stopped or inconclusive. */
+/**
+ * Runs `drill`. Returns 0 if servers and model agree, 1 if not, and 3 if stopped or inconclusive.
+ *
+ * @throws UsageError if the drill cannot run.
+ */
 export async function runDrillCommand(
   options: DrillOptions,
   out: (text: string) => void,
@@ -111,7 +115,7 @@ export async function runDrillCommand(
   return rows.some(hasInconclusiveClients) ? 3 : 0;
 }
 
-/** 1: a linearizable read returned old data. */
+/** Runs the stale read drill. Returns 1 if a linearizable read was stale. */
 async function readsDrilled(
   program: EtcdBinary,
   options: DrillOptions,
@@ -143,7 +147,7 @@ async function readsDrilled(
   return exitCodes.includes(1) ? 1 : Math.max(...exitCodes);
 }
 
-/** null: members can have machines of their own here. */
+/** Returns why network namespaces are unavailable, or null if they work. */
 async function whyNoMachines(): Promise<string | null> {
   try {
     (await createNamespaceNetwork()).close();
@@ -190,7 +194,9 @@ export function resolveServerSettings(
   );
 }
 
-/** First all servers, and then the model: a search would keep them from the processor. */
+/**
+ * Runs the servers first and the model afterwards, so that they do not compete for the processor.
+ */
 async function rowsFor(
   asked: readonly (DrillTask & { readonly name: FaultName })[],
   program: EtcdBinary,
@@ -242,7 +248,7 @@ async function rowsFor(
   });
 }
 
-/** The servers end with this program, however it ends. */
+/** Runs a drill and stops its servers however the process ends. */
 async function whileStarted<Found>(
   drilled: (started: Set<DrillCluster>) => Promise<Found>,
 ): Promise<Found> {
@@ -310,7 +316,11 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
   }
 }
 
-/** The program, if it is an etcd that a drill can start. */
+/**
+ * Determines the version of an etcd executable.
+ *
+ * @throws UsageError if it cannot run or is unsupported.
+ */
 export function inspectEtcdBinary(path: string): EtcdBinary {
   const { error, status, stdout } = spawnSync(path, ["--version"], {
     encoding: "utf8",

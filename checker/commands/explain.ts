@@ -1,4 +1,4 @@
-/** `quorate explain`: reads logs, and says what happened, why, and what helps. */
+/** `quorate explain`: diagnoses an incident from logs and recommends an action. */
 
 import { fstatSync } from "node:fs";
 
@@ -28,14 +28,19 @@ export interface ExplainCommandOptions {
   /** Add the timeline, the evidence and the model's odds. */
   readonly full?: boolean;
   readonly member: readonly string[];
-  /** Of members whose logs do not have it. */
+  /** The version to assume for members whose logs do not state it. */
   readonly etcdVersion?: string;
-  /** Whether to ask the model; absent: only with `full`. */
+  /** Whether to compute the model's predictions. Defaults to the value of `full`. */
   readonly model?: boolean;
   readonly quiet: boolean;
 }
 
-/** 0: explained; 1: the history violates a safety rule; 2: unreadable (thrown); 3: incomplete. */
+/**
+ * Runs `explain`. Returns 0 on success, 1 for a safety violation, and 3 if the diagnosis is
+ * incomplete.
+ *
+ * @throws UsageError if the logs are unreadable.
+ */
 export async function runExplainCommand(
   paths: readonly string[],
   options: ExplainCommandOptions,
@@ -76,7 +81,7 @@ export async function runExplainCommand(
   return exitCodeOf(explanation);
 }
 
-/** Does another program or a file feed standard input? */
+/** Tests whether standard input is a pipe or a file. */
 function isPiped(): boolean {
   try {
     const input = fstatSync(0);
@@ -86,7 +91,7 @@ function isPiped(): boolean {
   }
 }
 
-/** Without a path: from this machine's own logs. */
+/** Reads the given logs, or this machine's own if no path is given. */
 async function historyFrom(
   paths: readonly string[],
   options: ExplainCommandOptions,
@@ -111,7 +116,7 @@ async function historyFrom(
 const msWithoutProgress = 1000;
 const msBetweenShows = 100;
 
-/** On a terminal, if reading takes long. */
+/** Creates a callback that shows the progress of a long read. */
 function readingShown(progress: ProgressReporter): (bytes: number, all: number) => void {
   let nextMs = performance.now() + msWithoutProgress;
   return (bytes, all) => {
@@ -150,13 +155,13 @@ const widest = 100;
 const shortLines = (explanation: Explanation): readonly string[] =>
   renderAnswer(explanation, Math.min(getTerminalWidth(), widest), colours.bold);
 
-/** What the model is asked: how much the advice gains, and the odds of each episode, which takes longer. */
+/** Which predictions to compute: the effect of the advice, and the slower odds of each episode. */
 interface ModelUse {
   readonly gain: boolean;
   readonly episodes: boolean;
 }
 
-/** The explanation of a history; `progress` shows which variant the model is asked about. */
+/** Explains a history and adds the model's predictions. */
 export const explainWithModel = (
   history: History,
   { gain, episodes }: ModelUse,
@@ -168,7 +173,7 @@ export const explainWithModel = (
     ask: episodes ? modelAsked(progress) : null,
   });
 
-/** The code that draws pages is loaded only if one is asked for. */
+/** Renders the HTML report. The renderer is loaded on demand. */
 async function htmlOf(history: History, explanation: Explanation): Promise<string> {
   const { renderExplanationPage } = await import("../../traces/viewer/page.tsx");
   return (await renderExplanationPage(history, explanation)).trimEnd();
@@ -179,7 +184,7 @@ function exitCodeOf({ checks, complete }: Explanation): number {
   return complete ? 0 : 3;
 }
 
-/** Memoized, as episodes ask the same questions. */
+/** Creates a memoized model, because episodes repeat the same queries. */
 function modelAsked(progress: ProgressReporter): RejoinModel {
   const known = new Map<string, ModelOdds | null>();
   return (asked) => {
@@ -193,10 +198,10 @@ function modelAsked(progress: ProgressReporter): RejoinModel {
   };
 }
 
-/** Beyond these the model's odds take too long. */
+/** Above these limits, computing the odds takes too long. */
 const electionTickMax = 20;
 const statesOfFive = 2_000;
-/** For each order of ticks. So many take less than two seconds of processor time with three members. */
+/** The state limit per tick order. With three members it takes under two CPU seconds. */
 const gainStatesMax = 900;
 
 function oddsFor(

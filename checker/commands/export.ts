@@ -12,7 +12,11 @@ import { UsageError, unwrap } from "../usage-error.ts";
 import { traceExporters } from "./exporters.ts";
 import { resolveVariant } from "../check/setup.ts";
 
-/** The trace as a text in another format (`exportFormats`). One that does not fit the model is refused. */
+/**
+ * Converts a trace to one of `exportFormats`.
+ *
+ * @throws UsageError if the trace does not replay.
+ */
 export async function exportTrace(
   trace: Trace,
   format: string,
@@ -39,7 +43,7 @@ export interface ReplayOptions {
   readonly variant?: string;
 }
 
-/** Replays a trace in the model and evaluates its property again. 0: it fits; 1: it does not. */
+/** Replays a trace and checks its property again. Returns 0 if it conforms and 1 if not. */
 export async function runReplayCommand(
   path: string,
   out: (text: string) => void,

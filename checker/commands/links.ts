@@ -1,7 +1,4 @@
-/**
- * `quorate links`: what happens to a cluster while links around its leader stay broken, for every pattern
- * of broken links that differs by more than members' names.
- */
+/** `quorate links`: analyzes every pattern of permanently cut links, up to symmetry. */
 
 import { setImmediate } from "node:timers/promises";
 
@@ -29,9 +26,9 @@ export interface LinksOptions {
   readonly members: number;
   /** Default: 10 for three members, as etcd has it, and 5 for five, which have far more states. */
   readonly electionTick?: number;
-  /** Only this pattern; links as `--broken` of `check` takes them. */
+  /** Restricts the analysis to one pattern, in the syntax of `check --broken`. */
   readonly broken?: readonly string[];
-  /** Also patterns with links that are broken one way; three members only. */
+  /** Includes one-way cuts. This is supported for three members only. */
   readonly oneWay: boolean;
   readonly maxStates: number;
   readonly quiet: boolean;
@@ -91,7 +88,10 @@ export async function runLinksCommand(
   return skippedRows > 0 || rows.some(({ stopReason }) => stopReason !== null) ? 3 : 0;
 }
 
-/** The argument about timers (timer-abstraction.ts, link-failures.ts) is for etcd's rules, with check-quorum. */
+/**
+ * Resolves a variant and rejects it unless it has etcd's rules with CheckQuorum, which the timer
+ * abstraction assumes.
+ */
 function variantAsked(name: string, broken: string, electionTick: number): Variant {
   const variant = rejectModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
@@ -126,7 +126,7 @@ function refuseSizes(members: number, electionTick: number, oneWay: boolean): vo
 /** Broken links between members, by number: `1--2` both ways, `1->2` one way. */
 type Pattern = readonly string[];
 
-/** One pattern for all that differ only in which follower is which, the fewest links first. */
+/** Lists the patterns up to permutation of followers, with the fewest cut links first. */
 function patternsOf(members: number, oneWay: boolean): readonly Pattern[] {
   const numbers = Array.from({ length: members }, (_, at) => at + 1);
   const followers = numbers.filter((number) => number !== leader);
@@ -180,7 +180,7 @@ function rowOf(
   const nameOf = (processIndex: number): string =>
     defaultMemberIdentities(members)[processIndex]?.name ?? "";
   const able = findQuorumConnectedMembers(localStates);
-  // A member that wins an election, and a leader that stays, needs answers from a majority.
+  // Winning an election and remaining leader both require responses from a majority.
   const found =
     able.length === 0
       ? { worst: null, mean: null, p99: null, never: 1, states: 0, isWhole: true }
@@ -259,7 +259,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
 /** With more patterns than this, those that disturb no leader are counted, not listed. */
 const patternsShown = 40;
 
-/** Of five members the shorter of two lists: the links that are broken, or those that are not. */
+/** Lists the cut links or, for five members, the working links if there are fewer of those. */
 function brokenIn(broken: readonly string[], members: number): string {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
   const all = names.flatMap((one, at) => names.slice(at + 1).map((other) => `${one}--${other}`));

@@ -1,7 +1,7 @@
 /** `quorate list`: the names that other commands accept. */
 
 import { mutants, nonEtcdVariants, variants } from "../../model/cluster/variants.ts";
-import { regimeSays } from "../../model/cluster/config.ts";
+import { configDescriptions } from "../../model/cluster/config.ts";
 import { scenarios } from "../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../model/raft/rules.ts";
 import type { RuleDefinition } from "../../model/raft/rules.ts";
@@ -44,7 +44,7 @@ const topics = {
       description:
         "sync (the default): every message arrives before the next tick of any member; async: unbounded delay",
     },
-    ...Object.entries(regimeSays).map(([name, description]) =>
+    ...Object.entries(configDescriptions).map(([name, description]) =>
       switches.includes(name)
         ? {
             name: `--no-${toFlagName(name)}`,

@@ -1,4 +1,4 @@
-/** `quorate odds`: how long until there is a stable leader, the answer first. */
+/** `quorate odds`: prints the distribution of the time to a stable leader. */
 
 import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.ts";
 import type { Odds } from "../../traces/schema/documents.ts";
@@ -9,9 +9,9 @@ import { areOddsExact, computeOdds } from "../check/odds.ts";
 import { pickModelOptions, resolveModel } from "../check/resolve.ts";
 
 export interface OddsCommandOptions extends ModelOptions {
-  /** seconds */
+  /** The durations, in seconds, whose tail probability to print. */
   readonly atLeast: readonly number[];
-  /** For one order of ticks. */
+  /** The state limit for each tick order. */
   readonly maxStates?: number;
   readonly format: "text" | "json";
 }
@@ -75,10 +75,10 @@ function oddsLines(odds: Odds): readonly string[] {
 
 const mostRows = 14;
 const barWidth = 48;
-/** The last row stands where less than this probability is left. */
+/** The histogram ends once less than this probability remains. */
 const leftOut = 0.004;
 
-/** A row is one tick, or several: then it shows the first and the last. */
+/** Draws a histogram in which each row covers one tick or a range of ticks. */
 function histogram(
   { distribution, neverStableProbability = 0, tickMs }: Odds,
   about: string,
@@ -161,7 +161,7 @@ const secondsText = (ticks: number, tickMs: number): string => ((ticks * tickMs)
 const rounded = (value: number): string =>
   Number.isInteger(value) || value >= 1000 ? String(Math.round(value)) : value.toPrecision(3);
 
-/** Three significant digits; very small values in powers of ten. */
+/** Formats a percentage with three significant digits, in scientific notation if it is tiny. */
 function percent(probability: number): string {
   if (probability === 0) return "0 %";
   if (probability < 1e-6) return `${(100 * probability).toExponential(1)} %`;

@@ -9,13 +9,13 @@ import {
   faultBudgetDescriptions,
   replacementSteps,
   readBudgetDescriptions,
-  regimeSays,
+  configDescriptions,
 } from "../../model/cluster/config.ts";
 import type { ReplacementStep } from "../../model/cluster/config.ts";
 import { parseGoDurationMs } from "../../traces/util/duration.ts";
 import { toFlagName } from "../check/flags.ts";
 
-/** A whole number from `least`, as an option's reader. */
+/** Creates a parser for integers of at least `least`. */
 export const integerParser =
   (least: number) =>
   (text: string): number => {
@@ -48,14 +48,16 @@ function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number | null {
   return parseGoDurationMs(duration) || null;
 }
 
-/** Such as 13s or 2m, in seconds; a number alone is in seconds. */
+/** Parses a duration such as 13s or 2m into seconds. A bare number is in seconds. */
 export function parseSeconds(text: string): number {
   const ms = parseDurationMs(text, "s");
   if (ms !== null) return ms / 1000;
   throw new InvalidArgumentError("Give a time above 0, such as 13s, 2m or 500ms.");
 }
 
-/** Such as 300ms or 1.5s, in milliseconds; a number alone is in milliseconds, as in etcd's flags. */
+/**
+ * Creates a parser for durations such as 300ms or 1.5s. As in etcd, a bare number is milliseconds.
+ */
 export const millisecondsParser =
   (least: number) =>
   (text: string): number => {
@@ -83,7 +85,7 @@ const ticksOrAsync =
   (text: string): number | "async" =>
     text === "async" ? "async" : integerParser(least)(text);
 
-/** A number of ticks, or a range such as 3..10. */
+/** Parses a number of ticks or a range such as 3..10. */
 function tickRange(text: string): readonly number[] {
   const [first = "", last = first, ...rest] = text.split("..");
   const [from, to] = [count(first), count(last)];
@@ -97,7 +99,7 @@ function channelOrder(text: string): "fifo" | "any" {
   throw new InvalidArgumentError("Give fifo or any, or both with a comma.");
 }
 
-/** Several values with commas between; a repeated option adds to them. */
+/** Creates a parser for comma-separated values, which accumulate if the option is repeated. */
 export const listParser =
   <Value>(read: (text: string) => Value) =>
   (text: string, before: readonly Value[] = []): readonly Value[] => [
@@ -105,7 +107,7 @@ export const listParser =
     ...text.split(",").map((one) => read(one)),
   ];
 
-/** For an option that may be repeated, and holds several values with commas between. */
+/** Accumulates the comma-separated values of a repeatable option. */
 export const collectRepeatedOption = (
   value: string,
   before: readonly string[],
@@ -147,11 +149,11 @@ export const addSetupOptions = (command: Command): Command =>
       .optionsGroup(network)
       .option("--network <kind>", `${networkHelp}; default: sync`, networkKind)
       .option("--delay <ticks>", delayHelp, delayTicks)
-      .addOption(new Option("--order <order>", regimeSays.order).choices(["fifo", "any"]))
-      .option("--loss <n>", regimeSays.loss, count),
+      .addOption(new Option("--order <order>", configDescriptions.order).choices(["fifo", "any"]))
+      .option("--loss <n>", configDescriptions.loss, count),
   );
 
-/** The same, but what a comparison can vary takes several values: each gets a row. */
+/** Adds the same options, with lists allowed for those that a comparison can vary. */
 export const addMultiValueSetupOptions = (command: Command): Command =>
   withFaultOptions(
     addInitialStateOptions(command)
@@ -163,13 +165,13 @@ export const addMultiValueSetupOptions = (command: Command): Command =>
       .optionsGroup(network)
       .option("--network <list>", `${networkHelp}; default: sync`, listParser(networkKind))
       .option("--delay <list>", delayHelp, listParser(delayTicks))
-      .option("--order <list>", `${regimeSays.order}: fifo or any`, listParser(channelOrder))
-      .option("--loss <list>", regimeSays.loss, listParser(count)),
+      .option("--order <list>", `${configDescriptions.order}: fifo or any`, listParser(channelOrder))
+      .option("--loss <list>", configDescriptions.loss, listParser(count)),
   );
 
 const network = "Network and clocks:";
 
-/** The start. Settings also have the names of etcd's own flags. */
+/** Adds the options of the initial state, including aliases for etcd's own flags. */
 export const addInitialStateOptions = (command: Command): Command =>
   command
     .optionsGroup("Initial state and timing:")
@@ -191,9 +193,9 @@ export const addInitialStateOptions = (command: Command): Command =>
 
 const withFaultOptions = (command: Command): Command => {
   command
-    .option("--dup <n>", regimeSays.dup, count)
-    .option("--skew <ticks>", regimeSays.skew, ticksOrAsync(1))
-    .option("--capacity <n>", regimeSays.capacity, integerParser(1))
+    .option("--dup <n>", configDescriptions.dup, count)
+    .option("--skew <ticks>", configDescriptions.skew, ticksOrAsync(1))
+    .option("--capacity <n>", configDescriptions.capacity, integerParser(1))
     .optionsGroup("Faults and client requests (maximum per execution):")
     .option("--max-campaigns <n>", "campaigns", count);
   for (const [name, says] of Object.entries({
@@ -241,7 +243,7 @@ function withReductionOptions(command: Command): Command {
   );
 }
 
-/** Where each search is cut. */
+/** Adds the state and time limits. */
 export const addLimitOptions = (command: Command): Command =>
   command
     .optionsGroup("Search limits (undecided properties are reported as unknown):")

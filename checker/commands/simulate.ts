@@ -139,7 +139,7 @@ export async function runSimulateCommand(
   return code === 0 && simulation.stopReason === "interrupted" ? 3 : code;
 }
 
-/** A property that no walk violates is the normal case, unless the user expected something of it. */
+/** Tests whether a result is worth printing: it is a violation or has an expected verdict. */
 const isReported = ({ verdict, expected }: SimulationResult): boolean =>
   verdict === "violated" || expected !== undefined;
 

@@ -1,4 +1,4 @@
-/** `quorate sweep`: takes known answers, asks the other questions of a plan, and prints all. */
+/** `quorate sweep`: runs the uncached jobs of a plan and prints all results. */
 
 import type { PropertyResult } from "../../traces/schema/documents.ts";
 import type { SweepReport, JobResult, SweepCell } from "../../traces/schema/sweep.ts";
@@ -23,7 +23,7 @@ import { UsageError } from "../usage-error.ts";
 
 export interface SweepOptions {
   readonly jobs: number;
-  /** The address of a Redis; absent: threads on this machine answer. */
+  /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
   readonly store?: string;
   readonly format: "text" | "json" | "csv" | "md";
@@ -55,14 +55,14 @@ export async function runWorkerCommand({
   await runQueueWorker({ url, sourceVersion: getSourceVersion(), log: say }, jobs, signalled());
 }
 
-/** Aborted by the first Ctrl-C or SIGTERM; a second one ends the process as usual. */
+/** Returns a signal that the first SIGINT or SIGTERM aborts. A second one ends the process. */
 function signalled(): AbortSignal {
   const abort = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => abort.abort());
   return abort.signal;
 }
 
-/** As for `compare` and `check`: 1 if something is violated, 3 if something is unknown, otherwise 0. */
+/** Runs `sweep`. Returns 1 for a violation, 3 for an unknown result, and 0 otherwise. */
 export async function runSweepCommand(
   path: string,
   options: SweepOptions,
@@ -150,7 +150,7 @@ const isViolated = (answer: JobResult): boolean =>
 
 type Found = Readonly<Record<string, string>>;
 
-/** A row for each job: what the plan varies, and the answer. */
+/** Builds a table with the parameters and the result of each job. */
 export function buildSweepTable({ cells }: SweepReport): Table {
   const found = cells.map(({ answer, failed }): Found =>
     answer === null

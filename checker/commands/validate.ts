@@ -1,4 +1,4 @@
-/** `quorate validate`: could a variant have written these logs? */
+/** `quorate validate`: checks whether logs conform to a variant. */
 
 import { existsSync, readdirSync } from "node:fs";
 
@@ -185,7 +185,10 @@ function resolveTimers(
   };
 }
 
-/** The verdict on the given variant, or the likeliest one, and which other variants explain all lines. */
+/**
+ * Returns the verdict on the given variant, or the likeliest one, and which other variants explain
+ * all lines.
+ */
 export function validateAgainstVariants(
   history: History,
   { variant, electionTick }: Pick<ValidateCommandOptions, "variant" | "electionTick">,
@@ -214,10 +217,10 @@ export function validateAgainstVariants(
 
 type Answer = Omit<Validation, "explainedBy">;
 
-/** 0: every line is explained and none is missing; lower: something is wanting. */
+/** Scores a validation. The best score, 0, means that all lines match and none is missing. */
 const worth = ({ verdict, lines }: Answer): number =>
   verdict === "explained" ? -lines.missing : lines.matched - 2 * lines.raft;
 
-/** Other rules that explain the same lines but need more missing ones are no better explanation. */
+/** Tests whether another variant matches without assuming more missing lines. */
 const explainsAsWell = (other: Answer, found: Answer): boolean =>
   other.verdict === "explained" && (found.verdict !== "explained" || worth(other) >= worth(found));

@@ -1,4 +1,4 @@
-/** The explored graph: by state number, each state's successors and the marks of its edges. */
+/** The explored state graph, in compressed sparse row form. */
 
 import * as at from "./kernel/layout.ts";
 
@@ -52,7 +52,7 @@ export class GraphBuilder {
   }
 }
 
-/** The list itself, or a longer copy, with room for `count` numbers. */
+/** Returns the list itself, or a longer copy, with room for `count` numbers. */
 function ensureCapacity<Numbers extends Int32Array | Uint8Array>(
   list: Numbers,
   count: number,

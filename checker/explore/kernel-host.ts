@@ -1,7 +1,7 @@
 /**
- * Answers the kernel's questions, which are about a few numbers each: the system is asked once, and the
- * kernel keeps the answer. Parts, messages, demands, shared states and tuples of observations are numbered
- * here.
+ * The host side of the WebAssembly kernel. It interns local states, messages, shared effects,
+ * shared states and observations as integers, and evaluates the system for the kernel, which caches
+ * each result.
  */
 
 import { Interner } from "./interner.ts";
@@ -9,7 +9,7 @@ import * as at from "./kernel/layout.ts";
 import type { StateBitLayout } from "./packing.ts";
 import type { Property, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
 
-/** More distinct values of a kind than there are numbers. */
+/** Thrown when there are more distinct values of a kind than the state layout has ids for. */
 export class IdOverflowError extends Error {
   readonly of: "part" | "shared" | "rules";
 
@@ -19,11 +19,11 @@ export class IdOverflowError extends Error {
   }
 }
 
-/** Each property is one bit of a number. */
+/** Properties are stored as a bit set. */
 const propertiesMax = 30;
 
 interface Counted {
-  /** The address of the moves of a part. */
+  /** The address of a local state's transitions. */
   readonly transitions: number;
   readonly taken: readonly string[];
   readonly refused: readonly string[];
@@ -38,7 +38,7 @@ export class KernelHost<
   Observation,
   SharedObservation,
 > {
-  /** Not shared with any thread: V8 does not count shared memory as part of its heap. */
+  /** No thread shares this memory. It is marked shared so that V8 does not count it as heap. */
   readonly memory = new WebAssembly.Memory({
     initial: at.pagesAtStart,
     maximum: 2 ** 16,
@@ -46,7 +46,7 @@ export class KernelHost<
   });
   /** A view of all regions but the visited set. It survives growth, because the memory is shared. */
   readonly words = new Int32Array(this.memory.buffer);
-  /** Per slot; all slots number into one list, from 1 on. */
+  /** One interner per process. They share one id space, starting at 1. */
   readonly localStates: readonly Interner<LocalState>[];
   readonly shareds: Interner<Shared>;
   /** Per property: how many distinct observations exercised it. */
@@ -127,7 +127,7 @@ export class KernelHost<
     this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAt >>> 2);
   }
 
-  /** The state whose components the kernel has at `address`. */
+  /** Returns the state whose components the kernel has at `address`. */
   stateAt(address: number): GlobalState<LocalState, Shared> {
     const state = this.words.subarray(
       address >>> 2,
@@ -141,7 +141,7 @@ export class KernelHost<
     };
   }
 
-  /** Per number of a part: 1 if it is flagged. */
+  /** Returns a flag for each local state id. */
   flagged(isFlagged: (processIndex: number, localState: LocalState) => boolean): Uint8Array {
     return Uint8Array.from(this.#slotOf, (processIndex, id) =>
       processIndex >= 0 && isFlagged(processIndex, this.#interner(processIndex).valueOf(id))
@@ -240,7 +240,7 @@ export class KernelHost<
     return address;
   }
 
-  /** `shared * 256 + marks`; below 0: the bound that refuses. */
+  /** Applies a guard. Returns `shared * 256 + edgeLabels`, or a negative code for a bound hit. */
   #passed(sharedEffect: number, shared: number): number {
     const passed = this.#system.guard(
       this.shareds.valueOf(shared),
@@ -274,7 +274,7 @@ export class KernelHost<
     return sharedEffect === null ? 0 : this.#demands.idOf(sharedEffect);
   }
 
-  /** 0: the state is canonical as it is. */
+  /** Returns the id of a state's relabelling, or 0 if the state is canonical. */
   #relabelling(signatures: readonly string[]): number {
     const relabelling = this.#system.canonical?.relabelling(signatures) ?? null;
     if (relabelling === null) return 0;
@@ -310,7 +310,7 @@ export class KernelHost<
     return bits(this.#properties, ({ checkState }) => (checkState?.(state) ?? null) !== null);
   }
 
-  /** The properties of steps that this change of one part violates, a bit each. */
+  /** Returns the bit set of properties that a change of one local state violates. */
   #violated(before: number, after: number): number {
     if (this.#properties.length === 0) return 0;
     const [from, to] = [this.#seenOf(before), this.#seenOf(after)];
@@ -342,7 +342,7 @@ export class KernelHost<
     }
   }
 
-  /** How often each kind of action and each bound occurred. */
+  /** Returns how often each kind of action and each bound occurred. */
   counts(): ActionCounts {
     const { actionKinds, bounds } = this.#system;
     const counts = {

@@ -1,7 +1,4 @@
-/**
- * How a global state is packed into words of 64 bits: as many parts as fit into each word, and the shared
- * state in the rest of the last one.
- */
+/** Packs a global state into 64-bit words: the local states first, then the shared state. */
 
 import * as at from "./kernel/layout.ts";
 
@@ -15,7 +12,9 @@ export interface StateBitLayout {
 const maxIdsPerWord = 4;
 export const maxIdBits = 22;
 
-/** The fewest words in which numbers have at least so many bits; null: the kernel has no room for them. */
+/**
+ * Returns the smallest layout with at least the given id widths, or null if none fits the kernel.
+ */
 export function chooseStateBitLayout(
   processCount: number,
   partBits = 13,

@@ -1,4 +1,4 @@
-/** The steps of a system, written plainly: nothing is packed or memoized. Traces are made of them. */
+/** A straightforward successor function, without packing or caching, for building traces. */
 
 import type { Transition, Relabelling, TransitionSystem, GlobalState } from "./system.ts";
 
@@ -6,17 +6,17 @@ export interface SuccessorStep<LocalState, Shared, Action, Message, SharedEffect
   readonly processIndex: number;
   readonly transition: Transition<LocalState, Action, Message, SharedEffect>;
   readonly edgeLabels: number;
-  /** Not in canonical form. */
+  /** The target state, not canonicalized. */
   readonly after: GlobalState<LocalState, Shared>;
 }
 
 export interface Successors<LocalState, Shared, Action, Message, SharedEffect> {
   readonly steps: readonly SuccessorStep<LocalState, Shared, Action, Message, SharedEffect>[];
-  /** The bounds that refused a step here, a name for each refusal. */
+  /** One bound name for each step that a bound prevented. */
   readonly refused: readonly string[];
 }
 
-/** Every step from a state, slot by slot, in the order in which the system offers them. */
+/** Lists every step from a state, by process and then in the system's order. */
 export function computeSuccessors<
   LocalState,
   Shared,
@@ -48,7 +48,7 @@ export function computeSuccessors<
   return { steps, refused };
 }
 
-/** The steps of one move: one for each way in which its messages are received. */
+/** Returns a step for each way in which a transition's messages can be received. */
 export function applyTransition<
   LocalState,
   Shared,
@@ -150,7 +150,7 @@ function afterMessage<
   });
 }
 
-/** The canonical form of a state; the state itself if the system has none. */
+/** Returns the canonical form of a state; the state itself if the system has none. */
 export const canonicalize = <
   LocalState,
   Shared,
@@ -172,7 +172,7 @@ export const canonicalize = <
   state: GlobalState<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> => listCanonicalForms(system, state)[0] ?? state;
 
-/** That, and what else the state may be (`Relabelling.other`). */
+/** Returns the canonical form and any alternatives (`Relabelling.other`). */
 export function listCanonicalForms<
   LocalState,
   Shared,

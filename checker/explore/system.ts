@@ -1,7 +1,7 @@
 /**
- * What the explorer knows of a system: a few processes and a shared state. Each process has a slot, and its
- * state is a *part* of the global state. A step changes one part, passes a guard on the shared state, and
- * may send messages to slots. Each function sees only its arguments, so it runs once per distinct input.
+ * A transition system of a few processes, each with a local state, and one shared state. A step
+ * changes one local state, passes a guard on the shared state, and may send messages. All functions
+ * must be pure, because their results are cached.
  */
 
 export interface TransitionSystem<
@@ -16,32 +16,34 @@ export interface TransitionSystem<
   readonly name: string;
   readonly processCount: number;
   readonly initial: readonly GlobalState<LocalState, Shared>[];
-  /** Injective: two parts of a slot are equal exactly when their keys are. */
+  /** Two local states of a process are equal exactly when their keys are. */
   readonly localStateKey: (localState: LocalState) => string;
-  /** A shorter text with the same use, valid for this system object only; absent: the key. */
+  /** An optional shorter key, valid only for this system instance. */
   readonly compactLocalStateKey?: (localState: LocalState) => string;
   readonly sharedKey: (shared: Shared) => string;
   readonly messageKey: (message: Message) => string;
   readonly sharedEffectKey: (sharedEffect: SharedEffect) => string;
-  /** The moves that a process can make, by its part alone. */
+  /** Lists the transitions that a local state enables. */
   readonly transitions: (
     processIndex: number,
     localState: LocalState,
   ) => EnabledTransitions<LocalState, Action, Message, SharedEffect>;
-  /** The shared state after a move with this demand, or the name of the bound that refuses it. */
+  /** Returns the shared state after an effect, or the bound that forbids it. */
   readonly guard: (shared: Shared, sharedEffect: SharedEffect) => GuardResult<Shared>;
-  /** What `receive` may know of the shared state: an integer from 0 to 255, often 0. */
+  /**
+   * Returns the part of the shared state that `receive` depends on, as an integer from 0 to 255.
+   */
   readonly view: (shared: Shared) => number;
-  /** What a message does to the slot that it reaches: one outcome or several; none if a bound refuses. */
+  /** Returns the possible outcomes of a message's arrival. There are none if a bound is hit. */
   readonly receive: (
     processIndex: number,
     localState: LocalState,
     message: Message,
     view: number,
   ) => ReceiveResult<LocalState, SharedEffect>;
-  /** Maps states that behave alike to one of them; null: no such reduction. */
+  /** Maps equivalent states to one representative. Null disables this. */
   readonly canonical: Canonicalizer<LocalState, Shared> | null;
-  /** What properties may see of a part; they are evaluated once per distinct observation. */
+  /** Returns what properties can see of a local state. They run once per distinct observation. */
   readonly observe: (processIndex: number, localState: LocalState) => Observation;
   readonly observeShared: (shared: Shared) => SharedObservation;
   /** All names that may occur, so that a report can list those that never did. */
@@ -49,7 +51,7 @@ export interface TransitionSystem<
   readonly bounds: readonly string[];
 }
 
-/** One part per slot, and the shared state. */
+/** One local state per process, and the shared state. */
 export interface GlobalState<LocalState, Shared> {
   readonly localStates: readonly LocalState[];
   readonly shared: Shared;
@@ -58,12 +60,11 @@ export interface GlobalState<LocalState, Shared> {
 export interface EnabledTransitions<LocalState, Action, Message, SharedEffect> {
   readonly transitions: readonly Transition<LocalState, Action, Message, SharedEffect>[];
   /**
-   * The position of a move that is an ample set by itself (partial-order reduction): it commutes with all
-   * that may happen before it, in any slot, and no property sees it. A search takes only that move; null:
-   * none.
+   * The index of a transition that is an ample set by itself, or null. It is invisible to
+   * properties and commutes with every step that can precede it, so the search takes it alone.
    */
   readonly ample: number | null;
-  /** The bounds that refused a move of this part before it was offered, a name for each refusal. */
+  /** One bound name for each transition that a bound prevented. */
   readonly refused: readonly string[];
 }
 
@@ -71,11 +72,11 @@ export interface Transition<LocalState, Action, Message, SharedEffect> {
   readonly action: Action;
   /** One of `actionKinds`. */
   readonly kind: string;
-  /** The part after the move, before messages arrive (one may go to the slot itself). */
+  /** The local state after the transition, before any message arrives. */
   readonly localState: LocalState;
-  /** What it needs of the shared state; null: nothing. */
+  /** The effect on the shared state, or null if there is none. */
   readonly sharedEffect: SharedEffect | null;
-  /** In this order. */
+  /** The messages to send, in order. */
   readonly messages: readonly AddressedMessage<Message>[];
   /** The edge's label: bits (0 to 255) that analyses of the graph read. Their meaning is the system's. */
   readonly edgeLabels: number;
@@ -86,33 +87,33 @@ export interface AddressedMessage<Message> {
   readonly message: Message;
 }
 
-/** `marks` are added to those of the move. */
+/** The result of a guard. Its `edgeLabels` are added to those of the transition. */
 export type GuardResult<Shared> =
   | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 
 export interface ReceiveResult<LocalState, SharedEffect> {
-  /** Each outcome is one successor; its demand (null: none) goes to `guard` next. */
+  /** Each outcome is a successor. Its shared effect, if any, is passed to `guard`. */
   readonly outcomes: readonly {
     readonly localState: LocalState;
     readonly sharedEffect: SharedEffect | null;
   }[];
-  /** The bound that refused, if there is no outcome. It refuses the whole step. */
+  /** If there is no outcome, the bound that prevents the entire step. */
   readonly refusedBy: string | null;
 }
 
 /**
- * A canonical form. States that differ only by a relabelling behave alike, and the explorer keeps one of
- * them. The signatures of the parts decide which relabelling leads there.
+ * Chooses one representative of the states that differ only by a relabelling, from the signatures
+ * of their local states.
  */
 export interface Canonicalizer<LocalState, Shared = unknown> {
-  /** All that the relabelling depends on in one part, as text. */
+  /** Serializes everything in a local state that the relabelling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
-  /** null: the state is canonical as it is. */
+  /** Returns the relabelling to the canonical form, or null if the state is canonical. */
   readonly relabelling: (signatures: readonly string[]) => Relabelling<LocalState, Shared> | null;
   /**
-   * Every relabelling that only exchanges slots, without the identity. It keeps the set of signatures. A
-   * search does not need these; they turn the states along a path into the ones really passed.
+   * All process permutations except the identity. They preserve the set of signatures, and are used
+   * only to concretize paths.
    */
   readonly symmetries?: readonly Relabelling<LocalState, Shared>[];
 }
@@ -123,11 +124,13 @@ export interface Relabelling<LocalState, Shared = unknown> {
   readonly apply: (processIndex: number, localState: LocalState) => LocalState;
   /** The bound that this relabelling hits, if it may make two different states equal; otherwise null. */
   readonly hit: string | null;
-  /** The slot to which the part of slot `i` moves; absent: all stay. */
+  /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
-  /** If it is not known which of two states this is, this leads to the other, and both are kept. */
+  /**
+   * If the canonical form is ambiguous, the relabelling to the second candidate. Both are explored.
+   */
   readonly other?: Relabelling<LocalState, Shared>;
-  /** Absent: the shared state names no slots, and stays. */
+  /** Relabels the shared state. If absent, it is unchanged. */
   readonly applyShared?: (shared: Shared) => Shared;
 }
 
@@ -136,12 +139,14 @@ export interface Property<Observation, SharedObservation> {
   readonly name: string;
   readonly description: string;
   readonly source: string;
-  /** Why this state violates it, or null. `null` in place of the function: a property of steps only. */
+  /**
+   * Describes how a state violates the property, or returns null. Null for transition properties.
+   */
   readonly checkState:
     ((state: ObservedState<Observation, SharedObservation>) => string | null) | null;
-  /** Why a step of one slot violates it, or null; with the slot's observation before and after. */
+  /** Describes how one process's step violates the property, or returns null. */
   readonly checkTransition: ((before: Observation, after: Observation) => string | null) | null;
-  /** Does this state exercise the property? If none does, `holds` is vacuous. */
+  /** Tests whether a state exercises the property. If none does, the result is vacuous. */
   readonly relevant: (state: ObservedState<Observation, SharedObservation>) => boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Safety (Raft §5, Figure 3, and what they rest on): invariants of states and steps. Index and term
- * identify an entry; the model's entries carry no command. A member that is down shows its disk.
+ * Raft's safety properties (Raft §5, Figure 3) and the invariants that they depend on. An entry is
+ * identified by its index and term. For a crashed member, they apply to its persistent state.
  */
 
 import type { EnvironmentObservation } from "../../model/cluster/environment.ts";
@@ -19,7 +19,7 @@ export interface ClusterProperty extends Property<MemberObservation, Environment
 
 const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "leader";
 
-/** What `shows` says of the first pair of different members for which it is not null. */
+/** Returns the first non-null result of `shows` over pairs of distinct members. */
 function firstOfPairs(
   members: readonly MemberObservation[],
   shows: (one: MemberObservation, other: MemberObservation) => string | null,
@@ -71,7 +71,7 @@ export const leaderAppendOnly: ClusterProperty = {
     ),
 };
 
-/** What happened to a member's entries up to an index, if not all are still there; null: nothing. */
+/** Describes the entries up to `to` that a step removed or changed, or returns null. */
 function lostUpTo(before: MemberObservation, after: MemberObservation, to: number): string | null {
   const changed = findFirstLogConflict(before.log, after.log, to);
   if (changed !== undefined) {
@@ -144,7 +144,7 @@ export const leaderCompleteness: ClusterProperty = {
     ),
 };
 
-/** How a leader's log lacks what a member knows as committed, as far as both logs can tell. */
+/** Describes a committed entry of `member` that the leader lacks, or returns null. */
 function missedBy(leader: MemberObservation, member: MemberObservation): string | null {
   const differs = findFirstLogConflict(leader.log, member.log, member.commit);
   if (differs !== undefined) {
@@ -274,11 +274,7 @@ export const linearizableReads: ClusterProperty = {
     hasPair(localStates, (a, b) => a.up && b.up && a.term !== b.term),
 };
 
-/*
- * Members' logs as properties read them: written again here, so that a mistake in the model's own code
- * cannot hide itself. A log is a base, whose term is known and below which nothing is, and then runs of
- * entries of one term each.
- */
+/* Log accessors. They duplicate the model's on purpose, so that a bug there cannot hide itself. */
 
 /** Neighbouring entries of one log with the same term. */
 interface Stretch {
@@ -296,10 +292,10 @@ export interface LogOverlap {
 
 export const lastIndexOf = (log: Log): number => log.runs.at(-1)?.last ?? log.base.last;
 
-/** The index up to which the log was compacted; nothing is known of earlier entries. */
+/** Returns the index up to which the log was compacted; nothing is known of earlier entries. */
 const baseIndexOf = (log: Log): number => log.base.last;
 
-/** The parts of a log: its base, then its runs; ascending, without gaps. */
+/** Returns the parts of a log: its base, then its runs; ascending, without gaps. */
 function stretchesOf({ base, runs }: Log): readonly Stretch[] {
   const ends = [base, ...runs];
   return ends.map(({ term, last }, at) => ({
@@ -309,7 +305,7 @@ function stretchesOf({ base, runs }: Log): readonly Stretch[] {
   }));
 }
 
-/** The indexes that both logs know, in ascending order, up to and including `to`. */
+/** Returns the indexes that both logs know, in ascending order, up to and including `to`. */
 export function findLogOverlapsUpTo(a: Log, b: Log, to: number): readonly LogOverlap[] {
   const ofB = stretchesOf(b);
   return stretchesOf(a).flatMap((mine) =>
@@ -326,15 +322,18 @@ const findLogOverlaps = (a: Log, b: Log): readonly LogOverlap[] =>
 
 const hasEqualTerms = ({ terms }: LogOverlap): boolean => terms[0] === terms[1];
 
-/** The first indexes, up to `to`, at which the two logs hold different entries, or undefined. */
+/**
+ * Returns the first indexes, up to `to`, at which the two logs hold different entries, or
+ * undefined.
+ */
 export const findFirstLogConflict = (a: Log, b: Log, to: number): LogOverlap | undefined =>
   findLogOverlapsUpTo(a, b, to).find((overlap) => !hasEqualTerms(overlap));
 
-/* Disturbers: members that depose a leader although they could not be elected themselves. */
+/* Predicates for progress properties. */
 
 /**
- * Is the sender of a deposing message a disturber? Its log is stale: less than a quorum would vote for it
- * (Raft §5.4.1). And the deposed leader had a quorum of members that are up, not cut off, and not stale.
+ * Tests whether the sender of a deposing message is disruptive: its log is too stale to win an
+ * election (Raft §5.4.1), while the leader had a connected, up-to-date quorum.
  */
 export function isDisruptiveServer(members: readonly Member[], sender: number): boolean {
   const quorum = Math.floor(members.length / 2) + 1;
@@ -345,7 +344,7 @@ export function isDisruptiveServer(members: readonly Member[], sender: number): 
   return disturber !== undefined && isStale(disturber) && inContact.length >= quorum;
 }
 
-/** Does a leader share its term with a majority, linked with it both ways? */
+/** Tests whether a leader has two-way links to a majority in its term. */
 export const hasLeaderWithQuorum = (members: readonly Member[]): boolean =>
   usableLeader(members) !== undefined;
 
@@ -358,7 +357,7 @@ const usableLeader = (members: readonly Member[]): Member | undefined =>
     return leader.up && leader.node.role === "leader" && voters.filter(isWithIt).length >= quorum;
   });
 
-/** The voters, as this member has applied the membership. */
+/** Returns the voters, as this member has applied the membership. */
 function votersFor(
   { node: { log, applied } }: Member,
   members: readonly Member[],
@@ -374,14 +373,14 @@ function votersFor(
   return members.filter(({ node }) => voters.has(node.id));
 }
 
-/** Does everyone who can reach a leader with a quorum, maybe through others, follow it? */
+/** Tests whether all members that can reach a working leader, even indirectly, follow it. */
 export const isLeaderFollowedByAll = (members: readonly Member[]): boolean =>
   isSharedByAll(
     members,
     ({ node }, { node: own }) => node.lead === own.id && node.term === own.term,
   );
 
-/** Does everyone who can reach such a leader have its whole log? */
+/** Tests whether all members that can reach a working leader have its entire log. */
 export const isLogReplicatedToAll = (members: readonly Member[]): boolean =>
   isSharedByAll(members, (member, leader) => {
     const [held, whole] = [lastOf(member), lastOf(leader)];
@@ -401,7 +400,7 @@ function isSharedByAll(
   return [...reached].every((member) => isShared(member, leader));
 }
 
-/** Are both up, and do messages pass both ways? */
+/** Tests whether both members are up and connected in both directions. */
 function areLinked(one: Member, other: Member): boolean {
   const isBrokenAt = ({ broken = [] }: Member, { node }: Member): boolean =>
     broken.some(({ to }) => to === node.id);
@@ -409,7 +408,7 @@ function areLinked(one: Member, other: Member): boolean {
   return areInTouch && !isBrokenAt(one, other) && !isBrokenAt(other, one);
 }
 
-/** Would the voter's log allow a vote for the candidate? */
+/** Tests whether the candidate's log is at least as up to date as the voter's. */
 function isUpToDate(candidate: Member, voter: Member): boolean {
   const [own, other] = [lastOf(candidate), lastOf(voter)];
   return own.term > other.term || (own.term === other.term && own.last >= other.last);

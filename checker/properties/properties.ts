@@ -4,7 +4,7 @@ import type { NetworkModel } from "../../model/cluster/config.ts";
 import * as invariants from "./invariants.ts";
 import type { ClusterProperty } from "./invariants.ts";
 
-/** What Raft must never violate, whatever network and clocks do. */
+/** The invariants that must hold on any network. */
 export const safetyProperties: readonly ClusterProperty[] = [
   invariants.electionSafety,
   invariants.leaderAppendOnly,
@@ -66,7 +66,7 @@ function numbered(name: string): { readonly family: string; readonly max: number
   return most === undefined ? null : { family, max: Number(most) };
 }
 
-/** The property of states and steps with this name, or null. */
+/** Returns the invariant with this name, or null. */
 export function findInvariant(name: string): ClusterProperty | null {
   const { family, max = 0 } = numbered(name) ?? {};
   const bound = bounds.find((one) => one.name === family);
@@ -89,7 +89,7 @@ export const worstCaseMetrics = [
 ] as const;
 export type WorstCaseMetric = (typeof worstCaseMetrics)[number];
 
-/** What one of them is called, in the singular. */
+/** The singular name of each metric's unit. */
 export const metricUnitNames: Readonly<Record<WorstCaseMetric, string>> = {
   ElectionRounds: "election round",
   Elections: "election",
@@ -124,7 +124,7 @@ export const defaultProperties = ({ delay, skew }: NetworkModel): readonly strin
 export interface ProgressProperty {
   readonly name: string;
   readonly description: string;
-  /** The finding that decides it, and the most that it allows; null: any number. */
+  /** The analysis that decides the property. A `max` of null allows any finite value. */
   readonly finding: WorstCaseMetric | LivenessName;
   readonly max: number | null;
 }
@@ -181,7 +181,7 @@ export function findProgressProperty(name: string): ProgressProperty | null {
   return progressProperties.find((property) => property.name === name) ?? null;
 }
 
-/** k and t stand for numbers. */
+/** All properties, for listings. In a name, k and t are numeric parameters. */
 export const allProperties: readonly { readonly name: string; readonly description: string }[] = [
   ...safetyProperties,
   invariants.linearizableReads,

@@ -1,4 +1,4 @@
-/** A user's own property: what it sees of a state, and how a search evaluates it. */
+/** User-defined properties and their view of a state. */
 
 import type { Cluster } from "../../model/cluster/system.ts";
 import type {
@@ -17,8 +17,8 @@ import { UsageError } from "../usage-error.ts";
 import type { ClusterProperty } from "./invariants.ts";
 
 /**
- * Its functions must be pure: a search calls them once for all states that look alike. They return a
- * sentence that says why the property is violated, or null.
+ * A user-defined invariant. Its checks return a description of the violation, or null. They must be
+ * pure, because their results are cached.
  */
 export interface UserProperty {
   readonly name: string;
@@ -27,22 +27,22 @@ export interface UserProperty {
   readonly checkState?: (state: StateView) => string | null;
   /** Called for each member that a step changes. */
   readonly checkTransition?: (before: MemberView, after: MemberView) => string | null;
-  /** Does this state exercise the property? If none does, it is reported as vacuous. */
+  /** Tests whether a state exercises the property. If none does, the result is vacuous. */
   readonly relevant?: (state: StateView) => boolean;
 }
 
-/** A state as a user's property sees it: everything in it, with names, frozen. */
+/** A frozen view of a state, in which members are identified by name. */
 export interface StateView {
-  /** In the order of their numbers. */
+  /** Sorted by member number. */
   readonly members: readonly MemberView[];
   readonly environment: EnvironmentView;
 }
 
-/** A timeout that is not drawn yet stands for every draw, so properties may not see it. */
+/** A timeout that is not drawn yet stands forevery draw, so properties may not see it. */
 const hidden: readonly string[] = ["timeout", "timeoutOpen"] satisfies Hidden[];
 type Hidden = "timeout" | "timeoutOpen";
 
-/** Members are given by name; null is "none". Times are in ticks. */
+/** One member's state. References to members are names or null, and times are in ticks. */
 export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" | "progress"> {
   readonly name: string;
   /** Messages in flight to it: by sender, then in the order sent (fifo). */
@@ -57,7 +57,7 @@ export interface MemberView extends Omit<MemberFields, Hidden | "inbox" | "log" 
 }
 
 export interface EnvironmentView {
-  /** What the environment may still do, and how often. */
+  /** The remaining fault budgets. */
   readonly left: RemainingBudget;
 }
 
@@ -79,14 +79,14 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
 export const toEnvironmentView = ({ left }: Environment): EnvironmentView =>
   frozen({ left: { ...left } });
 
-/** Deeply, so that a property that changes its argument fails at once. */
+/** Freezes a value deeply, so that a property cannot mutate its argument. */
 function frozen<Value>(value: Value): Value {
   if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
   for (const inner of Object.values(value)) frozen(inner);
   return Object.freeze(value);
 }
 
-/** A user's property as a search takes it. `from`: its file, or another name for its origin. */
+/** A user's property in the explorer's form. `from` names its origin in errors. */
 export interface AdaptedUserProperty extends ClusterProperty {
   readonly from: string;
 }
@@ -94,7 +94,10 @@ export interface AdaptedUserProperty extends ClusterProperty {
 export const isUserProperty = (property: ClusterProperty): property is AdaptedUserProperty =>
   property.kind === "user";
 
-/** If a function of the property throws or returns nonsense, a `UsageError` names it. */
+/**
+ * Adapts a user's property. If a check throws or returns an invalid value, it raises a
+ * `UsageError`.
+ */
 export function adaptUserProperty(property: UserProperty, from: string): AdaptedUserProperty {
   const { name, description, checkState, checkTransition, relevant } = property;
   const ask = <Answer>(part: string, answer: () => Answer): Answer => {
@@ -140,7 +143,7 @@ function shownAnswer(answer: unknown): string {
   return typeof answer === "object" ? "an object" : `a ${typeof answer}`;
 }
 
-/** The error, and where in the user's file it was thrown. */
+/** Formats an error with its location in the user's file. */
 function shownError(error: unknown, from: string): string {
   if (!(error instanceof Error)) return shownAnswer(error);
   const file = from.replace(/^.*[\\/]/, "");
@@ -154,7 +157,7 @@ interface Viewed<View> {
   readonly view?: View;
 }
 
-/** The cluster as users' properties see it; built-in ones still see what they need. */
+/** Extends a cluster's observations with the full state, for user properties. */
 export const withFullStateObservation = (
   cluster: Cluster,
   members: readonly MemberIdentity[] = defaultMemberIdentities(cluster.processCount),

@@ -1,4 +1,4 @@
-/** What a drill found, for people: the answer, and then what was measured beside the model. */
+/** Formats the report of a drill: the verdict, then the measurements beside the predictions. */
 
 import type { Odds } from "../../traces/schema/documents.ts";
 import type {
@@ -20,7 +20,7 @@ import { hasInconclusiveClients } from "../drill/clients.ts";
 import { formatTerminalTable } from "./table.ts";
 import type { Table } from "./table.ts";
 
-/** The checks that fail, one in each line. */
+/** Returns a line for each failed check. */
 export const listFailedDrillChecks = ({ rows }: Pick<DrillReport, "rows">): readonly string[] =>
   rows.flatMap(({ fault, variant, checks }) =>
     checks
@@ -91,7 +91,7 @@ function leftOut(row: DrillRow): readonly string[] {
 
 const whileIdle = "Run it again while the machine is idle.";
 
-/** What clients read, each kind in a sentence. */
+/** Summarizes each kind of client read. */
 function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
   if (clients === undefined) return [];
   const { writes, failedWrites, failedReads } = clients;
@@ -107,7 +107,7 @@ function readLines({ fault, variant, clients }: DrillRow): readonly string[] {
   return lines.map((line) => `${fault}, ${variant}: ${line}.`);
 }
 
-/* Many runs: their times beside the model's odds. */
+/* Compares the times of many runs with the model's distribution. */
 
 function measuredLines(row: DrillRow): readonly string[] {
   const { fault, variant, model } = row;
@@ -132,7 +132,7 @@ function measuredLines(row: DrillRow): readonly string[] {
   ];
 }
 
-/** Shares of the model's executions; a row for the time within which each becomes stable. */
+/** The quantiles of the model's distribution that get a row. */
 const sharesShown = [0.25, 0.5, 0.75, 0.9, 0.99];
 
 function buildMeasurementTable(
@@ -177,7 +177,7 @@ function buildMeasurementTable(
 const average = (numbers: readonly number[]): number =>
   numbers.reduce((sum, one) => sum + one, 0) / Math.max(1, numbers.length);
 
-/** How likely so long a time is in so many runs. */
+/** Describes how likely the longest measured time is in this many runs. */
 function longestIn({ distribution }: Odds, ticks: readonly number[]): string {
   const tail = distribution.reduce(
     (sum, [at, part]) => (at >= (ticks.at(-1) ?? 0) ? sum + part : sum),
@@ -213,6 +213,6 @@ export function buildDrillTable(rows: readonly DrillRow[]): Table {
   return { head: Object.keys(cells[0] ?? {}), rows: cells.map((row) => Object.values(row)) };
 }
 
-/** What happens to the leader in the model. */
+/** Describes whether the model replaces the leader. */
 const fateIn = ({ electionsMin, electionsMax }: DrillPrediction): string =>
   electionsMax === 0 ? "never" : electionsMin === 1 ? "always" : "perhaps";

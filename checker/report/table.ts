@@ -7,13 +7,13 @@ import { colours } from "./terminal.ts";
 export interface Table {
   readonly head: readonly string[];
   readonly rows: readonly (readonly string[])[];
-  /** How many of the first columns name a row; default: 1. */
+  /** The number of leading columns that identify a row. Defaults to 1. */
   readonly naming?: number;
 }
 
 const gap = "  ";
 
-/** Verdicts are coloured if the terminal has colours. */
+/** Formats a table with aligned columns, and coloured verdicts on a terminal. */
 export function formatTerminalTable({ head, rows }: Table): string {
   const widths = head.map((title, at) =>
     Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
@@ -32,10 +32,7 @@ function painted(cell: string): string {
   return cell.includes("unknown") ? colours.yellow(cell) : cell;
 }
 
-/**
- * A wide table for a terminal of this width. Few rows become columns; otherwise it is cut into several
- * tables.
- */
+/** Fits a wide table to a terminal by transposing or splitting it. */
 export function fitTableToWidth(table: Table, width: number): readonly Table[] {
   const sideBySide = cutAt(width, tableWith([table.head, ...table.rows]));
   return sideBySide.length === 1 ? sideBySide : cutAt(width, table);
@@ -64,13 +61,12 @@ const widthOf = (some: readonly Cells[]): number =>
 const transposed = (lines: readonly Cells[]): readonly Cells[] =>
   (lines[0] ?? []).map((_, at) => lines.map((cells) => cells[at] ?? ""));
 
-/** The table that has these columns. */
+/** Builds a table from its columns. */
 function tableWith(some: readonly Cells[]): Table {
   const [head = [], ...rows] = transposed(some);
   return { head, rows };
 }
 
-/** As CSV. */
 export const formatCsvTable = ({ head, rows }: Table): string =>
   [head, ...rows]
     .map((row) =>
@@ -78,7 +74,7 @@ export const formatCsvTable = ({ head, rows }: Table): string =>
     )
     .join("\n");
 
-/* The columns of a comparison, and its rows, a table for each regime. */
+/* Comparison tables, one per network. */
 
 export interface ComparisonColumn {
   readonly title: string;
@@ -105,7 +101,7 @@ function secondsCell(row: ComparisonRow): string {
 
 const amount = (value: number | null): string => (value === null ? "–" : value.toFixed(2));
 
-/** Two significant digits, so that a small probability does not become 0. */
+/** Formats with two significant digits, so that a small probability is not shown as 0. */
 export function formatProbability(value: number | null): string {
   if (value === null) return "–";
   if (value === 0) return "0";
@@ -130,14 +126,14 @@ export const comparisonColumns: readonly ComparisonColumn[] = [
   },
 ];
 
-/** Only for a prompt network, as odds assume one. */
+/** These columns apply only to a synchronous network. */
 export const oddsColumns: readonly ComparisonColumn[] = [
   { title: "recovery, mean (s)", cell: ({ meanSeconds }) => amount(meanSeconds) },
   { title: "recovery, p99 (s)", cell: ({ p99Seconds }) => amount(p99Seconds) },
   { title: "P(≥ 13 s)", cell: ({ atLeast13s }) => formatProbability(atLeast13s) },
 ];
 
-/** What an operator who replaces a member wants to know first. */
+/** The columns for member replacement. */
 const columnsOfSteps: readonly ComparisonColumn[] = [
   { title: "steps", cell: ({ steps = "" }) => steps },
   { title: "the cluster's leader", cell: leaderCell },
@@ -174,7 +170,7 @@ export function groupRowsByNetwork(rows: readonly ComparisonRow[]): readonly Net
   }));
 }
 
-/** A table of rows with the same regime. The election timeout gets a column if it varies. */
+/** Builds the table for one network. The election timeout gets a column if it varies. */
 export function buildComparisonTable(rows: readonly ComparisonRow[]): Table {
   const hasOdds = rows.some(
     ({ network, meanSeconds }) => network.delay === "sync" && meanSeconds !== null,
@@ -203,7 +199,7 @@ export function buildComparisonTable(rows: readonly ComparisonRow[]): Table {
   };
 }
 
-/** What may hide something in a row: hits of search bounds, and a search that was stopped. */
+/** Describes the bound hits and limits that make a row incomplete. */
 export function describeLimitingBounds({
   variant,
   limitingBounds,

@@ -1,13 +1,15 @@
-/** What standard output is: a terminal with colours and a width, or a pipe or file, which gets plain text. */
+/** Terminal colours, width and escaping. */
 
 import pc from "picocolors";
 
 const { stdout } = process;
 
-/** For a terminal only: where `CI` is set, the library would paint pipes and files too. */
+/**
+ * Colours are enabled only on a terminal. By default, picocolors also enables them if `CI` is set.
+ */
 export const colours = pc.createColors(stdout.isTTY === true && !process.env["NO_COLOR"]);
 
-/** In characters; some terminals do not say theirs. */
+/** Returns the terminal's width in columns, or 80 if it is unknown. */
 export const getTerminalWidth = (): number => (stdout.isTTY === true && stdout.columns) || 80;
 
 /**

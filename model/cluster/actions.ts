@@ -28,7 +28,7 @@ export const actionKinds = [
 ] as const;
 
 export type Action =
-  /** `fires`: does an open timeout that this tick reaches expire? false where it does not matter. */
+  /** `fires` decides whether an undrawn timeout expires on this tick. It is false if irrelevant. */
   | {
       readonly kind: "tick";
       readonly member: NodeId;
@@ -44,7 +44,7 @@ export type Action =
     }
   | { readonly kind: "lose"; readonly member: NodeId; readonly message: Message }
   | { readonly kind: "propose"; readonly member: NodeId; readonly draws: TimeoutDraws }
-  /** A client asks this member to read; or the member has waited too long for its leader, and asks again. */
+  /** A client read at this member, or the server's retry of its ReadIndex request. */
   | {
       readonly kind: "read" | "readAgain";
       readonly member: NodeId;
@@ -66,13 +66,13 @@ export type Action =
       readonly draws: TimeoutDraws;
     }
   | { readonly kind: "crash" | "peersConnect"; readonly member: NodeId }
-  /** Of one link, or of all links of the member. */
+  /** Affects `link` if it is given, and otherwise all links of the member. */
   | {
       readonly kind: "isolate" | "cut" | "heal";
       readonly member: NodeId;
       readonly link?: BrokenLink;
     }
-  /** It stands still while the others tick once; in the end it goes on. */
+  /** A paused member misses one tick per "pause" action, until "resume". */
   | { readonly kind: "pause" | "resume"; readonly member: NodeId }
   | {
       readonly kind: "restart";
@@ -80,7 +80,7 @@ export type Action =
       readonly advance: number;
       readonly draws: TimeoutDraws;
     }
-  /** One of the ticks that a restarted server makes up at once; no time passes. */
+  /** One tick of a restarted server's tick advance. No time passes. */
   | {
       readonly kind: "advance";
       readonly member: NodeId;

@@ -1,4 +1,4 @@
-/** The cluster as a system to explore: members with their inbound channels, and the environment. */
+/** The cluster as a transition system: members with their inboxes, and a shared environment. */
 
 import {
   boundNames,
@@ -40,8 +40,8 @@ import {
 import type { Scenario } from "./scenarios.ts";
 
 /**
- * Every state and step as it is: `reductions/reduced.ts` makes a search of it smaller. Member `n` (from 1) is
- * slot `n - 1`.
+ * Creates the transition system without reductions, which reductions/compose.ts adds. Member `n`
+ * has process index `n - 1`.
  */
 export function createUnreducedCluster(
   name: string,
@@ -71,11 +71,11 @@ export function createUnreducedCluster(
     isPossible: (spending) =>
       (initial.shared.left[spending] ?? 0) > 0 || mayFlap(spending, scenario),
     limitsSoloCampaigns: scenario.budgets.soloCampaigns !== undefined,
-    breakages: scenario,
+    faultConfig: scenario,
     changes: planMembershipChanges(scenario, rules),
   };
   const hasClients = initial.shared.clients !== undefined;
-  const transitions = movesIn(context, hasClients);
+  const transitions = createTransitionLister(context, hasClients);
   return {
     name,
     processCount: rules.members.length,
@@ -94,7 +94,7 @@ export function createUnreducedCluster(
     canonical: null,
     observe: (_processIndex, member) => observeMember(member),
     observeShared: observeEnvironment,
-    actionKinds: kindsIn(scenario),
+    actionKinds: listActionKinds(scenario),
     bounds: hasClients || searchConfig.network.timers === "free" ? boundNamesWithReads : boundNames,
     steps,
     carries: isLinkUp,
@@ -105,7 +105,7 @@ export function createUnreducedCluster(
   };
 }
 
-function movesIn(
+function createTransitionLister(
   context: TransitionContext,
   hasClients: boolean,
 ): (member: Member) => MemberTransitions {
@@ -116,8 +116,8 @@ function movesIn(
   };
 }
 
-/** Kinds of action that exist only where members stall or are replaced are left out elsewhere. */
-const kindsIn = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): readonly string[] =>
+/** Lists the kinds of action that can occur in a scenario. */
+const listActionKinds = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): readonly string[] =>
   actionKinds.filter((kind) => {
     if (kind === "cut") return flappingLinks !== undefined;
     if (kind === "pause" || kind === "resume") return pauseTicks !== undefined;
@@ -129,8 +129,8 @@ const mayFlap = (spending: BudgetKind, { unlimitedFaults }: Scenario): boolean =
   unlimitedFaults === true && (spending === "partitions" || spending === "heals");
 
 /**
- * A message joins its receiver's inbox, unless the receiver is down or the link broken: then it is lost. A
- * paused member reads it later; meanwhile a prompt network does not wait for it.
+ * Adds a message to the receiver's inbox, or drops it if the receiver is down or the link is cut. A
+ * synchronous network does not wait for a paused member to read its messages.
  */
 function receive(
   member: Member,

@@ -1,4 +1,4 @@
-/** What the network, the clocks and the environment may do: every bound and fault is a named field. */
+/** The configuration of a search: network model, bounds, reductions and fault budgets. */
 
 /** Assumptions about messages and clocks. A verdict applies to the executions that they allow. */
 export interface NetworkModel {
@@ -100,7 +100,7 @@ export function maxDelayTicks({ delay }: NetworkModel): number | null {
 }
 
 /** One line of help for each option that users can set. */
-export const regimeSays = {
+export const configDescriptions = {
   delay: "bounded delay: the receiver may tick this many times before a message arrives",
   order: "delivery order on each link",
   loss: "number of messages that may be lost",
@@ -168,7 +168,7 @@ export const uniformBudgets = (count: number): Budgets => ({
 });
 export const noFaults = uniformBudgets(0);
 
-/** A LAN whose round trip is shorter than a tick, with clocks that keep step. */
+/** A LAN whose round trip is shorter than a tick, with clocks at most one tick apart. */
 export const defaultSearchConfig: SearchConfig = {
   network: { delay: 0, order: "fifo", loss: 0, dup: 0, skew: 1 },
   bounds: { capacity: 8, maxCampaigns: null, countedStepDowns: null },

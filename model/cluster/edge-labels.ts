@@ -8,14 +8,14 @@ export const edgeLabelBits = {
   /** A member became leader. */
   election: 2,
   /** A leader became follower without having crashed or lost contact with a quorum. */
-  deposition: 4,
-  /** The slowest clock advanced: one tick has passed for every member that is up. */
+  stepDown: 4,
+  /** The slowest clock advanced: one tick has passed forevery member that is up. */
   time: 8,
-  /** The environment did something to the cluster: lost a message, crashed a member, cut it off … */
+  /** The environment injected a fault, such as a lost message, a crash or a partition. */
   fault: 16,
 } as const;
 
-/** The sender of the message that deposed a leader, in the bits above the flags; 0: no message. */
+/** The bits above the flags hold the sender of the message that deposed a leader, or 0. */
 const senderShift = 5;
 
 export const encodeSenderLabel = (sender: NodeId): number => sender << senderShift;

@@ -1,4 +1,4 @@
-/** What a step of the rules does around the node: to its member, the environment and the others. */
+/** Converts a Raft step into a transition of the cluster. */
 
 import type { SharedEffect, BudgetKind } from "./environment.ts";
 import type { Action } from "./actions.ts";
@@ -12,7 +12,7 @@ import { edgeLabelBits, encodeSenderLabel } from "./edge-labels.ts";
 import { isLinkUp } from "./member.ts";
 import type { Member } from "./member.ts";
 
-/** A move of one slot. `messages`: those that leave the member; none while it is cut off. */
+/** A transition of one member. `messages` excludes those that a partition drops. */
 export interface MemberTransition {
   readonly action: Action;
   readonly kind: Action["kind"];
@@ -20,15 +20,15 @@ export interface MemberTransition {
   readonly sharedEffect: SharedEffect | null;
   readonly messages: readonly { readonly to: number; readonly message: Message }[];
   readonly edgeLabels: number;
-  /** What the rules did, for a trace; empty if they did not run. */
+  /** The events to record in a trace. Environment transitions have none. */
   readonly events: readonly RaftEvent[];
-  /** What the rules sent, whether or not it left the member. */
+  /** Every message that Raft sent, including dropped ones. */
   readonly sent: readonly Message[];
-  /** What the rules answered to the member's own server; absent: nothing. */
+  /** The ReadIndex results returned to the member's own server, if any. */
   readonly readStates?: readonly ReadState[];
 }
 
-/** What happens along with a step of the rules. */
+/** The effects of a step on clocks, budgets and channels. */
 export interface SideEffects {
   readonly clock: SharedEffect["clock"];
   readonly spends: BudgetKind | null;
@@ -40,16 +40,16 @@ export interface SideEffects {
 
 export const noSideEffects: SideEffects = { clock: null, spends: null, sender: noNode, taken: 0 };
 
-/** What a step of the rules does, as the cluster sees it. */
+/** The aspects of a Raft step that matter to the cluster. */
 export interface StepSummary {
-  /** The node afterwards; null after a panic. */
+  /** The node after the step, or null after a panic. */
   readonly node: NodeState | null;
   readonly messages: MemberTransition["messages"];
   readonly campaigns: number;
   readonly isElected: boolean;
-  /** Did a leader step down with its process running and its quorum active? */
+  /** Whether a leader stepped down although it had an active quorum. */
   readonly isDeposed: boolean;
-  /** Has it applied its own removal? Its server then stops. */
+  /** Whether the member applied its own removal, which stops its server. */
   readonly isRemoved: boolean;
 }
 
@@ -65,12 +65,12 @@ export function summarizeStep(
     campaigns: events.filter(({ kind }) => kind === "becameCandidate").length,
     isElected: has("becameLeader"),
     isDeposed: before.role === "leader" && node.role !== "leader" && !has("quorumNotActive"),
-    isRemoved: removes(before, node),
+    isRemoved: appliesOwnRemoval(before, node),
   };
 }
 
 /** Differs from etcd: a removed member's server stops at once, not a second later. */
-const removes = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
+const appliesOwnRemoval = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
   node.applied !== undefined &&
   node.log.runs.some(
     ({ change, last }) =>
@@ -80,7 +80,7 @@ const removes = ({ applied = noIndex }: NodeState, node: NodeState): boolean =>
       last <= (node.applied ?? 0),
   );
 
-/** The move that takes this action, from the step of the rules. */
+/** Creates the transition for an action from the Raft step that it caused. */
 export function createMemberTransition(
   action: Action,
   processIndex: number,
@@ -96,7 +96,7 @@ export function createMemberTransition(
   if (node === null || isRemoved) {
     const localState =
       node === null ? { ...crashMember(member), panic } : crashMember({ ...member, node });
-    const messages = node === null ? [] : leaving(member, result.messages);
+    const messages = node === null ? [] : filterDeliverable(member, result.messages);
     const lost = taken + member.inbox.length;
     const sharedEffect = {
       ...emptySharedEffect(processIndex),
@@ -114,19 +114,19 @@ export function createMemberTransition(
     kind,
     localState: { ...member, node },
     sharedEffect: isFree ? null : sharedEffect,
-    messages: leaving(member, result.messages),
+    messages: filterDeliverable(member, result.messages),
     edgeLabels:
       (campaigns > 0 ? edgeLabelBits.campaign : 0) |
       (isElected ? edgeLabelBits.election : 0) |
-      (isDeposed ? edgeLabelBits.deposition | encodeSenderLabel(sender) : 0),
+      (isDeposed ? edgeLabelBits.stepDown | encodeSenderLabel(sender) : 0),
     events,
     sent,
     ...(readStates && { readStates }),
   };
 }
 
-/** The messages that the member's links let out. */
-const leaving = (
+/** Filters out the messages whose link is cut. */
+const filterDeliverable = (
   member: Member,
   messages: MemberTransition["messages"],
 ): MemberTransition["messages"] =>
@@ -152,7 +152,7 @@ function withoutUnread(node: NodeState, isModule: boolean): NodeState {
   };
 }
 
-/** A move of the environment, in which the rules do not run. */
+/** Creates a transition that involves no Raft step, such as a crash. */
 export const createEnvironmentTransition = (
   action: Action,
   localState: Member,
@@ -177,7 +177,7 @@ export const emptySharedEffect = (processIndex: number): SharedEffect => ({
   inFlight: 0,
 });
 
-/** `taken`: how many messages leave the channels. */
+/** Returns an effect that spends one unit of a budget and removes `taken` messages. */
 export const spendBudgetEffect = (
   processIndex: number,
   spends: BudgetKind,
@@ -188,7 +188,7 @@ export const spendBudgetEffect = (
   inFlight: -taken,
 });
 
-/** A member that is down: only the hard state and log of `node` still count (`restart` in restart.ts). */
+/** Returns the member after a crash. Only its hard state and log remain. */
 export function crashMember(member: Member): Member {
   const { reads, own, maxTimeout, ...node } = member.node;
   return {
@@ -198,7 +198,7 @@ export function crashMember(member: Member): Member {
     advancing: false,
     waitedTicks: 0,
     inbox: [],
-    node: { ...node, ...volatileLost },
+    node: { ...node, ...clearedVolatileState },
   };
 }
 
@@ -206,7 +206,7 @@ export function crashMember(member: Member): Member {
  * Differs from etcd: volatile state is cleared at the crash, not at the restart, so that equal disks are
  * equal.
  */
-const volatileLost = {
+const clearedVolatileState = {
   lead: noNode,
   role: "follower",
   electionElapsed: 0,

@@ -1,4 +1,4 @@
-/** The state that members share: the clocks, what the environment may still do, and the counts. */
+/** The state that members share: clocks, remaining budgets and counters. */
 
 import { faultBudgetDescriptions, readBudgetDescriptions } from "./config.ts";
 import type { Budgets, SearchConfig } from "./config.ts";
@@ -7,28 +7,24 @@ import type { Index } from "../raft/ids.ts";
 import { edgeLabelBits } from "./edge-labels.ts";
 
 export interface Environment {
-  /** Per slot: its ticks beyond those of the slowest member that is up; -1 while down. */
+  /** For each member, its ticks ahead of the slowest running member, or -1 while it is down. */
   readonly clocks: readonly number[];
   readonly left: RemainingBudget;
   readonly campaigns: number;
   readonly stepDowns: number;
-  /** Messages in all channels; counted only if the regime is prompt, otherwise 0. */
+  /** The number of messages in flight. It is counted only on a synchronous network. */
   readonly inFlight: number;
-  /** Absent: no client reads. */
+  /** Absent if the scenario has no reads. */
   readonly clients?: ClientReadState;
 }
 
-/** What clients may know. The log is the order of all writes, so positions in it say how old an answer is. */
+/** The history that linearizability depends on. Log indexes order all writes. */
 export interface ClientReadState {
-  /**
-   * Some member knows the log up to here as committed, so a client may have been told of each write in it.
-   */
+  /** The highest commit index of any member. Writes up to it may have been acknowledged. */
   readonly committed: Index;
-  /**
-   * Per slot, what was committed when the read was asked for which its server waits; 0: it waits for none.
-   */
+  /** For each member, `committed` at the time its pending read was invoked, or 0 if it has none. */
   readonly floors: readonly Index[];
-  /** The last answer, if it lacks writes that were committed before it was asked; otherwise null. */
+  /** The last read if it was stale, and otherwise null. */
   readonly stale: {
     readonly processIndex: number;
     readonly index: Index;
@@ -42,21 +38,21 @@ export interface RemainingBudget extends Budgets {
 }
 export type BudgetKind = keyof RemainingBudget;
 
-const spendings = [
+const budgetKinds = [
   "losses",
   "dups",
   ...Object.keys(faultBudgetDescriptions),
 ] as readonly BudgetKind[];
 
-/** Scenarios without clients have none of these. */
-const readSpendings = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
+/** The budgets that exist only in scenarios with reads. */
+const readBudgetKinds = Object.keys(readBudgetDescriptions) as readonly BudgetKind[];
 
-/** Spending that harms the cluster; the rest helps it or uses it. */
+/** The budgets whose transitions are labelled as faults. */
 const faults: readonly BudgetKind[] = ["losses", "dups", "crashes", "partitions", "transfers"];
 
 /** The names of the bounds that can refuse a step. */
 export const boundNames = [
-  ...spendings,
+  ...budgetKinds,
   "skew",
   "delay",
   "capacity",
@@ -64,33 +60,33 @@ export const boundNames = [
   "farGap",
 ] as const;
 
-/** Those of a scenario with clients. */
-export const boundNamesWithReads = [...boundNames, ...readSpendings] as const;
+/** The bound names of a scenario with reads. */
+export const boundNamesWithReads = [...boundNames, ...readBudgetKinds] as const;
 
-/** What a member's step needs from the environment. */
+/** The change that a member's transition makes to the environment. */
 export interface SharedEffect {
   readonly processIndex: number;
   /**
-   * "ticks": its clock advances; "stops": it goes down; "starts": it comes up; "waits": its clock stays,
-   * but a prompt network must be empty first, as for a tick.
+   * The effect on the member's clock. With "waits" it is unchanged, but a synchronous network must
+   * be empty first, as for a tick.
    */
   readonly clock: "ticks" | "stops" | "starts" | "waits" | null;
   readonly spends: BudgetKind | null;
   readonly campaigns: number;
   readonly stepDowns: number;
-  /** How many messages enter the channels; below 0: leave them. */
+  /** The net change in the number of messages in flight. */
   readonly inFlight: number;
   readonly read?: ReadEffect;
 }
 
-/** What a member's step means for clients. */
+/** The effect of a transition on client reads. */
 export interface ReadEffect {
-  /** What the member knows as committed afterwards. */
+  /** The member's commit index after the step. */
   readonly committed: Index;
   readonly isAsked: boolean;
-  /** Up to here its log was applied for the answer to its client; null: no answer. */
+  /** The index at which a read was served in this step, or null if none was. */
   readonly answer: Index | null;
-  /** Does its server wait for no read afterwards? */
+  /** Whether the server has no pending read after the step. */
   readonly isOver: boolean;
 }
 
@@ -100,17 +96,17 @@ export const sharedEffectKey = (sharedEffect: SharedEffect): string =>
 
 export const environmentKey = (environment: Environment): string => {
   const { clocks, left, campaigns, stepDowns, inFlight } = environment;
-  const spent = spendings.map((name) => left[name]).join();
+  const spent = budgetKinds.map((name) => left[name]).join();
   const key = `${clocks.join()} ${spent} ${campaigns} ${stepDowns} ${inFlight}`;
   if (environment.clients !== undefined) return `${key} ${clientsKey(environment.clients, left)}`;
   return left.expiries === undefined ? key : `${key} ${left.expiries} ${left.heartbeats}`;
 };
 
 const clientsKey = ({ committed, floors, stale }: ClientReadState, left: RemainingBudget): string =>
-  `${readSpendings.map((name) => left[name]).join()} ${committed} ${floors.join()} ` +
+  `${readBudgetKinds.map((name) => left[name]).join()} ${committed} ${floors.join()} ` +
   (stale === null ? "" : Object.values(stale).join());
 
-/** `committed`: what the members know as committed at the start. */
+/** Creates the environment. `committed` is the highest initial commit index. */
 export function initialEnvironment(
   up: readonly boolean[],
   budgets: Budgets,
@@ -128,7 +124,7 @@ export function initialEnvironment(
   };
 }
 
-/** The environment after a step with this demand, or the first bound that refuses it. */
+/** Returns the environment after an effect, or the first bound that forbids the effect. */
 export function applySharedEffect(
   environment: Environment,
   sharedEffect: SharedEffect,
@@ -152,7 +148,7 @@ export function applySharedEffect(
   if (searchConfig.bounds.maxCampaigns !== null && campaigns > searchConfig.bounds.maxCampaigns) {
     return { shared: null, refusedBy: "campaigns" };
   }
-  // A restarted member may come up at any time; a new one waits for a prompt network to be empty.
+  // A member may restart at any time, but a new one waits for a synchronous network to drain.
   const isNew = sharedEffect.clock === "starts" && spends === null;
   const waits = sharedEffect.clock === "ticks" || sharedEffect.clock === "waits" || isNew;
   if (searchConfig.network.delay === "sync" && waits && environment.inFlight > 0) {
@@ -182,7 +178,7 @@ export function applySharedEffect(
   };
 }
 
-/** No client waits for an answer, and none will ask: no answer can be stale any more. */
+/** Tests whether no read is pending or possible, so that none can be stale. */
 const isOver = ({ floors }: ClientReadState, { reads }: RemainingBudget): boolean =>
   reads === 0 && floors.every((floor) => floor === noIndex);
 
@@ -200,7 +196,7 @@ function clientsAfter(
   };
 }
 
-/** In lock step a member ticks only after those before it. */
+/** In lockstep, a member may tick only after the members before it. */
 const isInTurn = (
   { clocks }: Environment,
   { processIndex, clock }: SharedEffect,
@@ -212,11 +208,11 @@ const isInTurn = (
 
 interface Clocks {
   readonly relative: readonly number[];
-  /** Did the slowest member tick? */
+  /** Whether the slowest member ticked. */
   readonly timePasses: boolean;
 }
 
-/** The clocks after a step, or null if they would drift too far apart. */
+/** Returns the clocks after a step, or null if they would drift too far apart. */
 function clocksAfter(
   clocks: readonly number[],
   { processIndex, clock }: SharedEffect,
@@ -245,7 +241,7 @@ function clockAfter(at: number, clock: NonNullable<SharedEffect["clock"]>): numb
   }
 }
 
-/** The environment with what belongs to members in new slots. */
+/** Reorders the per-member fields of the environment. */
 export function permuteEnvironment(
   environment: Environment,
   processIndexes: readonly number[],
@@ -274,12 +270,12 @@ export const observeEnvironment = (environment: Environment): EnvironmentObserva
   return { campaigns, stepDowns, reads: { hasRead, stale: clients.stale } };
 };
 
-/* What a property may see of the environment. */
+/* The part of the environment that properties can observe. */
 
 export interface EnvironmentObservation {
-  /** Since the initial state; counted up to one beyond the bound. */
+  /** Counted from the initial state, up to one more than the bound. */
   readonly campaigns: number;
   readonly stepDowns: number;
-  /** Where clients read: has one, and the last answer, if it is stale. */
+  /** Whether any read has occurred, and the last read if it was stale. */
   readonly reads?: { readonly hasRead: boolean; readonly stale: ClientReadState["stale"] };
 }

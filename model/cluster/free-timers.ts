@@ -1,13 +1,13 @@
 /**
- * Timers that nobody counts (`network.timers`), for searches of safety in which messages may take any time
- * and clocks may drift without limit.
+ * Abstracts timers away (`network.timers`) in safety searches with unbounded delay and clock skew.
  *
- * A member can then tick any number of times before anything else happens. So its timer says nothing about
- * the others, and each state of it can be reached again: a follower's timeout may expire at once, or its
- * lease be over without that; a leader may check its quorum just when nobody has answered since the last
- * check. A lease that holds only delays an answer, as a slow message would. So one state stands for all
- * states of the timers. Budgets bound how often timeouts expire and heartbeats are sent, as nothing else
- * does.
+ * A member can then tick any number of times before anything else happens. Its timer is independent
+ * of the others, and every timer state is reachable again: a follower's timeout may expire
+ * immediately, its lease may expire without the timeout, and a leader may check its quorum before
+ * anyone has responded. An active lease only delays a response, as a slow message would.
+ *
+ * One state therefore represents all timer states. Budgets bound the number of timeouts and
+ * heartbeats.
  */
 
 import { timeoutOfAtLeast } from "../raft/election.ts";
@@ -18,12 +18,11 @@ import type { BudgetKind } from "./environment.ts";
 import { nodeKey } from "./member.ts";
 import type { Member } from "./member.ts";
 
-/** A tick that something comes of. */
+/** A tick that has an effect. */
 export interface TimerExpiry {
   readonly member: Member;
   /**
-   * Does a timeout expire? A leader then finds that it has heard from no quorum. Otherwise it sends
-   * heartbeats.
+   * Whether a timeout expires. If so, a leader fails its quorum check; if not, it sends heartbeats.
    */
   readonly fires: boolean;
   readonly spends: BudgetKind;

@@ -19,8 +19,8 @@ import { noNode } from "../raft/ids.ts";
 import type { SearchConfig } from "./config.ts";
 
 /*
- * Numbers for nodes and messages, equal exactly where their keys are. They count up from 0 as they are
- * asked for, so only users of the same `StateInterners` can compare them.
+ * Assigns consecutive ids to distinct nodes and messages. Ids are comparable only within one
+ * instance.
  */
 
 export interface StateInterners {
@@ -29,11 +29,11 @@ export interface StateInterners {
 }
 
 export const createStateInterners = (): StateInterners => ({
-  node: numbered(nodeKey),
-  message: numbered(messageKey),
+  node: createInterner(nodeKey),
+  message: createInterner(messageKey),
 });
 
-function numbered<Noun extends object>(keyOf: (noun: Noun) => string): (noun: Noun) => number {
+function createInterner<Noun extends object>(keyOf: (noun: Noun) => string): (noun: Noun) => number {
   const numbers = new Map<string, number>();
   return memoizeByObject((noun) => {
     const key = keyOf(noun);
@@ -43,17 +43,14 @@ function numbered<Noun extends object>(keyOf: (noun: Noun) => string): (noun: No
   });
 }
 
-/* Keys: strings that are equal exactly where two members' states, or two messages, are. */
+/* Two values have the same key if and only if they are equal. */
 
-/** Every field, so that a new one does not compile until it is in the key. */
+/** Requires an entry forevery field, so that a new field cannot be left out of the key. */
 type FieldKeys<Noun> = {
   readonly [Field in keyof Noun]-?: (value: Noun[Field]) => string | undefined;
 };
 
-/**
- * The text of each field in this order, with spaces between. An absent field has no text; where several may
- * be absent, their texts begin in different ways.
- */
+/** Builds a key function that joins the fields' keys. Optional fields need distinct prefixes. */
 function keyOf<Noun extends object>(fieldKeys: FieldKeys<Noun>): (noun: Noun) => string {
   const fields = Object.keys(fieldKeys) as (keyof Noun)[];
   return (noun) => {
@@ -146,11 +143,11 @@ export const messageKey: (message: Message) => string = memoizeByObject(
 
 export interface InFlightMessage {
   readonly message: Message;
-  /** Ticks of the receiver since it was sent; stays 0 where the regime sets no delay. */
+  /** The receiver's ticks since the message was sent. It stays 0 if delay is unbounded. */
   readonly age: number;
 }
 
-/** A broken link carries nothing to the other member; nor from it, unless only `oneWay` is broken. */
+/** A link that drops messages to member `to` and, unless `oneWay` is set, from it. */
 export interface BrokenLink {
   readonly to: NodeId;
   readonly oneWay: boolean;
@@ -159,35 +156,37 @@ export interface BrokenLink {
 export interface Member {
   readonly node: NodeState;
   readonly up: boolean;
-  /** No message reaches it or leaves it: all its links are broken. */
+  /** Whether the member is isolated from all others. */
   readonly cut: boolean;
-  /** Single links that are broken, each kept at one of its two ends; absent: none. */
+  /** Individually cut links, if any. Each is stored at one of its two ends. */
   readonly broken?: readonly BrokenLink[] | undefined;
-  /** It is paused, as by a disk that hangs, and misses so many more ticks; absent: it is not. */
+  /** If the member is paused, the number of ticks that it will still miss. */
   readonly paused?: number | undefined;
-  /** Ticks that its restarted server makes up at once (etcd's tick advance), and whether that has begun. */
+  /**
+   * The remaining ticks of etcd's tick advance after a restart. `advancing` is set once it starts.
+   */
   readonly owedTicks: number;
   readonly advancing: boolean;
-  /** Its ticks since the restart while it waits for peers to connect: no longer than a message takes. */
+  /** Ticks spent waiting for peers to connect after a restart, bounded by the message delay. */
   readonly waitedTicks: number;
   readonly panic: string | null;
-  /** What its server knows of its clients' reads; absent: there has been none. */
+  /** The server's read state, which is absent before its first read. */
   readonly reading?: ServerReadState | undefined;
-  /** By ascending sender; then in the order sent (fifo), or by age and key (any). */
+  /** Sorted by sender, then in sending order (FIFO) or by age and key (unordered). */
   readonly inbox: readonly InFlightMessage[];
 }
 
 export interface ServerReadState {
-  /** How many requests it has sent to its leader: each has an id of its own. */
+  /** The number of ReadIndex requests sent, used to generate their ids. */
   readonly count: number;
-  /** The ids of those that would answer the read for which it waits; none: it does not wait. */
+  /** The request ids that can complete the pending read. It is empty if no read is pending. */
   readonly waiting: readonly string[];
 }
 
 const readStateKey = ({ count, waiting }: ServerReadState): string =>
   `reading ${count} ${waiting.join()}`;
 
-/** Texts that are equal exactly where two members are, from such texts of nodes and messages. */
+/** Builds a key function for members from key functions for nodes and messages. */
 const memberTextOf = (
   nodeText: (node: NodeState) => string,
   messageText: (message: Message) => string,
@@ -252,12 +251,12 @@ export const createMember = (node: NodeState): Member => ({
   inbox: [],
 });
 
-/** Does a message from one member reach another, as far as this member's links show? */
+/** Tests whether this member's link state allows a message from `from` to `to`. */
 export const isLinkUp = ({ node, cut, broken = [] }: Member, from: NodeId, to: NodeId): boolean =>
   !cut &&
   !broken.some((link) => (from === node.id ? link.to === to : link.to === from && !link.oneWay));
 
-/** The member with one of its links broken or healed. */
+/** Returns the member with one of its links broken or healed. */
 export function withLinkState(member: Member, link: BrokenLink, isBroken: boolean): Member {
   const { broken = [], ...others } = member;
   const rest = broken.filter(({ to }) => to !== link.to);
@@ -272,7 +271,7 @@ export const hasChannelCapacity = (
 ): boolean =>
   member.inbox.filter(({ message }) => message.from === from).length < searchConfig.bounds.capacity;
 
-/** The member with one more message in its inbox. */
+/** Returns the member with one more message in its inbox. */
 export function enqueueMessage(
   member: Member,
   message: Message,
@@ -286,7 +285,7 @@ export const dequeueMessage = (member: Member, position: number): Member => ({
   inbox: member.inbox.toSpliced(position, 1),
 });
 
-/** One tick older; ages count only where the regime bounds the delay. */
+/** Ages every message by one tick, if delay is bounded. */
 export function ageInbox(member: Member, searchConfig: SearchConfig): Member {
   if (searchConfig.network.delay === "async") return member;
   const waitedTicks = member.owedTicks > 0 && !member.cut ? member.waitedTicks + 1 : 0;
@@ -294,7 +293,7 @@ export function ageInbox(member: Member, searchConfig: SearchConfig): Member {
   return { ...member, waitedTicks, inbox: sortInbox(inbox, searchConfig) };
 }
 
-/** May it tick now, or must a message arrive or its peers connect first? */
+/** Tests whether the member can tick without exceeding the delay bound. */
 export function mayTick(member: Member, { network }: SearchConfig): boolean {
   const delay = maxDelayTicks(network);
   if (delay === null) return true;
@@ -303,8 +302,8 @@ export function mayTick(member: Member, { network }: SearchConfig): boolean {
 }
 
 /**
- * Positions in the inbox whose message may be delivered next: the first of each channel, or each distinct
- * one.
+ * Returns the inbox positions that can be delivered next: the head of each FIFO channel, or each
+ * distinct message.
  */
 export function findDeliverableIndexes(
   { inbox }: Member,
@@ -312,7 +311,7 @@ export function findDeliverableIndexes(
 ): readonly number[] {
   const byGroup = order === "fifo" ? bySender : bySenderAndText;
   const positions: number[] = [];
-  // The inbox is in this order, so equal messages are neighbours.
+  // The inbox is sorted, so equal messages are adjacent.
   inbox.forEach((envelope, position) => {
     const before = inbox[position - 1];
     if (delay === "lockstep" && envelope.age === 0) return;
@@ -321,7 +320,7 @@ export function findDeliverableIndexes(
   return positions;
 }
 
-/** As a channel keeps them; without order, equal contents give equal lists. */
+/** Sorts an inbox into its canonical order. */
 export const sortInbox = (
   inbox: readonly InFlightMessage[],
   { network: { order } }: SearchConfig,
@@ -330,7 +329,7 @@ export const sortInbox = (
 const bySender = (a: InFlightMessage, b: InFlightMessage): number =>
   a.message.from - b.message.from;
 
-/** Then in the order of `age:key` as a text. */
+/** Compares by sender, then by the string `age:key`. */
 function bySenderAndText(a: InFlightMessage, b: InFlightMessage): number {
   if (a.message.from !== b.message.from) return bySender(a, b);
   if (a.age !== b.age) return compare(`${a.age}:`, `${b.age}:`);
@@ -339,7 +338,7 @@ function bySenderAndText(a: InFlightMessage, b: InFlightMessage): number {
 
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** What a property may see of a member. */
+/** The part of a member that properties can observe. */
 export interface MemberObservation {
   readonly id: NodeId;
   readonly up: boolean;

@@ -1,14 +1,13 @@
 /**
- * A server's read loop (etcdserver `linearizableReadLoop`, `requestCurrentIndex`), and what clients may
- * know.
+ * Models a server's read loop (etcdserver `linearizableReadLoop`, `requestCurrentIndex`).
  *
- * The log is the order of all writes. So reads and writes are linearizable if committed entries survive,
- * and each read sees at least what was committed when it was asked. That needs no values, no clients'
- * processes, and no search for an order: only the index that answers a read, and the one that was committed
- * when it was asked (`Clients`).
+ * The log orders all writes. A history is therefore linearizable if committed entries survive and
+ * each read sees everything that was committed when it was invoked. Checking this needs only two
+ * indexes per read (`ClientReadState`), and no search for a linearization.
  *
- * Differs from etcd: a server asks only while it knows a leader, as the library would drop the request
- * otherwise; and it waits for an answer until it knows a new leader, not for 7 seconds at most.
+ * Differs from etcd: a server sends a request only while it knows a leader, as the library would
+ * drop it otherwise. It waits for the response until it learns of a new leader, with no 7-second
+ * timeout.
  */
 
 import type { ReadEffect } from "./environment.ts";
@@ -21,7 +20,7 @@ import { noNode } from "../raft/ids.ts";
 import type { Index } from "../raft/ids.ts";
 import type { Rules } from "../raft/rules.ts";
 
-/** A request that a server may send to its leader now, and the member that has sent it. */
+/** A ReadIndex request that a server can send, and the member after sending it. */
 export interface ServerReadRequest {
   readonly kind: "read" | "readAgain";
   readonly context: string;
@@ -30,7 +29,7 @@ export interface ServerReadRequest {
 
 const noReading: ServerReadState = { count: 0, waiting: [] };
 
-/** The next request of this member's server; null: it has none. One read at a time waits for its leader. */
+/** Returns the server's next possible request, or null. At most one read is pending at a time. */
 export function nextReadRequest(member: Member, { repeatedRead }: Rules): ServerReadRequest | null {
   const { node, reading = noReading } = member;
   const { count, waiting } = reading;
@@ -48,8 +47,9 @@ export function nextReadRequest(member: Member, { repeatedRead }: Rules): Server
 }
 
 /**
- * The moves of a member, with what its server and its clients learn of each. `isAlwaysTold`: the
- * environment must allow each move, even if clients learn nothing.
+ * Adds to each transition its effect on the server's read state and on clients.
+ *
+ * @param isAlwaysTold - Attaches a shared effect even to transitions that clients cannot observe.
  */
 export const withReadEffects = (
   found: MemberTransitions,
@@ -57,10 +57,10 @@ export const withReadEffects = (
   isAlwaysTold: boolean,
 ): MemberTransitions => ({
   ...found,
-  transitions: found.transitions.map((transition) => answered(transition, before, isAlwaysTold)),
+  transitions: found.transitions.map((transition) => applyReadResult(transition, before, isAlwaysTold)),
 });
 
-function answered(
+function applyReadResult(
   transition: MemberTransition,
   before: Member,
   isAlwaysTold: boolean,
@@ -68,7 +68,7 @@ function answered(
   const { localState, kind, readStates = [] } = transition;
   const { reading = noReading, node } = localState;
   const hasNewLead = node.lead !== noNode && node.lead !== before.node.lead;
-  // The server takes only the last of several answers (etcdserver/raft.go `start`).
+  // The server uses only the last of several results (etcdserver/raft.go `start`).
   const last = readStates.at(-1);
   const isMeant = last !== undefined && reading.waiting.includes(last.context);
   const answer: Index | null = isMeant && !hasNewLead ? last.index : null;
@@ -84,7 +84,7 @@ function answered(
   };
 }
 
-/** Does the environment have to know of this? */
+/** Tests whether the effect changes the clients' state. */
 function changesClients({ committed, isAsked, isOver }: ReadEffect, before: Member): boolean {
   const { node, reading = noReading } = before;
   const wasWaiting = reading.waiting.length > 0;

@@ -1,4 +1,4 @@
-/** The scenarios: an initial cluster, and what the environment may do in it. */
+/** The built-in scenarios. Each is an initial cluster and a set of allowed faults. */
 
 import { initialEnvironment } from "./environment.ts";
 import type { Environment } from "./environment.ts";
@@ -18,28 +18,28 @@ import { lastIndex } from "../raft/log.ts";
 import { compactLog, membershipOf } from "../raft/membership.ts";
 import { findModuleTransitions } from "./modules.ts";
 
-/** A member's small number, its name, and its id as etcd prints it. */
+/** A member's number in the model, its name, and its id in etcd's logs. */
 export interface MemberIdentity {
   readonly node: NodeId;
   readonly name: string;
-  /** hex, not padded */
+  /** Hexadecimal, without leading zeros. */
   readonly id: string;
 }
 
-/** A broken link carries nothing from one member to another; nor back, unless only `oneWay` is broken. */
+/** A cut link, with both of its ends. */
 export interface Link extends BrokenLink {
   readonly from: NodeId;
 }
 
-/** What may break besides all links of a member. Each field is absent where nothing does. */
+/** Optional faults other than crashing or isolating a member. */
 export interface FaultConfig {
-  /** Links that are broken from the start, and stay so unless they are `loose`. */
+  /** Links that are cut initially. They never heal unless they are also in `flappingLinks`. */
   readonly broken?: readonly Link[];
   /** Links that the environment breaks and heals one by one, within the budgets. */
   readonly flappingLinks?: readonly Link[];
-  /** A target is paused for so many ticks, as by a disk that hangs, instead of cut off. */
+  /** If set, a target is paused for this many ticks instead of being isolated. */
   readonly pauseTicks?: number;
-  /** Cuts and heals go on for ever: they spend no budget, and count as no fault. */
+  /** Partitions and heals spend no budget, and liveness does not assume that they end. */
   readonly unlimitedFaults?: true;
 }
 
@@ -53,25 +53,22 @@ export interface Scenario extends FaultConfig {
   readonly members: number;
   /** The term of the cluster at the start; a rejoining member is one ahead. */
   readonly term: number;
-  /** ticks */
+  /** The base election timeout, in ticks. */
   readonly electionTick: number;
   readonly tickMs: number;
   readonly budgets: Budgets;
-  /** The members that the environment may crash, cut and restart, by number. */
+  /** The numbers of the members that may crash, restart or be isolated. */
   readonly targets: readonly number[];
   readonly oneEntryPerAppend: boolean;
   /** The network to use unless the user chooses one. Absent: the synchronous network. */
   readonly defaultNetwork?: "async";
   /** Rules and settings in which single members differ, by number. */
   readonly memberOverrides?: Readonly<Record<number, MemberRuleOverrides>>;
-  /** Absent: the membership never changes. */
+  /** The steps of a member replacement. If absent, the membership is fixed. */
   readonly steps?: readonly ReplacementStep[];
   /** Every member of a user's own scenario, if it does not start from `start`. */
   readonly cluster?: readonly InitialMemberSpec[];
-  /**
-   * The voters at the start of the logs, by number; the other members are learners. Absent: all vote, and
-   * that never changes.
-   */
+  /** The initial voters; the other members are learners. If absent, all members are voters. */
   readonly voters?: readonly NodeId[];
 }
 
@@ -89,11 +86,11 @@ export const scenarioNames = [
 export type ScenarioName = (typeof scenarioNames)[number];
 
 /** The timing of etcd's defaults. */
-const etcdsOwn = { electionTick: 10, tickMs: 100 };
-/** The same election timeout in fewer ticks, where it matters little: the search is far smaller. */
+const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
+/** The default timeout with coarser ticks, which makes the state space much smaller. */
 const coarse = { electionTick: 2, tickMs: 500 };
 
-/** With the incident's own timing. */
+/** The term and timing of the incident. */
 const incident = { term: 151, electionTick: 5, tickMs: 300, members: 3, oneEntryPerAppend: false };
 
 const everyMember = [1, 2, 3, 4, 5, 6, 7];
@@ -128,7 +125,7 @@ export const scenarios: readonly Scenario[] = [
   },
   {
     ...incident,
-    ...etcdsOwn,
+    ...etcdDefaultTiming,
     name: "leader-crash",
     start: "leader-crash",
     description: "A healthy cluster whose leader may crash and restart.",
@@ -203,7 +200,7 @@ const incidentMembers: readonly MemberIdentity[] = [
   { node: asNodeId(7), name: "sn-6", id: "f1a5c83e7290b6d4" },
 ];
 
-/** Those of the incident first. */
+/** Returns default names and ids. The first three are those of the incident. */
 export const defaultMemberIdentities = (members: number): readonly MemberIdentity[] =>
   incidentMembers.slice(0, members);
 
@@ -229,7 +226,7 @@ export interface InitialClusterState {
   readonly shared: Environment;
 }
 
-/** The rules of each member, by slot. */
+/** Returns the rules of each member, by process index. */
 export const resolveMemberRules = (
   rules: Rules,
   { memberOverrides = {} }: Scenario,
@@ -257,7 +254,7 @@ export function createInitialState(
 }
 
 /** A member at the start, as plain data; its position in the list is its number. */
-type Given = Omit<InitialMemberSpec, "name">;
+type MemberSpec = Omit<InitialMemberSpec, "name">;
 
 function initialMembers(
   memberRules: readonly Rules[],
@@ -266,7 +263,7 @@ function initialMembers(
 ): readonly Member[] {
   const { cluster, steps } = scenario;
   const { members } = rules;
-  // Where the membership may change, the logs say who is a member.
+  // If the membership can change, it is derived from the logs.
   const mayChange =
     steps !== undefined || cluster?.some(({ log }) => log.some(({ change }) => change));
   const voters = scenario.voters ?? (mayChange === true ? members : undefined);
@@ -276,22 +273,22 @@ function initialMembers(
   }
   const { member, hasNewLeader = false } = initialStates[scenario.start];
   const given = members.map((id) => member(id, scenario.term, rules));
-  const others = members.filter((id) => id !== replacedIn(rules).fresh);
+  const others = members.filter((id) => id !== assignReplacementRoles(rules).fresh);
   const started = startingMembers(given, memberRules, steps && { voters: others, learners: [] });
-  return hasNewLeader ? started.map(justElected) : started;
+  return hasNewLeader ? started.map(resetLeaderProgress) : started;
 }
 
 /** The last index of mn-1, and that of the others (incident, events 1 and 3). */
 const staleIndex = 2602517;
 const freshIndex = 2603551;
 
-/** Where a leader is there from the start, it is the third member, as in the incident. */
+/** The initial leader is the third member, as in the incident. */
 const leaderId = asNodeId(3);
 const rejoinerId = asNodeId(2);
 
 /** A built-in initial state, and the parameters for which it is defined. */
 interface InitialStateDefinition {
-  readonly member: (id: NodeId, term: number, settings: Rules) => Given;
+  readonly member: (id: NodeId, term: number, settings: Rules) => MemberSpec;
   /** The allowed cluster sizes. */
   readonly sizes: readonly number[];
   /** The lowest allowed initial term, or null if the terms are fixed. */
@@ -334,12 +331,12 @@ export const initialStates: Readonly<Record<ScenarioName, InitialStateDefinition
   },
 };
 
-function healthyMember(id: NodeId, term: number): Given {
-  return { ...following(leaderId, term, freshIndex, id), compacted: staleIndex };
+function healthyMember(id: NodeId, term: number): MemberSpec {
+  return { ...describeHealthyMember(leaderId, term, freshIndex, id), compacted: staleIndex };
 }
 
 /** The rejoining member campaigned alone and has just restarted. The others have compacted up to `compacted`. */
-function rejoinMember(id: NodeId, term: number, compacted: number): Given {
+function rejoinMember(id: NodeId, term: number, compacted: number): MemberSpec {
   const healthy = healthyMember(id, term);
   if (id !== rejoinerId) return { ...healthy, compacted };
   const log = [{ term, last: staleIndex }];
@@ -351,14 +348,14 @@ function replacementMember(
   term: number,
   settings: Rules,
   oldCondition: "up" | "down",
-): Given {
-  const { old, leader, fresh } = replacedIn(settings);
+): MemberSpec {
+  const { old, leader, fresh } = assignReplacementRoles(settings);
   if (id === fresh) return { ...neverRun, condition: "down" };
-  return { ...following(leader, term, 1, id), condition: id === old ? oldCondition : "up" };
+  return { ...describeHealthyMember(leader, term, 1, id), condition: id === old ? oldCondition : "up" };
 }
 
-/** A member that has this leader, or leads, and whose log ends at `last`; all of it is committed. */
-const following = (leader: NodeId, at: number, last: number, id: NodeId): Given => ({
+/** Describes a member of a healthy cluster whose log is committed up to its end, `last`. */
+const describeHealthyMember = (leader: NodeId, at: number, last: number, id: NodeId): MemberSpec => ({
   condition: "up",
   role: id === leader ? "leader" : "follower",
   term: at,
@@ -368,7 +365,7 @@ const following = (leader: NodeId, at: number, last: number, id: NodeId): Given 
   log: [{ term: at, last }],
 });
 
-const neverRun: Given = {
+const neverRun: MemberSpec = {
   condition: "up",
   role: "follower",
   term: 0,
@@ -382,9 +379,9 @@ const neverRun: Given = {
  * Raft Figure 8 (c), with S1 as the first member and S5 as the last. Terms of entries: 1, 2, 4 at the
  * leader of term 4; 1, 3 at the rival; 1 at the others.
  */
-function memberOfFigure8(id: NodeId, { members }: ClusterSettings): Given {
+function memberOfFigure8(id: NodeId, { members }: ClusterSettings): MemberSpec {
   const [first = noNode] = members;
-  const other: Given = {
+  const other: MemberSpec = {
     ...neverRun,
     term: 4,
     vote: first,
@@ -399,8 +396,8 @@ function memberOfFigure8(id: NodeId, { members }: ClusterSettings): Given {
   return { ...other, term: 3, vote: id, log: [...other.log, { term: 3, last: 2 }] };
 }
 
-/** A leader that has heard from nobody yet, and sends from the second entry on. */
-const justElected = (member: Member): Member => {
+/** Resets a leader's progress so that it probes every peer from the second entry. */
+const resetLeaderProgress = (member: Member): Member => {
   const { id, progress } = member.node;
   const unheard = (peer: Progress): Progress =>
     peer.id === id
@@ -409,20 +406,20 @@ const justElected = (member: Member): Member => {
   return { ...member, node: { ...member.node, progress: progress.map(unheard) } };
 };
 
-/** The last member is new; the leader is before it, and before the leader the one to be replaced. */
-function replacedIn({
+/** Assigns roles to the last three members: the one to replace, the leader, and the new member. */
+function assignReplacementRoles({
   members,
 }: ClusterSettings): Readonly<Record<"old" | "leader" | "fresh", NodeId>> {
   const [fresh = noNode, leader = noNode, old = leader] = members.toReversed();
   return { old, leader, fresh };
 }
 
-/** The membership changes of an operator's steps. */
+/** Returns the membership changes of an operator's steps. */
 export function planMembershipChanges(
   { steps = [] }: Scenario,
   settings: ClusterSettings,
 ): readonly ConfChange[] {
-  const { old, fresh } = replacedIn(settings);
+  const { old, fresh } = assignReplacementRoles(settings);
   const changes: { readonly [Step in ReplacementStep]: ConfChange } = {
     add: { kind: "addVoter", member: fresh },
     learner: { kind: "addLearner", member: fresh },
@@ -432,16 +429,16 @@ export function planMembershipChanges(
   return steps.map((step) => changes[step]);
 }
 
-/* Members as a scenario starts them. */
+/* Construction of the initial members. */
 
-/** A member of a user's own scenario, as plain data, in the order of their numbers. */
+/** The initial state of a member in a user's scenario. */
 export interface InitialMemberSpec {
   readonly name: string;
-  /** "isolated": up, but no message reaches or leaves it; "restarted": it has just restarted. */
+  /** An "isolated" member runs but is partitioned. A "restarted" member has just booted. */
   readonly condition: "up" | "down" | "isolated" | "restarted";
   readonly role: "follower" | "leader";
   readonly term: number;
-  /** A member's number; 0: nobody. */
+  /** A member number, or 0 for none. */
   readonly vote: number;
   readonly lead: number;
   readonly commit: number;
@@ -459,9 +456,12 @@ export interface InitialMemberSpec {
   readonly electionElapsed?: number;
 }
 
-/** A leader replicates to members that are up with its own log, and probes the others. */
+/**
+ * Builds the members. A leader replicates to running members that have its log, and probes the
+ * rest.
+ */
 function startingMembers(
-  given: readonly Given[],
+  given: readonly MemberSpec[],
   memberRules: readonly Rules[],
   membership?: Membership,
 ): readonly Member[] {
@@ -476,7 +476,7 @@ function startingMembers(
       log: own.compacted === undefined ? log : compactLog(log, asIndex(own.compacted)),
     };
     const id = asNodeId(processIndex + 1);
-    if (own.condition === "restarted") return justRestarted(id, disk, rules);
+    if (own.condition === "restarted") return createRestartedMember(id, disk, rules);
     const progress = (peer: NodeId): Progress => progressOf(own, given, peer, id, rules);
     const node =
       own.role === "leader"
@@ -493,14 +493,14 @@ function startingMembers(
 
 const emptyBase = { term: noTerm, last: noIndex };
 
-const logOf = ({ log }: Given): Log => ({
+const logOf = ({ log }: MemberSpec): Log => ({
   base: emptyBase,
   runs: log.map((run) => ({ ...run, term: asTerm(run.term), last: asIndex(run.last) })),
 });
 
 function progressOf(
-  leader: Given,
-  given: readonly Given[],
+  leader: MemberSpec,
+  given: readonly MemberSpec[],
   peer: NodeId,
   id: NodeId,
   rules: Rules,
@@ -513,11 +513,11 @@ function progressOf(
   const isCurrent = match === lastIndex(own) && match === lastIndex(log);
   return isCurrent && other.condition === "up"
     ? createReplicatingProgress(peer, match, true)
-    : probing(peer, match);
+    : createProbingProgress(peer, match);
 }
 
-/** The last index up to which two logs are the same. */
-function agreedUpTo(a: Log, b: Log): Index {
+/** Returns the last index up to which two logs are the same. */
+function agreedUpTo(one: Log, other: Log): Index {
   let agreed = noIndex;
   for (const [i, run] of a.runs.entries()) {
     const same = b.runs[i];
@@ -528,8 +528,8 @@ function agreedUpTo(a: Log, b: Log): Index {
   return agreed;
 }
 
-/** A member just restarted from its disk, with the ticks that its server adds. */
-function justRestarted(id: NodeId, disk: PersistentState, rules: Rules): Member {
+/** Creates a member that has just restarted, with its tick advance pending. */
+function createRestartedMember(id: NodeId, disk: PersistentState, rules: Rules): Member {
   const { restartTicks, electionTick } = rules;
   const isAtOnce = restartTicks === "electionTickLess1AtOnce";
   const isLate = restartTicks === "electionTickLess2OncePeersConnect";
@@ -553,7 +553,7 @@ export function createFollowerNode(
   return { ...createNode(id, { term: at, vote: lead, commit, log }, rules, "open"), lead };
 }
 
-/** A leader whose progress is given, for those that its log makes members. */
+/** Creates a leader with the given progress for each member of its configuration. */
 export function createLeaderNode(
   id: NodeId,
   at: Term,
@@ -574,8 +574,8 @@ export const createReplicatingProgress = (
   recentActive: boolean,
 ): Progress => peers.becomeReplicate({ ...peers.createProgress(peer, match, match), recentActive });
 
-/** A member that could not be reached: an append was sent, and no answer came. */
-const probing = (peer: NodeId, match: Index): Progress => ({
+/** Returns the progress of a peer that has not responded to a probe. */
+const createProbingProgress = (peer: NodeId, match: Index): Progress => ({
   ...createReplicatingProgress(peer, match, false),
   state: "probe",
   paused: true,

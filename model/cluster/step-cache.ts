@@ -26,18 +26,18 @@ export interface StepCache {
    * leaves no choice. Returns null for built-in rules.
    */
   readonly expiryProbability: (node: NodeState) => number | null;
-  /** How often the rules ran. */
+  /** Returns how many times the step function has run. */
   readonly runs: () => number;
 }
 
-/** The rules by slot, with their results memoized; `timeouts` as in the regime. */
+/** Creates a cache of steps. With "eager" timeouts, each possible draw is a separate outcome. */
 export function createStepCache(
   memberRules: readonly Rules[],
   timeouts: "lazy" | "eager",
   names: StateInterners,
   normalizedFromTerm: number | null = null,
 ): StepCache {
-  /** By the node's number, then by its input. */
+  /** Indexed by interned node id, then by input. */
   const known: Map<number | string, readonly StepOutcome[]>[] = [];
   const shared = createSharedValues();
   let runs = 0;
@@ -100,7 +100,7 @@ type RunStep = (node: NodeState, input: InputWithoutDraws, draws: TimeoutDraws) 
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
 /** No step draws more than this: a transfer request that deposes, then a sole member's election. */
-const mostDraws = 4;
+const maxDraws = 4;
 
 function everyDraw(
   node: NodeState,
@@ -112,7 +112,7 @@ function everyDraw(
   const { drawn } = run(
     node,
     input,
-    Array.from({ length: mostDraws }, () => first),
+    Array.from({ length: maxDraws }, () => first),
   );
   const timeouts = Array.from({ length: first }, (_, i) => first + i);
   let choices: readonly (readonly number[])[] = [[]];
@@ -122,7 +122,7 @@ function everyDraw(
   return choices;
 }
 
-/** The key of an input that is no message. */
+/** Returns the cache key of an input other than a message. */
 function inputKey(input: Exclude<InputWithoutDraws, { readonly kind: "deliver" }>): string {
   switch (input.kind) {
     case "tick":

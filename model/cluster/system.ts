@@ -1,4 +1,4 @@
-/** The shape of a cluster as a system to explore. */
+/** The interface through which the explorer sees a cluster. */
 
 import type {
   applySharedEffect,
@@ -15,7 +15,7 @@ import type { MemberIdentity } from "./scenarios.ts";
 import type { Rules } from "../raft/rules.ts";
 import type { MemberTransition } from "./effect.ts";
 
-/** A cluster under rules, in a scenario and a regime, in the shape of the explorer's `System`. */
+/** A cluster with its rules, scenario and search configuration. It is a `TransitionSystem`. */
 export interface Cluster {
   readonly name: string;
   readonly processCount: number;
@@ -35,20 +35,20 @@ export interface Cluster {
   ) => ReturnType<typeof applySharedEffect>;
   readonly view: (environment: Environment) => number;
   readonly receive: (processIndex: number, member: Member, message: Message) => MemberReceiveResult;
-  /** null where the regime asks for no such reduction, or a planted bug rules it out. */
+  /** Null if no canonicalizing reduction applies. */
   readonly canonical: ClusterCanonicalizer | null;
   readonly observe: (processIndex: number, member: Member) => MemberObservation;
   readonly observeShared: (environment: Environment) => EnvironmentObservation;
   readonly actionKinds: readonly string[];
   readonly bounds: readonly string[];
   readonly steps: StepCache;
-  /** Does a message from one member reach another, as far as this member's links show? */
+  /** Tests whether a member's link state allows a message. */
   readonly carries: typeof isLinkUp;
   readonly hasHeard: typeof hasHeardLeaderOrCandidate;
   readonly rules: Rules;
-  /** Those of each member, which may have some of its own. */
+  /** The rules of each member, including overrides. */
   readonly memberRules: readonly Rules[];
-  /** As in the regime, or "none" where that reduction is not sound. */
+  /** The configured abstraction, or "none" if that would be unsound. */
   readonly abstraction: NonNullable<SearchConfig["reductions"]["abstraction"]>;
   /** This cluster without the normalization of members after each step, for traces; absent if there is none. */
   readonly unreduced?: Cluster;
@@ -62,14 +62,14 @@ export interface MemberReceiveResult {
   readonly refusedBy: string | null;
 }
 
-/** What the explorer does to a state to make it canonical. */
+/** A mapping that takes a state to its canonical form. */
 export interface MemberRelabelling {
   readonly key: string;
   readonly apply: (processIndex: number, member: Member) => Member;
   readonly hit: string | null;
-  /** Where each slot goes; absent: all stay. */
+  /** The new index of each process. If absent, processes keep their indexes. */
   readonly processIndexes?: readonly number[];
-  /** If it is unknown which of two states this is, this leads to the other one. */
+  /** If the canonical form is ambiguous, the relabelling to the second candidate. */
   readonly other?: MemberRelabelling;
   readonly applyShared?: (environment: Environment) => Environment;
 }
@@ -77,13 +77,13 @@ export interface MemberRelabelling {
 export interface ClusterCanonicalizer {
   readonly signature: (processIndex: number, member: Member) => string;
   readonly relabelling: (signatures: readonly string[]) => MemberRelabelling | null;
-  /** Every renaming under which states count as one, without the identity. */
+  /** All member permutations that preserve behaviour, except the identity. */
   readonly symmetries: readonly MemberRelabelling[];
 }
 
 export interface MemberTransitions {
   readonly transitions: readonly MemberTransition[];
-  /** The one move that may come before all others (see partial-order.ts), or null. */
+  /** The index of the ample transition (see partial-order.ts), or null. */
   readonly ample: number | null;
   readonly refused: readonly string[];
 }

@@ -1,4 +1,4 @@
-/** Which moves a member can make, by its own state alone, and what each one does. */
+/** Enumerates the transitions of a member from its local state. */
 
 import { edgeLabelBits } from "./edge-labels.ts";
 import type { SharedEffect, BudgetKind } from "./environment.ts";
@@ -43,17 +43,17 @@ export interface TransitionContext {
   readonly searchConfig: SearchConfig;
   readonly steps: StepCache;
   readonly ampleOf: AmpleSelector;
-  /** May the environment crash, cut or restart this slot? */
+  /** Tests whether the member may crash, restart or be isolated. */
   readonly isTarget: (processIndex: number) => boolean;
-  /** Was there a budget for this from the start? If not, the move is not offered, and counts as no hit. */
+  /** Tests for a nonzero initial budget. Without one, a transition is omitted and hits no bound. */
   readonly isPossible: (spending: BudgetKind) => boolean;
   readonly limitsSoloCampaigns: boolean;
-  readonly breakages: FaultConfig;
+  readonly faultConfig: FaultConfig;
   /** The membership changes that an operator makes, in this order. */
   readonly changes: readonly ConfChange[];
 }
 
-/** Which of these moves may come before all others (reductions/ample.ts); null: none. */
+/** Returns the index of an ample transition (reductions/partial-order.ts), or null. */
 export type AmpleSelector = (
   processIndex: number,
   member: Member,
@@ -61,30 +61,30 @@ export type AmpleSelector = (
   context: TransitionContext,
 ) => number | null;
 
-/** Every move that can begin at this slot, in an order that depends on the member alone. */
+/** Lists a member's transitions in a deterministic order. */
 export function listMemberTransitions(
   processIndex: number,
   member: Member,
   context: TransitionContext,
 ): MemberTransitions {
   if (!member.up)
-    return { transitions: restarts(processIndex, member, context), ample: null, refused: [] };
+    return { transitions: listRestarts(processIndex, member, context), ample: null, refused: [] };
   if (member.advancing) {
-    const transitions = advances(processIndex, member, context);
+    const transitions = listTickAdvances(processIndex, member, context);
     return {
       transitions,
       ample: context.ampleOf(processIndex, member, transitions, context),
       refused: [],
     };
   }
-  if (member.paused !== undefined) return pausedMoves(processIndex, member, member.paused);
+  if (member.paused !== undefined) return listPausedTransitions(processIndex, member, member.paused);
   const tickable = mayTick(member, context.searchConfig);
   const transitions = [
-    ...(tickable ? ticks(processIndex, member, context) : []),
-    ...deliveries(processIndex, member, context),
-    ...losses(processIndex, member, context),
-    ...requests(processIndex, member, context),
-    ...faults(processIndex, member, context),
+    ...(tickable ? listTicks(processIndex, member, context) : []),
+    ...listDeliveries(processIndex, member, context),
+    ...listLosses(processIndex, member, context),
+    ...listClientRequests(processIndex, member, context),
+    ...listFaults(processIndex, member, context),
   ];
   return {
     transitions,
@@ -93,8 +93,8 @@ export function listMemberTransitions(
   };
 }
 
-/** One move for each way in which the step's timeouts can be drawn. */
-function movesOfStep(
+/** Returns one transition for each possible draw of the step's timeouts. */
+function expandStep(
   processIndex: number,
   member: Member,
   input: InputWithoutDraws,
@@ -115,7 +115,7 @@ function movesOfStep(
     );
 }
 
-function ticks(
+function listTicks(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -124,15 +124,15 @@ function ticks(
     return ticksAtAnyTime(processIndex, member, context);
   const older = ageInbox(member, context.searchConfig);
   const effects = { ...noSideEffects, clock: "ticks" } as const;
-  const ticked = expiries(member, context).flatMap((fires) =>
-    movesOfStep(processIndex, older, { kind: "tick", fires }, effects, context, {
+  const ticked = listExpiryChoices(member, context).flatMap((fires) =>
+    expandStep(processIndex, older, { kind: "tick", fires }, effects, context, {
       kind: "tick",
       member: member.node.id,
       fires,
     }),
   );
   const isCounted = member.cut && context.limitsSoloCampaigns;
-  return isCounted ? ticked.map(spendingSolo) : ticked;
+  return isCounted ? ticked.map(chargeSoloCampaign) : ticked;
 }
 
 function ticksAtAnyTime(
@@ -144,7 +144,7 @@ function ticksAtAnyTime(
   return all
     .filter(({ spends }) => context.isPossible(spends))
     .flatMap(({ member: ready, fires, spends }) =>
-      movesOfStep(
+      expandStep(
         processIndex,
         ready,
         { kind: "tick", fires },
@@ -159,23 +159,23 @@ function ticksAtAnyTime(
     );
 }
 
-/** A campaign of a member that is cut off spends budget; a pre-vote does not. */
-function spendingSolo(transition: MemberTransition): MemberTransition {
+/** Charges an isolated member's campaign to its budget. Pre-votes are free. */
+function chargeSoloCampaign(transition: MemberTransition): MemberTransition {
   const { sharedEffect } = transition;
   if (sharedEffect === null || sharedEffect.campaigns === 0) return transition;
   return { ...transition, sharedEffect: { ...sharedEffect, spends: "soloCampaigns" } };
 }
 
-/** The ticks that a restarted server makes up at once, before anything else happens to it. */
-function advances(
+/** Lists the transitions of a tick advance, which precede all others of the member. */
+function listTickAdvances(
   processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
   const owedTicks = member.owedTicks - 1;
   const next = { ...member, owedTicks, advancing: owedTicks > 0 };
-  return expiries(member, context).flatMap((fires) =>
-    movesOfStep(processIndex, next, { kind: "tick", fires }, noSideEffects, context, {
+  return listExpiryChoices(member, context).flatMap((fires) =>
+    expandStep(processIndex, next, { kind: "tick", fires }, noSideEffects, context, {
       kind: "advance",
       member: member.node.id,
       fires,
@@ -183,8 +183,8 @@ function advances(
   );
 }
 
-/** Both values of `fires` where an open timeout may expire or not; otherwise the rules decide. */
-function expiries({ node }: Member, { memberRules, steps }: TransitionContext): readonly boolean[] {
+/** Returns the values of `fires` to explore: both if an undrawn timeout can expire now. */
+function listExpiryChoices({ node }: Member, { memberRules, steps }: TransitionContext): readonly boolean[] {
   const probability = steps.expiryProbability(node);
   if (probability !== null) return probability > 0 ? [false, true] : [false];
   const longest = maxElectionTimeout(
@@ -196,7 +196,7 @@ function expiries({ node }: Member, { memberRules, steps }: TransitionContext): 
   return reached && node.timeoutOpen && mayWait ? [false, true] : [false];
 }
 
-function deliveries(
+function listDeliveries(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -227,10 +227,10 @@ function delivery(
     taken: isKept || context.searchConfig.network.delay !== "sync" ? 0 : 1,
   };
   const action = { kind, member: member.node.id, message } as const;
-  return movesOfStep(processIndex, rest, { kind: "deliver", message }, effects, context, action);
+  return expandStep(processIndex, rest, { kind: "deliver", message }, effects, context, action);
 }
 
-function losses(
+function listLosses(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -244,8 +244,8 @@ function losses(
   });
 }
 
-/** Proposals at a member that knows a leader, and transfers at a leader. */
-function requests(
+/** Lists proposals at a member that knows a leader, and transfers at a leader. */
+function listClientRequests(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -257,7 +257,7 @@ function requests(
     (to) => mayTransfer && to !== node.id,
   );
   const request = (input: InputWithoutDraws, spends: BudgetKind, action: Undrawn<Action>) =>
-    movesOfStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
+    expandStep(processIndex, member, input, { ...noSideEffects, spends }, context, action);
   const proposed = mayPropose
     ? request({ kind: "propose" }, "proposals", { kind: "propose", member: node.id })
     : [];
@@ -268,12 +268,12 @@ function requests(
   const changed =
     change === null
       ? []
-      : movesOfStep(processIndex, member, { kind: "propose", change }, afterMessages, context, {
+      : expandStep(processIndex, member, { kind: "propose", change }, afterMessages, context, {
           kind: "change",
           member: node.id,
           change,
         });
-  // Like a fault it comes from outside: a cluster that would bear none can still be stable.
+  // A membership change is labelled as a fault, so stability is judged without further changes.
   const disturbing = changed.map((transition) => ({
     ...transition,
     edgeLabels: transition.edgeLabels | edgeLabelBits.fault,
@@ -286,7 +286,7 @@ function requests(
   ];
 }
 
-/** Reads of clients, and a server that asks its leader again. */
+/** Lists client reads and the server's retries. */
 function readRequests(
   processIndex: number,
   member: Member,
@@ -298,19 +298,19 @@ function readRequests(
   if (asking === null || !context.isPossible(spends)) return [];
   const { kind, context: id, member: after } = asking;
   const effects = { ...noSideEffects, spends } as const;
-  return movesOfStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
+  return expandStep(processIndex, after, { kind: "readIndex", context: id }, effects, context, {
     kind,
     member: member.node.id,
     context: id,
   });
 }
 
-/** An operator acts only while no message is in flight, if the network is prompt. */
+/** On a synchronous network, an operator acts only when no message is in flight. */
 const afterMessages = { ...noSideEffects, clock: "waits" } as const;
 
 /**
- * The first of the operator's changes that this leader has not applied, if it would accept one now. As in
- * etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
+ * Returns the first of the operator's changes that this leader has not applied, if it would accept
+ * one now. As in etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
  */
 function nextChange(
   node: NodeState,
@@ -334,7 +334,7 @@ function nextChange(
   return isReady || next.kind === "remove" ? next : null;
 }
 
-function faults(
+function listFaults(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -345,10 +345,10 @@ function faults(
     sharedEffect: SharedEffect | null,
   ): MemberTransition =>
     createEnvironmentTransition({ kind, member: member.node.id }, localState, sharedEffect);
-  const { pauseTicks, flappingLinks, unlimitedFaults } = context.breakages;
+  const { pauseTicks, flappingLinks, unlimitedFaults } = context.faultConfig;
   const isAllowed = (spends: BudgetKind): boolean =>
     context.isTarget(processIndex) && context.isPossible(spends);
-  // If single links are loose, only they break and heal for ever.
+  // With flapping links, unlimited faults apply to those links only.
   const mayBreak = unlimitedFaults !== true || flappingLinks === undefined;
   const breaking = (spends: "partitions" | "heals", taken: number): SharedEffect => ({
     ...spendBudgetEffect(processIndex, spends, taken),
@@ -383,13 +383,13 @@ function faults(
   ];
 }
 
-/** Loose links of this member break or heal. Messages already in flight on them still arrive. */
+/** Cuts or heals the member's flapping links. Messages already in flight still arrive. */
 function linkFaults(
   processIndex: number,
   member: Member,
   context: TransitionContext,
 ): readonly MemberTransition[] {
-  const { flappingLinks = [], unlimitedFaults } = context.breakages;
+  const { flappingLinks = [], unlimitedFaults } = context.faultConfig;
   const own = flappingLinks.filter(({ from }) => from === member.node.id);
   return own.flatMap(({ to, oneWay }) => {
     const link = { to, oneWay };
@@ -411,10 +411,10 @@ function linkFaults(
 }
 
 /**
- * A paused member does nothing, and nothing happens to it. Then it goes on as if no time had passed, with
- * the messages that came meanwhile.
+ * Lists the transitions of a paused member. It resumes with its timers unchanged and its messages
+ * queued.
  */
-function pausedMoves(processIndex: number, member: Member, ticks: number): MemberTransitions {
+function listPausedTransitions(processIndex: number, member: Member, ticks: number): MemberTransitions {
   const resumed = { ...member, paused: undefined };
   const [kind, localState, sharedEffect]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0
@@ -432,7 +432,7 @@ function pausedMoves(processIndex: number, member: Member, ticks: number): Membe
   return { transitions: [transition], ample: null, refused: [] };
 }
 
-function restarts(
+function listRestarts(
   processIndex: number,
   member: Member,
   context: TransitionContext,
@@ -447,7 +447,7 @@ function restarts(
   const spends = isNew ? null : ("restarts" as const);
   const effects = { ...noSideEffects, clock: "starts" as const, spends };
   const action = { kind: "restart", member: member.node.id, advance } as const;
-  return movesOfStep(processIndex, up, { kind: "restart", advance }, effects, context, action);
+  return expandStep(processIndex, up, { kind: "restart", advance }, effects, context, action);
 }
 
 function messageAt(member: Member, position: number): Message {

@@ -88,7 +88,7 @@ export interface Variant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
-  /** The property that must catch it, for a planted bug; null for a real variant. */
+  /** For a mutant, the property that it violates. It is null for other variants. */
   readonly caughtBy: string | null;
 }
 
@@ -168,7 +168,7 @@ export const variants: readonly Variant[] = [
   ),
 ];
 
-/** Of other programs than etcd: a question is about them only if it names them. */
+/** Variants of other Raft libraries. Commands include them only when they are named. */
 export const nonEtcdVariants: readonly Variant[] = [
   variant(
     "hashicorp-raft-1.3",
@@ -181,7 +181,7 @@ export const nonEtcdVariants: readonly Variant[] = [
   }),
 ];
 
-/** A version with pre-vote by default, and the same without it, without tick advance, or both. */
+/** Returns a version with PreVote, and its variants without PreVote, tick advance, or both. */
 function withOptions(name: string, description: string, rules: VersionRules): readonly Variant[] {
   const noPreVote = { ...rules, preVote: false };
   const noAdvance = "--initial-election-tick-advance=false";
@@ -196,7 +196,7 @@ function withOptions(name: string, description: string, rules: VersionRules): re
   ];
 }
 
-/* Releases: a version with its patch number. */
+/* Patch releases. */
 
 interface Changed {
   /** The first patch with these rules. */
@@ -205,8 +205,8 @@ interface Changed {
 }
 
 /**
- * What changed from patch to patch, beside the variant that has all other rules. From etcd's changelogs,
- * and the sources of `raft.go`, `v3_server.go` and `server.go` at each tag.
+ * The rule changes of patch releases, relative to the variant in `like`. Sources: etcd's
+ * changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
  */
 const releases: Readonly<
   Record<string, { readonly like: string; readonly changed: readonly Changed[] }>
@@ -268,8 +268,8 @@ export const latestKnownPatches: Readonly<Record<string, number>> = {
 };
 
 /**
- * The variant of a release, such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance"; null: its
- * version is not modelled.
+ * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
+ * if its version is not modelled.
  */
 export function findReleaseVariant(name: string): Variant | null {
   const [, minor = "", patch, options = ""] =
@@ -290,14 +290,14 @@ export function findReleaseVariant(name: string): Variant | null {
 
 export const leaseReadsSuffix = "+lease-reads";
 
-/** The same, but a leader answers reads by its lease; etcd's own server does not. */
+/** Returns the variant with lease-based reads, which etcd's server does not use. */
 export const withLeaseReads = <One extends Variant>(variant: One): One => ({
   ...variant,
   name: `${variant.name}${leaseReadsSuffix}`,
   rules: { ...variant.rules, readOnly: "leaseBased" },
 });
 
-/* Mutants: real variants with one planted bug each. */
+/* Mutants, each of which has one deliberate bug. */
 
 export interface Mutant extends Variant {
   readonly caughtBy: string;
@@ -305,7 +305,7 @@ export interface Mutant extends Variant {
   readonly scenario: ScenarioName;
 }
 
-/** The paper's Raft, so that only the planted bug differs. */
+/** Mutants extend the paper's Raft, so that no extension masks their bug. */
 const basic: VersionRules = { ...etcd34Rules, checkQuorum: false, restartTicks: "none" };
 
 function mutant(
@@ -377,8 +377,8 @@ export const mutants: readonly Mutant[] = [
     etcd314Rules,
   ),
   /**
-   * No safety property sees a term that rises without votes, as it endangers no entry. But it defeats
-   * pre-votes: a member that was cut off comes back and deposes a healthy leader.
+   * Raising the term violates no safety property, but it defeats PreVote: a partitioned member
+   * rejoins and deposes a healthy leader.
    */
   mutant(
     "preVoteChangesTerm",

@@ -1,4 +1,4 @@
-/** What a step has done, as data: one event for each log line of etcd, with what the line says. */
+/** The events of a step. Each corresponds to one log line of etcd and holds its fields. */
 
 import type { ConfChange, Progress, Role } from "./node.ts";
 import type { Index, NodeId, Term } from "./ids.ts";
@@ -7,7 +7,7 @@ import type { MessageType } from "./message.ts";
 /** The fields of all events. Each event has `node`, the member that prints the line, and some others. */
 interface Fields {
   readonly node: NodeId;
-  /** The member's own. */
+  /** The state of the logging member. */
   readonly term: Term;
   readonly role: Role;
   readonly vote: NodeId;
@@ -24,13 +24,13 @@ interface Fields {
   readonly offset: Index;
   readonly existingTerm: Term;
   readonly conflictingTerm: Term;
-  /** Of a message that it sends or gets: the other member, the term, and the sender's last entry. */
+  /** The fields of a sent or received message. */
   readonly from: NodeId;
   readonly to: NodeId;
   readonly messageTerm: Term;
   readonly messageLogTerm: Term;
   readonly messageIndex: Index;
-  /** Ticks for which its lease still holds. */
+  /** The remaining ticks of the lease. */
   readonly remaining: number;
   readonly quorum: number;
   readonly granted: number;
@@ -53,15 +53,15 @@ type VoteAnswer = About<"MsgVoteResp" | "MsgPreVoteResp">;
 export type VoteLogFields = VoteRequest &
   With<"logTerm" | "index" | "vote" | "from" | "messageLogTerm" | "messageIndex" | "term">;
 
-/** What a leader knows of a peer, as its log lines show it. */
+/** A peer's progress, as the leader logs it. */
 export interface ProgressLogFields extends With<"peer"> {
   readonly match: Index;
   readonly next: Index;
   readonly state: Progress["state"];
   readonly isLearner: boolean;
-  /** Would an append to this peer be skipped? */
+  /** Whether appends to this peer are paused. */
   readonly waiting: boolean;
-  /** 0: none. */
+  /** Zero if no snapshot is pending. */
   readonly pendingSnapshot: Index;
   readonly recentActive: boolean;
   /** Appends in flight, and whether they fill the window. */
@@ -93,7 +93,7 @@ type Events = Record<"becameFollower" | "becameCandidate" | "becamePreCandidate"
   Record<"foundConflict", With<"index" | "existingTerm" | "conflictingTerm">> &
   Record<"replacedUnstable", With<"index">> &
   Record<"rejectedAppend", With<"logTerm" | "messageLogTerm" | "index" | "from">> &
-  /** The answer's hint: a position, and from 3.5 on the term there. */
+  /** The rejection hint is an index and, from 3.5 on, its term. */
   Record<"receivedAppendRejection", With<"lastIndex" | "logTerm" | "from" | "index">> &
   Record<"decreasedProgress" | "pausedForSnapshot" | "recoveredFromSnapshot", ProgressLogFields> &
   Record<"snapshotFailed" | "snapshotSucceeded", ProgressLogFields> &

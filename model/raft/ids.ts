@@ -2,7 +2,7 @@
 
 export type Term = number & { readonly __brand: "Term" };
 export type Index = number & { readonly __brand: "Index" };
-/** A member's small number, from 1; `noNode` (0) means "none", as in etcd. */
+/** A member number, counted from 1. As in etcd, 0 (`noNode`) means none. */
 export type NodeId = number & { readonly __brand: "NodeId" };
 
 export const asTerm = (value: number): Term => value as Term;

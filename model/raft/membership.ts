@@ -1,6 +1,6 @@
 /**
- * Who is a member, by the entries that one has applied (Raft dissertation §4; etcd's confchange and
- * tracker). In the dissertation a change counts as soon as it is in the log.
+ * Derives the membership from applied entries (Raft dissertation §4; etcd's confchange and
+ * tracker). In the dissertation, a change takes effect as soon as it is appended.
  */
 
 import { quorumSize } from "./node.ts";
@@ -23,17 +23,17 @@ function membershipAt(log: Log, at: Index): Membership | undefined {
   const { last, membership } = log.base;
   if (membership === undefined) return undefined;
   const changes = changesWithin(log, last, at);
-  return changes.reduce((before, { change }) => changed(before, change), membership);
+  return changes.reduce((before, { change }) => applyConfChange(before, change), membership);
 }
 
 export const votersOf = (node: NodeState, settings: Counting): readonly NodeId[] =>
   membershipOf(node, settings).voters;
 
-/** A majority of the voters elects and commits (Raft §5.2, §5.3). */
+/** Returns the size of a majority of the voters (Raft §5.2, §5.3). */
 export const voterQuorumSize = (node: NodeState, rules: Rules): number =>
   quorumSize(votersOf(node, rules).length) - (rules.bug === "minorityQuorum" ? 1 : 0);
 
-/** Only voters campaign (raft.go `promotable`). */
+/** Tests whether the member is a voter, and so may campaign (raft.go `promotable`). */
 export const isPromotable = (node: NodeState, settings: Counting): boolean =>
   node.applied === undefined || votersOf(node, settings).includes(node.id);
 
@@ -42,18 +42,18 @@ interface ChangeAt {
   readonly at: Index;
 }
 
-/** The changes after one index, up to and including another. */
+/** Returns the changes after one index, up to and including another. */
 const changesWithin = ({ runs }: Log, after: Index, to: Index): readonly ChangeAt[] =>
   runs.flatMap(({ change, last }) =>
     change !== undefined && last > after && last <= to ? [{ change, at: last }] : [],
   );
 
-/** Changes that are committed and not applied; until then a member may not campaign (raft.go `hup`). */
+/** Returns the committed but unapplied changes, which block a campaign (raft.go `hup`). */
 export const unappliedChanges = ({ log, applied, commit }: NodeState): readonly ChangeAt[] =>
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
-/** Adding a voter as a learner demotes it; etcd's server never asks for that. */
-function changed({ voters, learners }: Membership, { kind, member }: ConfChange): Membership {
+/** Applies a change. Adding a voter as a learner demotes it, which etcd's server never requests. */
+function applyConfChange({ voters, learners }: Membership, { kind, member }: ConfChange): Membership {
   const without = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((id) => id !== member);
   const withIt = (ids: readonly NodeId[]): readonly NodeId[] =>
     [...without(ids), member].sort((a, b) => a - b);
@@ -67,7 +67,7 @@ function changed({ voters, learners }: Membership, { kind, member }: ConfChange)
   }
 }
 
-/** The log, compacted up to and including an index. */
+/** Returns the log, compacted up to and including an index. */
 export function compactLog(log: Log, to: Index): Log {
   const membership = membershipAt(log, to);
   const base = { term: termAt(log, to), last: to };

@@ -1,4 +1,4 @@
-/** What members send each other, as in raftpb. */
+/** Raft messages, as in raftpb. */
 
 import type { CompactionPoint, Membership, NodeState, EntryRun } from "./node.ts";
 import type { Index, NodeId, Term } from "./ids.ts";
@@ -39,15 +39,15 @@ export interface Message {
   /** MsgApp: the entries after `index`, as runs. MsgProp: its one entry, if that changes the membership. */
   readonly entries: readonly EntryRun[];
   /**
-   * "CampaignTransfer" in the vote requests of a transfer; in heartbeats and their answers the read that they
-   * confirm; in MsgReadIndex and its answer the read itself, which raftpb has as an entry.
+   * "CampaignTransfer" in the vote requests of a leader transfer. In heartbeats, ReadIndex messages
+   * and their responses, it identifies the read.
    */
   readonly context: string;
   /** MsgSnap: the membership at `index`, where it can change. */
   readonly membership?: Membership;
 }
 
-/** The fields of a MsgSnap for a log that begins at this base. */
+/** Returns the fields of a MsgSnap for a log that begins at this base. */
 export const snapshotMessageFields = ({
   term,
   last,
@@ -58,7 +58,7 @@ export const snapshotMessageFields = ({
   ...(membership === undefined ? {} : { membership }),
 });
 
-/** A message of a member at its present term (raft.go `send`), unless a field says otherwise. */
+/** Creates a message, by default at the sender's current term (raft.go `send`). */
 export const createMessage = (
   to: NodeId,
   type: MessageType,

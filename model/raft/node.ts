@@ -4,7 +4,7 @@ import type { Term, Index, NodeId } from "./ids.ts";
 
 export type Role = "follower" | "candidate" | "preCandidate" | "leader";
 
-/** What a leader knows of one member (progress.go). */
+/** A leader's view of one member's replication progress (progress.go). */
 export interface Progress {
   readonly id: NodeId;
   readonly match: Index;
@@ -39,8 +39,8 @@ export interface NodeState {
   readonly electionElapsed: number;
   readonly heartbeatElapsed: number;
   /**
-   * etcd's `randomizedElectionTimeout`, in ticks. While `timeoutOpen`, it is not drawn yet: all that is
-   * known is that it is no less than this.
+   * etcd's `randomizedElectionTimeout`, in ticks. While `timeoutOpen` is set, the timeout has not
+   * been drawn and this is its lower bound.
    */
   readonly timeout: number;
   readonly timeoutOpen: boolean;
@@ -48,44 +48,44 @@ export interface NodeState {
   readonly maxTimeout?: number;
   /** The volatile state of a variant module. It is absent while it has its initial value. */
   readonly own?: OwnState;
-  /** The answers to the present campaign, by ascending member. */
+  /** The responses to the current campaign, sorted by member. */
   readonly votes: readonly ReceivedVote[];
   readonly leadTransferee: NodeId;
   /** 3.4 only; 0 under 3.1, whose `pendingConf` is always false here. */
   readonly pendingConfIndex: Index;
   readonly commit: Index;
-  /** Up to where the log is applied; absent where the membership cannot change. */
+  /** The applied index. It is tracked only if the membership can change. */
   readonly applied?: Index;
   readonly log: Log;
-  /** Every member by ascending id, itself included, while it leads; otherwise empty. */
+  /** On a leader, the progress of every member including itself, sorted by id. Otherwise empty. */
   readonly progress: readonly Progress[];
-  /** Reads that it has to answer; absent: none. */
+  /** Outstanding ReadIndex requests, if any. */
   readonly reads?: ReadOnlyState;
 }
 
-/** What read_only.go holds of reads, and raft.go in `pendingReadIndexMessages`. */
+/** The state of read_only.go, and `pendingReadIndexMessages` of raft.go. */
 export interface ReadOnlyState {
-  /** A quorum has still to confirm that this member leads; oldest first. */
+  /** Reads that await confirmation by a quorum, oldest first. */
   readonly pending: readonly PendingRead[];
-  /** They wait until it has committed an entry of its own term. */
+  /** Reads that wait until the leader has committed an entry of its own term. */
   readonly postponed: readonly ReadRequest[];
-  /** How many there were since it leads, where heartbeats count them (`Rules.heartbeatContext`). */
+  /** The number of reads in this term, if heartbeats are numbered (`Rules.heartbeatContext`). */
   readonly count: number;
 }
 
 export interface ReadRequest {
-  /** The id that the asking server has given it. */
+  /** The id that the requesting server assigned. */
   readonly context: string;
-  /** `noNode`: the member's own server. */
+  /** The requester, or `noNode` for the member's own server. */
   readonly from: NodeId;
 }
 
 export interface PendingRead extends ReadRequest {
-  /** The commit index when it was asked: the answer. */
+  /** The commit index at the time of the request, which becomes the read index. */
   readonly index: Index;
-  /** Who has confirmed since then, ascending. */
+  /** The members that have acknowledged, in ascending order. */
   readonly acks: readonly NodeId[];
-  /** Its place in `count`; 0 where heartbeats name requests. */
+  /** The read's sequence number, or 0 if heartbeats carry request ids. */
   readonly number: number;
 }
 
@@ -99,13 +99,13 @@ export interface EntryRun {
   readonly change?: ConfChange;
 }
 
-/** One member at a time (Raft dissertation §4.1). A learner that is added as a voter is promoted. */
+/** A single-server change (Raft dissertation §4.1). Adding a learner as a voter promotes it. */
 export interface ConfChange {
   readonly kind: "addVoter" | "addLearner" | "remove";
   readonly member: NodeId;
 }
 
-/** Who votes, and who only takes entries (dissertation §4.2.1); both by ascending id. */
+/** The voters and the learners (Raft dissertation §4.2.1), each sorted by id. */
 export interface Membership {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -114,7 +114,7 @@ export interface Membership {
 export interface CompactionPoint {
   readonly term: Term;
   readonly last: Index;
-  /** Absent: all are voters, and the membership cannot change. */
+  /** If absent, all members are voters and the membership is fixed. */
   readonly membership?: Membership;
 }
 
@@ -128,7 +128,7 @@ export interface Log {
   readonly runs: readonly EntryRun[];
 }
 
-/** The size of a majority of `members` members. */
+/** Returns the size of a majority of `members` members. */
 export const quorumSize = (members: number): number => Math.floor(members / 2) + 1;
 
 export function assertNever(value: never): never {

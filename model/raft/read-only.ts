@@ -1,6 +1,6 @@
 /**
- * The reads for which a leader has still to confirm that it leads (Raft dissertation §6.4; read_only.go). A
- * heartbeat carries the read that came last, and its answer confirms that one and all before it.
+ * Tracks reads that await confirmation of leadership (Raft dissertation §6.4; read_only.go). A
+ * heartbeat carries the latest read, and its response confirms that read and all earlier ones.
  */
 
 import { quorumSize } from "./node.ts";
@@ -20,8 +20,8 @@ function change(node: Reader, changed: Partial<ReadOnlyState>): void {
 }
 
 /**
- * Notes a read, with the commit index at which it was asked, and returns the context of its heartbeats. A
- * request with a known id is not noted again: it counts as the one before (`addReadRequest`).
+ * Records a read at the current commit index and returns its heartbeat context. A request with a
+ * pending id is not recorded again (`addRequest`).
  */
 export function addReadRequest(
   node: Reader,
@@ -37,7 +37,10 @@ export function addReadRequest(
   return isNumbered ? String(number) : read.context;
 }
 
-/** The context of periodic heartbeats (`lastPendingRequestCtx`); "": no read waits. */
+/**
+ * Returns the context for periodic heartbeats, or "" if no read is pending
+ * (`lastPendingRequestCtx`).
+ */
 export function lastPendingReadContext({ reads }: NodeState): string {
   const last = reads?.pending.at(-1);
   if (last === undefined) return "";
@@ -45,8 +48,7 @@ export function lastPendingReadContext({ reads }: NodeState): string {
 }
 
 /**
- * A member has answered a heartbeat with this context (`recvAck`). Returns the reads that a quorum has now
- * confirmed, which are no longer pending (`advance`).
+ * Records a heartbeat response (`recvAck`). Removes and returns the confirmed reads (`advance`).
  */
 export function receiveReadAck(
   node: Reader,
@@ -74,14 +76,14 @@ export function receiveReadAck(
 export const postponeRead = (node: Reader, read: ReadRequest): void =>
   change(node, { postponed: [...(node.reads ?? none).postponed, read] });
 
-/** The postponed reads, which wait no longer. */
+/** Removes and returns the postponed reads. */
 export function takePostponedReads(node: Reader): readonly ReadRequest[] {
   const { postponed } = node.reads ?? none;
   change(node, { postponed: [] });
   return postponed;
 }
 
-/** In another role or term nothing is pending any more; what is postponed stays (raft.go `reset`). */
+/** Drops pending reads on a change of role or term. Postponed reads are kept (raft.go `reset`). */
 export function clearPendingReads(node: Reader): void {
   if (node.reads !== undefined) change(node, { pending: [], count: 0 });
 }

@@ -18,7 +18,7 @@ const rule = <const Value extends string | boolean>(
   values,
 });
 
-/** What differs between etcd 3.1 and 3.4, and etcd's options. Every variant says what it has. */
+/** etcd's options, and the differences between 3.1 and 3.4. Every variant sets all of them. */
 export const requiredRuleDefinitions = {
   checkQuorum: rule(
     "Does a leader step down without a quorum, and do voters that hear it refuse others?",
@@ -159,8 +159,8 @@ const readRuleDefinitions = {
 };
 
 /**
- * Rules of other implementations, for the museum (`checker/known-bugs/catalog.ts`), which names the
- * sources. The first value of each rule is etcd's, and the default.
+ * Rules of other implementations; `checker/known-bugs/catalog.ts` gives the sources. The first
+ * value of each rule is etcd's, and the default.
  */
 export const nonEtcdRuleDefinitions = {
   preVoteNeeds: rule(
@@ -213,8 +213,8 @@ export const nonEtcdRuleDefinitions = {
   ),
   lostCampaign: rule("What a candidate does that can no longer win.", "follows", "waits"),
   /**
-   * A timer that runs on, and expires within an election timeout of a leader's message or a granted vote,
-   * starts anew: so the follower campaigns one to three election timeouts after the last one.
+   * A free-running timer restarts if it expires within an election timeout of a leader's message or
+   * a granted vote. The follower therefore campaigns one to three timeouts after the last one.
    */
   followersTimer: rule(
     "What a follower's timer does when it hears its leader, grants a vote, or enters a higher term.",
@@ -252,7 +252,7 @@ export const nonEtcdRuleDefinitions = {
   ),
 };
 
-/** Those that a variant may leave out. */
+/** The rules that a variant may omit. */
 export const optionalRuleDefinitions = {
   ...post34RuleDefinitions,
   ...readRuleDefinitions,
@@ -267,13 +267,13 @@ export interface VersionRules
   extends
     ValuesOf<typeof requiredRuleDefinitions>,
     Partial<ValuesOf<typeof optionalRuleDefinitions>> {
-  /** A planted bug, by name; null in every real version. */
+  /** The mutation of a mutant, or null for a real version. */
   readonly bug: MutationName | null;
   /** The hash of the variant module that replaces the built-in step (cluster/modules.ts). */
   readonly module?: string;
 }
 
-/** Planted bugs (mutants), each one guard or assignment left out or changed. */
+/** The mutations. Each removes or changes one guard or assignment. */
 export const mutationNames = [
   "voteNotKeptOverRestart",
   "termNotKeptOverRestart",
@@ -294,23 +294,23 @@ export type MutationName = (typeof mutationNames)[number];
 
 /** A cluster's settings. */
 export interface ClusterSettings {
-  /** Everyone who may ever be a member, ascending. */
+  /** The ids of all current and future members, in ascending order. */
   readonly members: readonly NodeId[];
-  /** ticks */
+  /** The base election timeout, in ticks. */
   readonly electionTick: number;
-  /** ticks */
+  /** The heartbeat interval, in ticks. */
   readonly heartbeatTick: number;
   /** How many appends may be in flight to a replicating member. */
   readonly maxInflight: number;
-  /** true: at most one entry per MsgApp (maxSizePerMsg 0); false: all (no limit). */
+  /** Limits each MsgApp to one entry (maxSizePerMsg 0). Otherwise there is no limit. */
   readonly oneEntryPerAppend: boolean;
 }
 
 export type Rules = VersionRules & ClusterSettings;
 
-/** Where a member's rules or settings differ from the others', as in the middle of an upgrade. */
+/** The rules and settings in which one member differs, as during a rolling upgrade. */
 export type MemberRuleOverrides = Partial<VersionRules & Pick<ClusterSettings, "electionTick">>;
 
-/** The error of a dropped proposal, from 3.4 on; 3.1 only prints. */
+/** Returns the error for a dropped proposal, or null in 3.1, which only logs it. */
 export const proposalDroppedError = ({ wording }: Rules): string | null =>
   wording === "3.1" ? null : "raft proposal dropped";

@@ -1,6 +1,6 @@
 /**
- * What the argument of each reduction covers. Anything else switches the reduction off: a value that is not
- * listed here by itself, and a new rule, fault or option does not compile until it is listed.
+ * Lists the rules, faults and options that each reduction's soundness argument covers. An unlisted
+ * value disables the reduction, and a new field does not compile until it is listed.
  */
 
 import type { Budgets, SearchConfig } from "../cluster/config.ts";
@@ -18,12 +18,12 @@ type Known<Of> = {
   readonly [Field in Exclude<keyof Of, "module">]: readonly Required<Of>[Field][];
 };
 
-/** The rules of etcd's versions: what is argued of timers is argued for these. */
-const etcds: Known<VersionRules> = {
+/** The rule values of etcd's versions. The timer reductions are argued for these only. */
+const etcdRuleValues: Known<VersionRules> = {
   checkQuorum: [true, false],
   preVote: [true, false],
   higherTermLead: ["sender", "leadersOnly"],
-  // With "never" a member may fall behind the others' terms without end.
+  // With "never", a member can fall arbitrarily many terms behind.
   answersOldLeader: ["checkQuorum", "checkQuorumOrPreVote", "always"],
   lowerTermPreVote: ["ignored", "rejected"],
   preVoteGrantTerm: ["voters", "requests"],
@@ -44,7 +44,7 @@ const etcds: Known<VersionRules> = {
   knownMatch: ["ignored", "replicates"],
   snapshotEnds: ["onceHeld", "onceLogGoesOn"],
   lateRefusal: ["anyNext", "aboveMatch"],
-  // Only reads are answered by these; without a budget for them, nobody reads.
+  // These rules matter only if there is a read budget.
   readOnly: ["safe", "leaseBased"],
   earlyRead: ["postponed", "dropped", "answered"],
   heartbeatContext: ["request", "number"],
@@ -70,10 +70,10 @@ const etcds: Known<VersionRules> = {
   snapshotKeeps: ["nothing"],
 };
 
-/** Those of other libraries too, and planted bugs. */
-const everyones: Known<VersionRules> = {
-  ...etcds,
-  answersOldLeader: [...etcds.answersOldLeader, "never"],
+/** The rule values of all libraries and mutants. */
+const allRuleValues: Known<VersionRules> = {
+  ...etcdRuleValues,
+  answersOldLeader: [...etcdRuleValues.answersOldLeader, "never"],
   preVoteNeeds: ["laterTerm", "freeVote", "noLeader"],
   preCandidateVote: ["kept", "cleared"],
   grantedPreVote: ["changesNothing", "resetsTimer"],
@@ -106,7 +106,7 @@ const everyones: Known<VersionRules> = {
   ],
 };
 
-/** With these bugs a term decreases, or an old entry moves to another index, so numbers keep their values. */
+/** These mutations lower a term or move an entry, which makes renumbering unsound. */
 const unnumbered = [
   "termNotKeptOverRestart",
   "truncatesCommittedEntries",
@@ -114,17 +114,17 @@ const unnumbered = [
 ] as const;
 
 const rulesKnown: Readonly<Record<ReductionArgument, Known<VersionRules>>> = {
-  numbers: everyones,
-  names: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
-  ample: { ...everyones, bug: [...everyones.bug, ...unnumbered] },
-  timers: etcds,
-  messages: everyones,
+  numbers: allRuleValues,
+  names: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
+  ample: { ...allRuleValues, bug: [...allRuleValues.bug, ...unnumbered] },
+  timers: etcdRuleValues,
+  messages: allRuleValues,
 };
 
-/** By fault or option that a question may have: the reductions that know it. */
+/** Maps each fault or option to the reductions that remain sound with it. */
 type KnownBy<Names extends string> = Readonly<Record<Names, readonly ReductionArgument[]>>;
 
-/** Every reduction knows these. */
+/** Every reduction supports these fields. */
 type StartFields =
   | "name"
   | "start"
@@ -145,12 +145,12 @@ const scenarioKnownBy: KnownBy<Exclude<keyof Scenario, StartFields>> = {
   unlimitedFaults: ["numbers", "names", "ample", "messages"],
   pauseTicks: ["numbers", "names", "ample", "messages"],
   memberOverrides: ["numbers", "names", "ample", "messages"],
-  // Logs then name members, and not all members are alike.
+  // Log entries then refer to members, which breaks symmetry.
   steps: ["numbers", "ample", "messages"],
   voters: ["numbers", "ample", "messages"],
 };
 
-/** What the environment may still do. */
+/** The reductions that remain sound with each budget. */
 const budgetsKnownBy: KnownBy<keyof Budgets> = {
   crashes: ["numbers", "names", "ample", "messages"],
   restarts: ["numbers", "names", "ample", "messages"],
@@ -165,16 +165,16 @@ const budgetsKnownBy: KnownBy<keyof Budgets> = {
   heartbeats: ["numbers", "names", "messages"],
 };
 
-/** Every reduction knows these, or looks at them itself. */
+/** Every reduction either supports these fields or checks them itself. */
 type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
-const regimeKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> = {
+const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> = {
   // Members then tick in the order of their names.
   lockStep: ["numbers"],
   timers: ["numbers", "names", "messages"],
 };
 
-/** Does the argument of this reduction cover the rules of all members, the scenario and the regime? */
+/** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
 export function isReductionApplicable(
   reduction: ReductionArgument,
   memberRules: readonly Rules[],
@@ -193,12 +193,12 @@ export function isReductionApplicable(
     knows(budgets, budgetsKnownBy) &&
     knows(
       { ...searchConfig.network, lockStep: searchConfig.network.delay === "lockstep" },
-      regimeKnownBy,
+      networkKnownBy,
     )
   );
 }
 
-/** The first rule whose value the argument of this reduction does not cover, or null. */
+/** Returns the first rule whose value the argument of this reduction does not cover, or null. */
 export function findUnsupportedRule(
   reduction: ReductionArgument,
   rules: VersionRules,

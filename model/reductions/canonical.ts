@@ -65,20 +65,20 @@ import type { StableLeaderReduction } from "./stable-leader.ts";
 /** Which reductions apply: to the numbers of terms and positions, and to the names of members. */
 export interface CanonicalizerOptions {
   readonly numbers: boolean;
-  /** Members that may be exchanged for each other; none: no symmetry. */
+  /** The classes of interchangeable members. An empty list disables symmetry. */
   readonly classes: SymmetryClasses;
   readonly searchConfig: SearchConfig;
-  /** null: settled clusters are not treated specially. */
+  /** Null disables the stable-leader reduction. */
   readonly settling: StableLeaderReduction | null;
-  /** May a member campaign alone for ever, so that its term leaves the others' behind? */
+  /** Whether the members' terms can diverge without bound. */
   readonly areTermsFar: boolean;
-  /** Does a member that is down stay down? Then a search of progress need not number it. */
+  /** Whether crashed members never restart. A progress search then ignores their state. */
   readonly isDownForGood: boolean;
   readonly hasClients: boolean;
   readonly rules: Rules;
 }
 
-/** null: every state is canonical. */
+/** Creates the canonicalizer, or returns null if every state is already canonical. */
 export function createCanonicalizer(
   members: number,
   reductions: CanonicalizerOptions,
@@ -121,7 +121,7 @@ export function createCanonicalizer(
   };
 }
 
-/** Settled clusters become one state for each leader; of other states only what progress reads is kept. */
+/** Maps all stable states with the same leader to one, and keeps only what progress depends on. */
 function progressForm(
   settling: StableLeaderReduction,
   { searchConfig, rules }: CanonicalizerOptions,
@@ -183,7 +183,7 @@ function symmetricForm(
   const texts: string[] = [];
   const numberOf = memoizeByString((text) => texts.push(text) - 1);
   const read = memoizeByString((signature) => signatureRead(signature, numberOf));
-  // In a settled cluster nobody appends a new entry, so distances between logs stay as they are.
+  // In a stable cluster nobody appends a new entry, so distances between logs stay as they are.
   const settledSignature =
     numbers && settling !== null ? createSignatureFunction("terms", false) : () => "";
   const known = new Map<string, MemberRelabelling | null>();
@@ -213,7 +213,7 @@ function symmetricForm(
       const before = known.get(key);
       if (before !== undefined) return before;
       const signatureTexts = ordered.map((number) => texts[number] ?? "");
-      const relabelling = ofEitherGap(
+      const relabelling = relabelForBothGaps(
         (isNear) =>
           numbers
             ? computeRenumbering(signatureTexts, settling !== null, areTermsFar, isNear, hasClients)
@@ -234,7 +234,7 @@ function symmetricForm(
   };
 }
 
-/** A relabelling (null: none), followed by a change of each member. */
+/** Composes an optional relabelling with a change to each member. */
 const followedBy = (
   plain: MemberRelabelling | null,
   change: (member: Member) => Member,
@@ -247,13 +247,13 @@ const followedBy = (
   apply: (processIndex, member) => change(plain?.apply(processIndex, member) ?? member),
 });
 
-/** In a settled cluster all members are up. */
+/** In a stable cluster all members are up. */
 const withoutClocks = (environment: Environment): Environment => ({
   ...environment,
   clocks: environment.clocks.map(() => 0),
 });
 
-/** A relabelling after the pre-votes of outdated members are removed. */
+/** Removes the pre-votes of outdated members, then applies a relabelling. */
 const afterOutdated = (
   plain: MemberRelabelling | null,
   outdated: readonly number[],
@@ -268,14 +268,14 @@ const afterOutdated = (
   },
 });
 
-/** Occurs in no text of numbers and in no sort key. */
+/** This character occurs in no signature or sort key. */
 const separator = " ";
 
 /**
- * A far gap that a step has made one position shorter may now be near or still far. A search of safety goes
- * on with both. If only one of them violates a property, the second search, among whole states, decides.
+ * After a step shortens a far gap by one, it may be near or still far. A safety search explores
+ * both, and confirms any violation without this abstraction.
  */
-function ofEitherGap(
+function relabelForBothGaps(
   numberingIf: (isNear: boolean) => TermIndexRenumbering | null,
   relabellingBy: (numbering: TermIndexRenumbering | null) => MemberRelabelling | null,
   isSafety: boolean,
@@ -286,7 +286,7 @@ function ofEitherGap(
   return far === null || near === null ? far : { ...far, hit: null, other: { ...near, hit: null } };
 }
 
-/** First the numbers, then the names: neither depends on the other. */
+/** Combines a renumbering and a permutation, which are independent. */
 function relabellingOf(
   numbering: TermIndexRenumbering | null,
   permutation: Permutation | null,
@@ -294,7 +294,7 @@ function relabellingOf(
 ): MemberRelabelling | null {
   if (numbering === null && permutation === null) return null;
   const numbered =
-    numbering === null ? (member: Member) => member : renumbering(numbering, searchConfig);
+    numbering === null ? (member: Member) => member : createMemberRenumberer(numbering, searchConfig);
   const common = {
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
     hit: numbering?.isWithinFarGap === true ? "farGap" : null,
@@ -318,8 +318,8 @@ function relabellingOf(
 }
 
 /**
- * What was committed when a read was asked is only compared with the answer, which is a position of the
- * state, or of a later one that a step makes of these. So the next position of the state says as much.
+ * Rounds a read's floor up to the next index in the state. This is exact, because the floor is only
+ * compared with read indexes, which derive from indexes in the state.
  */
 function renumberedClients(
   environment: Environment,
@@ -339,8 +339,8 @@ function renumberedClients(
   };
 }
 
-/** Without an order of messages an inbox is sorted by text, in which numbers have now changed. */
-function renumbering(
+/** Renumbers a member. An unordered inbox is sorted again, because its keys have changed. */
+function createMemberRenumberer(
   numbering: TermIndexRenumbering,
   searchConfig: SearchConfig,
 ): (member: Member) => Member {
@@ -362,15 +362,15 @@ function renumbering(
 function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeState {
   return {
     ...node,
-    term: termIn(numbering, node.term),
+    term: mapTerm(numbering, node.term),
     commit: committedEntryInCurrentTerm(node)
-      ? indexIn(numbering, node.commit)
-      : commitIn(numbering, node.commit),
+      ? mapIndex(numbering, node.commit)
+      : mapCommit(numbering, node.commit),
     ...(node.applied === undefined
       ? {}
       : {
-          applied: indexIn(numbering, node.applied),
-          pendingConfIndex: indexIn(numbering, node.pendingConfIndex),
+          applied: mapIndex(numbering, node.applied),
+          pendingConfIndex: mapIndex(numbering, node.pendingConfIndex),
         }),
     log: renumberedLog(node.log, numbering),
     ...(node.reads && { reads: renumberedReads(node.reads, numbering) }),
@@ -380,35 +380,35 @@ function renumberedNode(node: NodeState, numbering: TermIndexRenumbering): NodeS
 
 const renumberedReads = (reads: ReadOnlyState, numbering: TermIndexRenumbering): ReadOnlyState => ({
   ...reads,
-  pending: reads.pending.map((read) => ({ ...read, index: indexIn(numbering, read.index) })),
+  pending: reads.pending.map((read) => ({ ...read, index: mapIndex(numbering, read.index) })),
 });
 
 const renumberedProgress = (progress: Progress, numbering: TermIndexRenumbering): Progress => ({
   ...progress,
-  match: indexIn(numbering, progress.match),
-  next: indexIn(numbering, progress.next),
-  inflights: progress.inflights.map((at) => indexIn(numbering, at)),
+  match: mapIndex(numbering, progress.match),
+  next: mapIndex(numbering, progress.next),
+  inflights: progress.inflights.map((at) => mapIndex(numbering, at)),
   ...(progress.sentCommit === undefined
     ? {}
-    : { sentCommit: indexIn(numbering, progress.sentCommit) }),
+    : { sentCommit: mapIndex(numbering, progress.sentCommit) }),
   ...(progress.pendingSnapshot === undefined
     ? {}
-    : { pendingSnapshot: indexIn(numbering, progress.pendingSnapshot) }),
+    : { pendingSnapshot: mapIndex(numbering, progress.pendingSnapshot) }),
 });
 
 const renumberedMessage = (message: Message, numbering: TermIndexRenumbering): Message => ({
   ...message,
-  term: termIn(numbering, message.term),
-  logTerm: entryTermIn(numbering, message.logTerm),
-  index: indexIn(numbering, message.index),
-  commit: commitIn(numbering, message.commit),
-  rejectHint: indexIn(numbering, message.rejectHint),
+  term: mapTerm(numbering, message.term),
+  logTerm: mapEntryTerm(numbering, message.logTerm),
+  index: mapIndex(numbering, message.index),
+  commit: mapCommit(numbering, message.commit),
+  rejectHint: mapIndex(numbering, message.rejectHint),
   entries: renumberedRuns(message.entries, numbering),
 });
 
 function renumberedLog({ base, runs }: Log, numbering: TermIndexRenumbering): Log {
   return {
-    base: { ...base, term: entryTermIn(numbering, base.term), last: indexIn(numbering, base.last) },
+    base: { ...base, term: mapEntryTerm(numbering, base.term), last: mapIndex(numbering, base.last) },
     runs: renumberedRuns(runs, numbering),
   };
 }
@@ -418,17 +418,17 @@ const renumberedRuns = (
   runs: readonly EntryRun[],
   numbering: TermIndexRenumbering,
 ): readonly EntryRun[] =>
-  mergeEntryRuns(runs, (run) => entryTermIn(numbering, run.term)).map((run) => ({
+  mergeEntryRuns(runs, (run) => mapEntryTerm(numbering, run.term)).map((run) => ({
     ...run,
-    term: entryTermIn(numbering, run.term),
-    last: indexIn(numbering, run.last),
+    term: mapEntryTerm(numbering, run.term),
+    last: mapIndex(numbering, run.last),
   }));
 
-const termIn = (numbering: TermIndexRenumbering, value: Term): Term =>
+const mapTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
   asTerm(numbering.termOf(value));
-const entryTermIn = (numbering: TermIndexRenumbering, value: Term): Term =>
+const mapEntryTerm = (numbering: TermIndexRenumbering, value: Term): Term =>
   asTerm(numbering.entryTermOf(value));
-const commitIn = (numbering: TermIndexRenumbering, value: Index): Index =>
+const mapCommit = (numbering: TermIndexRenumbering, value: Index): Index =>
   asIndex(numbering.commitOf(value));
-const indexIn = (numbering: TermIndexRenumbering, value: Index): Index =>
+const mapIndex = (numbering: TermIndexRenumbering, value: Index): Index =>
   asIndex(numbering.indexOf(value));

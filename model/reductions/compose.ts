@@ -1,4 +1,4 @@
-/** Puts the reductions together: each is on where the regime asks for it and its argument covers it. */
+/** Combines the reductions that are both requested and applicable. */
 
 import { createUnreducedCluster } from "../cluster/cluster.ts";
 import { createFreeTimerNormalizer } from "../cluster/free-timers.ts";
@@ -22,7 +22,7 @@ import { mayTermsDiverge, selectReductions } from "./registry.ts";
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
-/** A cluster in which states that no question tells apart are one, as far as the regime asks for it. */
+/** Creates the transition system of a cluster with its reductions applied. */
 export function createReducedCluster(
   name: string,
   rules: Rules,
@@ -84,10 +84,12 @@ function withTimersFree(
   const initial = [
     { localStates: localStates.map((localState) => rested(localState)), shared },
   ] as const;
-  return withRested({ ...whole, initial }, atRest);
+  return withNormalizedMembers({ ...whole, initial }, atRest);
 }
 
-/** A prompt network counts its messages, so there a delivery stays a step of its own. */
+/**
+ * Normalizes idle members. A synchronous network counts messages, so its deliveries stay separate.
+ */
 function withMembersAtRest(whole: Cluster, searchConfig: SearchConfig): Cluster {
   const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
   const atRest = (processIndex: number, member: Member): Member =>
@@ -101,20 +103,22 @@ function withMembersAtRest(whole: Cluster, searchConfig: SearchConfig): Cluster 
     transitions: (processIndex, member) =>
       prioritizeFirstDelivery(whole.transitions(processIndex, member), member, whole.rules),
   };
-  return withRested(isLosslessFifo(searchConfig) ? delivering : whole, atRest);
+  return withNormalizedMembers(isLosslessFifo(searchConfig) ? delivering : whole, atRest);
 }
 
-/** For progress: ample steps are taken at once, and a timer that a message will reset is cleared. */
+/**
+ * For progress searches, takes ample steps immediately and clears timers that a message will reset.
+ */
 function withDeliveriesMade(whole: Cluster, searchConfig: SearchConfig): Cluster {
   const delivered = withAmpleDeliveries(whole.transitions, whole.compactLocalStateKey);
-  return withRested(whole, (processIndex, member) => {
+  return withNormalizedMembers(whole, (processIndex, member) => {
     const next = delivered(processIndex, member);
     return deliversBeforeNextTick(searchConfig) ? clearIrrelevantTimer(next, whole.rules) : next;
   });
 }
 
 /** Applies `atRest` to each member that a step changes. */
-function withRested(
+function withNormalizedMembers(
   whole: Cluster,
   atRest: (processIndex: number, member: Member) => Member,
 ): Cluster {

@@ -1,9 +1,9 @@
 /**
- * Members at rest: differences between states that a search of safety can ignore in a member that waits
+ * Idle members: differences between states that a safety search can ignore in a member that waits
  * (`reductions.abstraction`). A counterexample is searched for again without this reduction.
  *
  *  1. An ample delivery (partial-order.ts) is made at once, as part of the step that makes it possible. A state in
- *     which one waits has only that step, and no property sees a difference. A search of progress does so
+ *     which one waits has only that step, and no property sees a difference. A progress search does so
  *     too; for the rest it has an exact form of 3 alone (`clearIrrelevantTimer`).
  *  2. A random timeout may be any number of ticks from electionTick on; etcd's are below twice that. So all
  *     executions with etcd's timeouts are included. No safety property reads a timer. A violation that
@@ -15,14 +15,14 @@
  *     its log, so it raises no term. Its requests change nobody else. A rejection can change only the member
  *     itself, by a higher term. Nobody has one yet, and whoever gets one later also asks the outdated
  *     member for its vote, before that ticks. So its timer may as well never expire.
- *  5. In a settled cluster (stable-leader.ts) the leader's log no longer grows, and only it spreads. So messages
+ *  5. In a stable cluster (stable-leader.ts) the leader's log no longer grows, and only it spreads. So messages
  *     are delivered in one order, before time passes. Another order changes when members learn what is
  *     committed, but not how the entries of a log are replaced: deliveries to different members commute,
- *     and the leader counts each follower's answers apart. Commit indexes only grow, so what a lower one
+ *     and the leader counts each follower's responses apart. Commit indexes only grow, so what a lower one
  *     violates, a higher one violates too. Two logs that disagree do so where one disagrees with the
- *     leader's, or did when the cluster settled.
+ *     leader's, or did when the cluster became stable.
  *
- * All this needs what stable-leader.ts needs: no budget left, no planted bug, no link that may break.
+ * All this needs what stable-leader.ts needs: no budget left, no mutation, no link that may break.
  */
 
 import { maxDelayTicks } from "../cluster/config.ts";
@@ -41,7 +41,7 @@ import type { MemberTransitions } from "../cluster/system.ts";
 import type { SearchConfig } from "../cluster/config.ts";
 import { isInStableCluster } from "./stable-leader.ts";
 
-/** Makes ample deliveries until none is left. `nameOf`: equal for equal members. */
+/** Takes ample deliveries until none is left. `nameOf` returns a member's key. */
 export function withAmpleDeliveries(
   listTransitions: (processIndex: number, member: Member) => MemberTransitions,
   nameOf: (member: Member) => string,
@@ -73,7 +73,7 @@ export function withAmpleDeliveries(
   };
 }
 
-/** Does every message arrive before its receiver ticks? */
+/** Tests whether every message arrives before its receiver's next tick. */
 export const deliversBeforeNextTick = ({ network }: SearchConfig): boolean =>
   maxDelayTicks(network) === 0 && network.loss === 0;
 
@@ -105,7 +105,7 @@ export function normalizeIdleTimer(
   return isSame ? member : { ...member, node: { ...node, electionElapsed, timeout, timeoutOpen } };
 }
 
-/** Does this message reset the timer of a member of this term that knows no leader? Pre-votes may not. */
+/** Tests whether a message is certain to reset the timer of a leaderless member at term `own`. */
 function resetsTimerOf({ type, term }: Message, own: number): boolean {
   if (type === "MsgPreVote" || type === "MsgPreVoteResp") return false;
   return term > own || (term === own && (type === "MsgApp" || type === "MsgHeartbeat"));
@@ -140,11 +140,11 @@ export function clearIrrelevantTimer(member: Member, rules: Rules): Member {
   return { ...member, node: { ...node, ...timer, electionElapsed: 0 } };
 }
 
-/** May the messages of a settled cluster be delivered in one order? */
+/** Tests whether channels are FIFO and lossless, so that one delivery order suffices. */
 export const isLosslessFifo = ({ network: { loss, order } }: SearchConfig): boolean =>
   loss === 0 && order === "fifo";
 
-/** In a settled cluster the first delivery comes before all other moves. */
+/** In a stable cluster, makes the first delivery ample. */
 export function prioritizeFirstDelivery(
   found: MemberTransitions,
   member: Member,
@@ -156,8 +156,8 @@ export function prioritizeFirstDelivery(
 }
 
 /**
- * Do these rules reject a pre-vote for a shorter log, and does a campaign need other votes? Found by running
- * them.
+ * Runs the rules to test that they reject a pre-vote for a shorter log, and that a campaign needs
+ * other members' votes.
  */
 export function rejectsStalePreVotes(rules: Rules): boolean {
   const [voter, asker] = rules.members;
@@ -180,13 +180,13 @@ export function rejectsStalePreVotes(rules: Rules): boolean {
   );
 }
 
-/** What decides whether a member is outdated. */
+/** The fields that determine whether a member is outdated. */
 export interface StalenessSummary {
   readonly log: Log;
   readonly term: number;
-  /** Does it know no leader, not lead, and have no pre-vote but its own? */
+  /** Whether the member knows no leader and has no pre-vote but its own. */
   readonly isAlone: boolean;
-  /** The lowest index after which an append in flight may change its log; null: none is in flight. */
+  /** The lowest previous index of an append in flight, or null if there is none. */
   readonly appendsAfter: number | null;
 }
 
@@ -206,7 +206,7 @@ export function summarizeStaleness({ node, up, cut, owedTicks, inbox }: Member):
   };
 }
 
-/** The slots of all outdated members. */
+/** Returns the process indexes of all outdated members. */
 export const findStaleMembers = (standings: readonly StalenessSummary[]): readonly number[] =>
   standings.flatMap((own, processIndex) => {
     const others = standings.filter((other) => other !== own);
@@ -220,7 +220,7 @@ function isBehind({ log, term }: StalenessSummary, other: StalenessSummary): boo
   return isHeld && staysHeld && other.term <= term;
 }
 
-/** A member of a cluster with these outdated members, without their pre-votes. */
+/** Removes the pre-votes of outdated members from a member's state. */
 export function dropStalePreVotes(
   processIndex: number,
   member: Member,

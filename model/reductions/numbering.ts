@@ -14,9 +14,9 @@ export interface TermIndexRange {
   readonly last: number;
 }
 
-/** All that the numbering depends on in one member and its inbox. */
+/** The terms and indexes of one member and its inbox that determine the numbering. */
 export interface NumberingSignature {
-  /** All of them if the search forgets how far apart terms are; otherwise only the lowest. */
+  /** All live terms if their distances are abstracted, and otherwise only the lowest. */
   readonly liveTerms: readonly number[];
   readonly extents: readonly TermIndexRange[];
   /** Where one run of entries ends and the next begins. */
@@ -26,7 +26,9 @@ export interface NumberingSignature {
     readonly after: number;
   }[];
   readonly positions: readonly number[];
-  /** The rest is empty unless the search forgets numbers that nobody reads; see the end of this file. */
+  /**
+   * The remaining fields are empty unless unread numbers are abstracted; see `AbstractedLogDetail`.
+   */
   readonly commits: readonly number[];
   /** The index before each append that is in flight or comes next. */
   readonly appends: readonly number[];
@@ -34,7 +36,7 @@ export interface NumberingSignature {
   readonly appending: readonly number[];
 }
 
-/** Of a member that does not affect the numbering. */
+/** The signature of a member that does not affect the numbering. */
 export const emptySignature = JSON.stringify([[], [], [], [], [], [], []]);
 
 export interface TermIndexRenumbering {
@@ -45,9 +47,9 @@ export interface TermIndexRenumbering {
   readonly indexOf: (index: number) => number;
   /** The number of the first position in the state that is no lower than this one. */
   readonly ceilingOf: (index: number) => number;
-  /** Has a step made an index within a far gap, whose true length is lost? */
+  /** Whether a step created an index inside a far gap, whose true length is unknown. */
   readonly isWithinFarGap: boolean;
-  /** Is that all that it did, one index further into one gap? Then the gap may be near now, or still far. */
+  /** Whether exactly one gap shrank by exactly one, so that it may now be near. */
   readonly mayBeNear: boolean;
 }
 
@@ -56,11 +58,11 @@ const nearGap = 2;
 /** The length of every far gap: more than a near one can grow to. */
 const farGap = 2 ** 20;
 /** No step shortens a far gap by more than this. */
-const shrinkMax = 2 ** 10;
-/** The same for terms, where a member may campaign alone for ever. */
+const maxShrink = 2 ** 10;
+/** The corresponding threshold for gaps between terms. */
 const nearTerms = 3;
 
-/** Compact, and equal for members that affect the numbering in the same way. */
+/** Serializes a signature. Members that affect the numbering alike get equal strings. */
 export function serializeSignature(signature: NumberingSignature, areTermsFar = false): string {
   const { liveTerms, extents, boundaries, positions, commits, appends, appending } = signature;
   const live = areTermsFar ? sortedDistinct(liveTerms) : [Math.min(...liveTerms)];
@@ -102,9 +104,11 @@ function signatureFrom(text: string): NumberingSignature {
 }
 
 /**
- * The numbering for a state with these signatures; null: it is canonical. `forgets`: also forget numbers
- * that nobody reads, as the end of this file explains. `isNear`: see `mayBeNear`. `hasClients`: the
- * environment holds positions too, so there is always a numbering.
+ * Computes the numbering of a state, or returns null if it is already canonical.
+ *
+ * @param forgets - Also abstracts unread numbers; see `AbstractedLogDetail`.
+ * @param isNear - Treats a far gap that has shrunk as near; see `mayBeNear`.
+ * @param hasClients - Forces a numbering, because the environment holds indexes too.
  */
 export function computeRenumbering(
   signatures: readonly string[],
@@ -163,17 +167,17 @@ export function computeRenumbering(
   };
 }
 
-/** Terms from the lowest live one on, with each far gap of the same length. */
+/** Renumbers the live terms, giving all far gaps the same length. */
 function liveNumbers(liveTerms: readonly number[], extents: readonly TermIndexRange[]): Gapped {
   const least = Math.min(...liveTerms);
   const terms = [...liveTerms, ...extents.map(({ term }) => term)].filter((term) => term > least);
-  return gapped(least, terms, nearTerms);
+  return compressGaps(least, terms, nearTerms);
 }
 
 const changeNothing = (numbers: ReadonlyMap<number, number>): boolean =>
   [...numbers].every(([from, to]) => from === to);
 
-/** Numbers for dead terms, from 1; live terms follow, shifted. */
+/** Returns numbers for dead terms, from 1; live terms follow, shifted. */
 function termNumbers(
   liveTerms: readonly number[],
   extents: readonly TermIndexRange[],
@@ -198,23 +202,23 @@ function termNumbers(
 
 interface Gapped {
   readonly numbers: ReadonlyMap<number, number>;
-  /** Of each far gap that a step has made shorter, by how much. */
+  /** The amount by which each shortened far gap has shrunk. */
   readonly shrunk: readonly number[];
 }
 
-/** New numbers for 0, 1 and each position, with each far gap of the same length. */
+/** Returns new numbers for 0, 1 and each position, with each far gap of the same length. */
 const indexNumbers = (positions: readonly number[], isNear: boolean): Gapped =>
-  gapped(0, [1, ...positions.filter((at) => at > 0)], nearGap, isNear);
+  compressGaps(0, [1, ...positions.filter((at) => at > 0)], nearGap, isNear);
 
-/** `first` keeps its number, and the greater ones follow. `isNear`: far gaps that have shrunk are near. */
-function gapped(first: number, greater: readonly number[], near: number, isNear = false): Gapped {
+/** Renumbers the values above `first`. With `isNear`, far gaps that have shrunk become near. */
+function compressGaps(first: number, greater: readonly number[], near: number, isNear = false): Gapped {
   const numbers = new Map<number, number>([[first, first]]);
   const shrunk: number[] = [];
   let before = first;
   let number = first;
   for (const at of sortedDistinct(greater)) {
     const gap = at - before;
-    const isShrunk = gap < farGap && gap >= farGap - shrinkMax;
+    const isShrunk = gap < farGap && gap >= farGap - maxShrink;
     if (isShrunk) shrunk.push(farGap - gap);
     number += gap < near ? gap : isShrunk && isNear ? near - 1 : farGap;
     numbers.set(at, number);
@@ -228,8 +232,10 @@ const sortedDistinct = (values: readonly number[]): readonly number[] =>
   [...new Set(values)].sort(ascending);
 
 /**
- * Signatures as text, memoized by node, by message, and by what they contribute together. `growsLogs`: may
- * a member still be elected, or take a proposal? `areTermsFar`: may terms drift apart without end?
+ * Creates a memoized function from a member to its serialized signature.
+ *
+ * @param growsLogs - Whether elections or proposals can still add entries.
+ * @param areTermsFar - Whether terms can diverge without bound.
  */
 export function createSignatureFunction(
   forgets: AbstractedLogDetail = "nothing",
@@ -305,7 +311,7 @@ function signatureOfMessage(message: Message, forgetsCommits: boolean): Numberin
 const ofKnownTerms = (extents: readonly TermIndexRange[]): readonly TermIndexRange[] =>
   extents.filter((extent) => extent.term !== noTerm);
 
-/** The extent of each run; of the base only its last index is known. */
+/** Returns the extent of each run; of the base only its last index is known. */
 function runsExtents(base: EntryRun, runs: readonly EntryRun[]): readonly TermIndexRange[] {
   const starts = [base, ...runs].map(({ last }) => last + 1);
   return [
@@ -320,7 +326,7 @@ const boundariesOf = (runs: readonly EntryRun[]): NumberingSignature["boundaries
     return { at: before.last, before: before.term, after: next.term };
   });
 
-/** The indexes in a member's state, and those that a step may make of them. */
+/** Returns the indexes in a member's state, and those that a step may make of them. */
 function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
   const { log, progress, applied, pendingConfIndex, reads } = node;
   const last = log.runs[log.runs.length - 1]?.last ?? log.base.last;
@@ -342,21 +348,21 @@ function nodePositions(node: NodeState, growsLogs: boolean): readonly number[] {
     ),
     ...(applied === undefined
       ? []
-      : [...withNext(applied), pendingConfIndex, ...changesIn(log.runs)]),
+      : [...withNext(applied), pendingConfIndex, ...listChangeIndexes(log.runs)]),
     ...(reads === undefined ? [] : reads.pending.map(({ index }) => index)),
   ];
 }
 
-/** Entries that change the membership; an append may end with one. */
-const changesIn = (runs: readonly EntryRun[]): readonly number[] =>
+/** Returns the indexes of configuration changes, at which an append may end. */
+const listChangeIndexes = (runs: readonly EntryRun[]): readonly number[] =>
   runs.flatMap(({ change, last }) => (change === undefined ? [] : withNext(last)));
 
-/** An answer's index or hint becomes a match, or a `next`, which is one more. */
+/** A response's index or hint becomes a match, or a `next`, which is one more. */
 const messagePositions = (message: Message): readonly number[] => [
   ...withNext(message.index),
   ...withNext(message.rejectHint),
   ...withNext(message.entries[message.entries.length - 1]?.last ?? message.index),
-  ...changesIn(message.entries),
+  ...listChangeIndexes(message.entries),
 ];
 
 const withNext = (at: number): readonly number[] => [at, at + 1];
@@ -381,6 +387,6 @@ const withNext = (at: number): readonly number[] => [at, at + 1];
 
 export type AbstractedLogDetail = "nothing" | "terms" | "termsAndCommits";
 
-/** Has this leader committed an entry of its own? */
+/** Tests whether the member is a leader that has committed an entry of its own term. */
 export const committedEntryInCurrentTerm = ({ role, log, commit, term }: NodeState): boolean =>
   role === "leader" && termAt(log, commit) === term;

@@ -2,24 +2,24 @@
  * Deliveries that may come first: a partial-order reduction. A delivery is *ample* if it sends nothing, no
  * property can see it, and it commutes with everything that may happen before it. The explorer then takes
  * it at once: what an execution does before the delivery, it can do after it, with the same campaigns,
- * elections and depositions at the same ticks. This ends, as each ample delivery leaves one message less.
+ * elections and step-downs at the same ticks. This ends, as each ample delivery leaves one message less.
  *
  *  1. An ignored message of a lower term. Terms never decrease, so it stays ignored whatever comes first. A
  *     loss in its place only leaves less to lose later.
- *  2. With fifo channels, delay 0, and nobody who proposes or transfers: an answer of the member's own term
+ *  2. With fifo channels, delay 0, and nobody who proposes or transfers: a response of the member's own term
  *     that changes nothing but `recentActive` of its sender. Only ticks read `recentActive`, and the member
  *     cannot tick before the delivery. Another message that comes first may
- *      - raise the term or end the leadership: the answer is then ignored, and `recentActive` is gone in
+ *      - raise the term or end the leadership: the response is then ignored, and `recentActive` is gone in
  *        either order;
- *      - advance another member's progress, which the answer does not touch;
- *      - elect the member, where answers to a decided campaign do not count. Only the sender's own messages
- *        change its progress, and they come later. If the answer may be lost, alone or with the member's
+ *      - advance another member's progress, which the response does not touch;
+ *      - elect the member, where responses to a decided campaign do not count. Only the sender's own messages
+ *        change its progress, and they come later. If the response may be lost, alone or with the member's
  *        links, it must change nothing at all: a loss leaves `recentActive` as it was.
  *  3. With delay 0: a granted pre-vote at a member that is not asking for pre-votes. It carries a higher
  *     term but raises none. Only a tick could make the member ask, and that cannot come first. If another
  *     message raises the term, this one is ignored.
  *
- * While a restarted member has ticks to make up, the delay does not hold them back: only messages of the
+ * While a restarted member has a tick advance pending, the delay does not hold them back: only messages of the
  * first kind are ample then.
  */
 
@@ -41,21 +41,21 @@ const answers: readonly MessageType[] = [
   "MsgPreVoteResp",
 ];
 
-/** Which conditions of kinds 2 and 3 hold in the regime and the scenario. */
+/** The preconditions of cases 2 and 3 above. */
 export interface AmpleConditions {
   readonly hasQuietAnswers: boolean;
   readonly ticksWait: boolean;
   readonly mayLose: boolean;
 }
 
-/** The first ample move. */
+/** Returns the index of the first ample transition, or null. */
 export function findAmpleTransition(
   processIndex: number,
   member: Member,
   transitions: readonly MemberTransition[],
-  { searchConfig, isPossible, isTarget, steps, changes, breakages }: TransitionContext,
+  { searchConfig, isPossible, isTarget, steps, changes, faultConfig }: TransitionContext,
 ): number | null {
-  // Nothing else can happen to a member that makes up its ticks, so one that does nothing is ample.
+  // Nothing else can happen to a member during its tick advance, so a tick without effect is ample.
   if (member.advancing) {
     const isQuiet = transitions.every(
       ({ sent, sharedEffect }) => sent.length === 0 && sharedEffect === null,
@@ -63,10 +63,10 @@ export function findAmpleTransition(
     return transitions.length === 1 && isQuiet ? 0 : null;
   }
   // A pause disables the member's deliveries, so it commutes with none of them.
-  const mayPause = breakages.pauseTicks !== undefined && isPossible("partitions");
+  const mayPause = faultConfig.pauseTicks !== undefined && isPossible("partitions");
   if (mayPause && isTarget(processIndex)) return null;
   const mayChangeMembers = changes.length > 0 && searchConfig.network.delay !== "sync";
-  // An answer to a heartbeat may confirm a read that comes later (etcd#20418).
+  // A response to a heartbeat may confirm a read that comes later (etcd#20418).
   const mayBeAsked =
     isPossible("proposals") || isPossible("transfers") || isPossible("reads") || mayChangeMembers;
   const ticksWait = maxDelayTicks(searchConfig.network) === 0 && member.owedTicks === 0;
@@ -106,7 +106,7 @@ export function isAmpleDelivery(
   return isOwnAnswer && hasQuietAnswers && nodeKey(step.node) === nodeKey(after);
 }
 
-/** The member after it heard from the sender, if it records that. */
+/** Returns the node with the message's sender marked as recently active. */
 const heardFrom = (node: NodeState, { from, type }: Message): NodeState =>
   produce(node, (draft) => {
     const isCounted = type === "MsgAppResp" || type === "MsgHeartbeatResp";

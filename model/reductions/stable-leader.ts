@@ -1,14 +1,14 @@
 /**
- * Settled clusters: the leader stays for ever. A search of progress keeps one state for each such leader. A
- * search of safety keeps the logs and messages, which may still change, and forgets the timers: no timeout
+ * Stable clusters: the leader stays forever. A progress search keeps one state for each such leader. A
+ * safety search keeps the logs and messages, which may still change, and forgets the timers: no timeout
  * expires, and a lease only decides on pre-votes that nobody waits for (`reductions.abstraction`).
  *
- * A cluster is settled if one member leads at term T, every other one follows it at T or has a message from
- * it at T in flight, no restarted member has ticks to make up, no message could raise a term above T, and
+ * A cluster is stable if one member leads at term T, every other one follows it at T or has a message from
+ * it at T in flight, no restarted member has a tick advance pending, no message could raise a term above T, and
  *  - each follower hears from the leader before its timeout expires. From one heartbeat to the next it ticks
  *    at most `silence` times: clocks differ by at most `skew`, either way, and a message takes at most
  *    `delay` ticks. Each possible loss costs one more heartbeat;
- *  - the leader hears from a quorum before it checks. From one answer of a member to the next it ticks at
+ *  - the leader hears from a quorum before it checks. From one response of a member to the next it ticks at
  *    most `roundTrip` times.
  * Then no timeout expires, nobody campaigns, no term rises, and the leader stays. A message of a lower term
  * is ignored, or answered at T. A pre-vote changes no term; it matters only if a pre-candidate may still be
@@ -35,13 +35,13 @@ import {
 } from "../cluster/scenarios.ts";
 
 export interface StableLeaderReduction {
-  /** What one member's state says about whether the cluster is settled; "": it is not. */
+  /** Summarizes one member. Returns "" if its state rules out a stable cluster. */
   readonly localView: (member: Member) => string;
-  /** The leader, if the members' views show that the cluster is settled; otherwise null. */
+  /** Returns the leader, if the members' views show that the cluster is stable; otherwise null. */
   readonly leaderOf: (localViews: readonly string[]) => number | null;
-  /** The member of the one settled cluster with that leader. */
+  /** Returns a member of the representative stable state for a leader. */
   readonly memberOf: (processIndex: number, leader: number) => Member;
-  /** For safety: a member of a settled cluster, without the timers that will never expire. */
+  /** Clears the timers of a stable cluster's member, for safety searches. */
   readonly withoutTimers: (member: Member) => Member;
 }
 
@@ -88,7 +88,7 @@ export function createStableLeaderReduction(
   };
 }
 
-/** The leader that all agree on; null if a pre-candidate may still be granted a pre-vote. */
+/** Returns the agreed leader, or null if a pre-candidate may still be granted a pre-vote. */
 function leaderOf(localViews: readonly LocalView[]): number | null {
   const leader = localViews.find(({ isLeader }) => isLeader);
   if (leader === undefined) return null;
@@ -102,7 +102,7 @@ function leaderOf(localViews: readonly LocalView[]): number | null {
   return isShared && !mayCampaign ? leader.id : null;
 }
 
-/** null: with this member the cluster is not settled. */
+/** Summarizes one member, or returns null if its state rules out a stable cluster. */
 function localViewOf(member: Member, network: Network, rules: Rules): LocalView | null {
   const { node, up, cut, owedTicks, advancing, inbox } = member;
   if (!up || cut || owedTicks > 0 || advancing) return null;
@@ -134,20 +134,22 @@ function localViewOf(member: Member, network: Network, rules: Rules): LocalView 
   };
 }
 
-/** Its quorum is active already, or a round trip always fits between two checks. */
+/** Tests whether the leader will pass its quorum checks. */
 const keepsQuorum = ({ node }: Member, { roundTrip }: Network, rules: Rules): boolean =>
   !rules.checkQuorum ||
   roundTrip < rules.electionTick ||
   node.progress.filter((peer) => peer.id === node.id || peer.recentActive).length >=
     quorumSize(rules.members.length);
 
-/** The leader's last message began its timer. */
+/** Tests whether a follower's timeout exceeds the longest gap between heartbeats. */
 const followsInTime = ({ node }: Member, { silence }: Network): boolean =>
   node.role === "follower" &&
   node.lead !== node.id &&
   node.electionElapsed + silence < node.timeout;
 
-/** Does the leader's message arrive before its timeout expires, and before it can win an older election? */
+/**
+ * Tests whether the leader's message arrives before the member times out or wins an older election.
+ */
 function hearsInTime(
   { node, inbox }: Member,
   leaderMessage: InFlightMessage,
@@ -162,7 +164,10 @@ function hearsInTime(
   return node.electionElapsed + wait < node.timeout && !mayWin && !mayCampaign;
 }
 
-/** The oldest message in flight from the latest leader, which makes or keeps this member a follower. */
+/**
+ * Returns the oldest message in flight from the latest leader, which makes or keeps this member a
+ * follower.
+ */
 function leaderMessageTo({ node, inbox }: Member): InFlightMessage | null {
   let found: InFlightMessage | null = null;
   for (const envelope of inbox) {
@@ -174,20 +179,20 @@ function leaderMessageTo({ node, inbox }: Member): InFlightMessage | null {
   return found;
 }
 
-/** A vote that may still decide an election before this term. */
+/** Tests for a vote that may still decide an election of an earlier term. */
 const isOfOldElection = ({ type, term: at, reject }: Message, latest: number): boolean =>
   at < latest && (type === "MsgVote" || (type === "MsgVoteResp" && !reject));
 
 const isGrant = ({ type, reject }: Message): boolean => type === "MsgPreVoteResp" && !reject;
 
-/** Does this message raise no term above this one, and start no campaign? */
+/** Tests that a message can neither raise a term above `own` nor start a campaign. */
 function raisesNothing(message: Message, own: number): boolean {
   const { type, term: at } = message;
   if (type === "MsgProp" || type === "MsgTransferLeader" || type === "MsgTimeoutNow") return false;
   return at <= own || type === "MsgPreVote" || isGrant(message);
 }
 
-/** May it grant this pre-vote, as the present leader or its follower? */
+/** Tests whether the current leader or its follower may grant this pre-vote. */
 function mayGrant(
   { node }: Member,
   { message, age }: InFlightMessage,
@@ -202,7 +207,7 @@ function mayGrant(
   return !(rules.checkQuorum && isInLease);
 }
 
-/** Its timeout, longer than any real one, marks it as a member of a settled cluster. */
+/** Clears the timers. An impossibly long timeout marks the member as part of a stable cluster. */
 function withoutTimers(member: Member, rules: Rules): Member {
   const { node } = member;
   const progress = node.progress.map((peer) => ({ ...peer, recentActive: true }));
@@ -210,7 +215,7 @@ function withoutTimers(member: Member, rules: Rules): Member {
   return { ...member, node: { ...node, ...timer, progress } };
 }
 
-/** In a search of safety: is it a member of a settled cluster? */
+/** Tests for the marker that `withoutTimers` sets. */
 export const isInStableCluster = ({ node }: Member, { electionTick }: Rules): boolean =>
   node.timeout === 2 * electionTick;
 

@@ -9,11 +9,11 @@
  *
  * Only the scenario tells members apart: by its targets, if it has faults that need one, by its loose
  * links, and by rules of single members. Two members are interchangeable if both are targets or neither is,
- * no loose link ends at either, and neither has rules of its own. They need not start alike: two states
+ * no flapping link ends at either, and neither has rules of its own. They need not start alike: two states
  * that are renamings of each other have the same future up to that renaming, however each was reached.
  *
- * This holds for every question about a state, or about one member's step, that names no member. A cycle of
- * representatives may return with its members exchanged, and marks on edges name senders. So this reduction
+ * This holds forevery property of a state, or about one member's step, that names no member. A cycle of
+ * representatives may return with its members exchanged, and edge labels name senders. So this reduction
  * is not for graphs; checker/check/plan.ts refuses it there.
  *
  * The representative has interchangeable members sorted by a cheap key. Members with equal keys stay where
@@ -33,7 +33,7 @@ import type { Message } from "../raft/message.ts";
 import { sharedValuesFor } from "../cluster/sharing.ts";
 import { memoizeByObject } from "../memoize.ts";
 
-/** Slots that may be exchanged, a list for each class of two or more. */
+/** Groups of two or more interchangeable process indexes. */
 export type SymmetryClasses = readonly (readonly number[])[];
 
 const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
@@ -41,7 +41,7 @@ const targeted = ["crashes", "restarts", "partitions", "heals"] as const;
 type FaultsOfMembers = Pick<Scenario, "targets" | "budgets"> &
   Partial<Pick<Scenario, "flappingLinks" | "unlimitedFaults" | "memberOverrides">>;
 
-/** The classes of a scenario with this many members. */
+/** Returns the classes of a scenario with this many members. */
 export function computeSymmetryClasses(
   members: number,
   { targets, budgets, flappingLinks = [], unlimitedFaults, memberOverrides = {} }: FaultsOfMembers,
@@ -68,7 +68,7 @@ export interface MemberSortKey {
 }
 
 /**
- * `isFiner`: also by log and messages, for searches that forget timers, where more members would be equal.
+ * Computes the sort key. `isFiner` adds log and messages, to break ties when timers are abstracted.
  */
 export function computeMemberSortKey(
   { node, up, cut, inbox, reading }: Member,
@@ -83,13 +83,13 @@ export function computeMemberSortKey(
   return { text, numbers: isFiner ? [...numbers, lastIndex(log), commit, ...asked] : numbers };
 }
 
-/** The same key without the timer. */
+/** Returns the same key without the timer. */
 export const sortKeyWithoutTimer = (key: MemberSortKey): MemberSortKey => ({
   ...key,
   numbers: key.numbers.with(0, 0),
 });
 
-/** The permutation that sorts each class; null: it is sorted. */
+/** Returns the permutation that sorts each class, or null if all are sorted. */
 export function findSortingPermutation(
   keys: readonly MemberSortKey[],
   classes: SymmetryClasses,
@@ -111,7 +111,7 @@ function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): nu
   return (a.numbers[differs] ?? 0) - (b.numbers[differs] ?? 0);
 }
 
-/** Every permutation within the classes, without the identity. */
+/** Returns every permutation within the classes, without the identity. */
 export function listSymmetryPermutations(
   members: number,
   classes: SymmetryClasses,
@@ -140,21 +140,21 @@ const arrangements = (processIndexes: readonly number[]): readonly (readonly num
         ),
       );
 
-/* A state with its members renamed: wherever a member is named, and nowhere else. */
+/* Applying a permutation to a state. */
 
-/** Slot `i` becomes slot `permutation[i]`, and member `i + 1` is renamed to match. */
+/** Process `i` becomes process `permutation[i]`, and member `i + 1` is renamed to match. */
 export type Permutation = readonly number[];
 
 const permuteNodeId = (permutation: Permutation, id: NodeId): NodeId =>
   id === noNode ? noNode : asNodeId((permutation[id - 1] ?? id - 1) + 1);
 
 /**
- * Every field, so that a new one does not compile until it is decided whether it names a member. The
- * membership is left out: where it can change, members are not exchanged.
+ * Requires every field, so that a new one must be considered here. Membership is not permuted,
+ * because symmetry is off wherever it can change.
  */
 type Written<Noun> = { readonly [Field in keyof Required<Noun>]: Noun[Field] };
 
-/** The inbox and lists by member are sorted again, as their order depends on names. */
+/** Creates a function that renames members, and sorts the inbox and per-member lists again. */
 export function createMemberPermuter(
   permutation: Permutation,
   searchConfig: SearchConfig,
@@ -219,7 +219,7 @@ function renamedNode(node: NodeState, permutation: Permutation): NodeState {
     : { ...renamed, reads: renamedReads(node.reads, permutation) };
 }
 
-/** Requests to read are named by the member that asks. */
+/** Renames the member in the id of a read request. */
 const renamedContext = (context: string, permutation: Permutation): string =>
   context.replace(/^\d+(?=\.)/, (id) => String(permuteNodeId(permutation, asNodeId(Number(id)))));
 

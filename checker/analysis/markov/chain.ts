@@ -1,4 +1,4 @@
-/** The rounds of the prompt schedule between canonical states, as a Markov chain. */
+/** The rounds of the synchronous schedule between canonical states, as a Markov chain. */
 
 import type { Cluster } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
@@ -11,13 +11,13 @@ import type { TickOutcome } from "./schedule.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 
 export interface MarkovChainBuilder {
-  /** The chain in which members tick in this order of slots. `isCut`: some states were not followed. */
+  /** Builds the chain for one tick order. `isCut` is set if the state limit truncated it. */
   readonly chain: (order: readonly number[]) => MarkovChain & { readonly isCut: boolean };
-  /** The bounds that canonical forms hit; probabilities are then not exact. */
+  /** Returns the bounds that canonicalization hit. If there are any, probabilities are inexact. */
   readonly hits: () => readonly string[];
 }
 
-/** Each turn is computed once for all orders. A chain has at most `mostStates` states. */
+/** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
 export function createMarkovChainBuilder(cluster: Cluster, mostStates: number): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
   const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
@@ -83,9 +83,9 @@ function averaged(one: MarkovTransition, other: MarkovTransition): MarkovTransit
 }
 
 /**
- * The chain of all states that rounds reach. A goal is a stable state: every state reachable from it has a
- * leader with its quorum, and no round from there on has an election or a deposition. Vain campaigns do not
- * count, as of a member that cannot reach the leader.
+ * Builds the chain of all reachable states. Its goals are the stable states, from which there is
+ * always a leader with a quorum and no election or step-down. Failed campaigns do not end
+ * stability.
  */
 function chainFrom(
   initial: number,
@@ -116,15 +116,19 @@ function chainFrom(
 }
 
 export interface CanonicalStateTable {
-  /** Of its canonical form. */
+  /** Returns the id of a state's canonical form. */
   readonly numberOf: (members: readonly Member[]) => number;
   readonly membersOf: (state: number) => readonly Member[];
-  /** The bound that its canonical form hits, and all that any has hit. */
+  /**
+   * Returns the bound that canonicalizing this state hits, or null. `hits` lists all such bounds.
+   */
   readonly hitOf: (members: readonly Member[]) => string | null;
   readonly hits: () => readonly string[];
 }
 
-/** Canonical states, numbered as they are found. Equal members are the same object, with one number. */
+/**
+ * Creates a table that numbers canonical states in order of discovery and interns their members.
+ */
 export function createCanonicalStateTable({
   canonical,
   localStateKey,

@@ -1,16 +1,16 @@
-/** Distributions of ticks, and their chains: mean, quantiles and tails are exact, or null. */
+/** Recovery time distributions and their Markov chains. Each statistic is exact or null. */
 
-/** By ascending ticks, without those of probability 0; and the probabilities without ticks. */
+/** A sparse distribution, sorted by ticks, with the probability mass that has no finite time. */
 export interface TickDistribution {
   readonly pairs: readonly (readonly [ticks: number, probability: number])[];
   readonly neverStableProbability: number;
   readonly truncatedProbability: number;
 }
 
-/** Rounding loses so much; if more is cut off, the answer says so. */
+/** The tolerated rounding error. Any larger truncated probability is reported. */
 export const probabilityTolerance = 1e-9;
 
-/** A mixture of equally likely cases. */
+/** Returns a mixture of equally likely cases. */
 export function mixDistributions(
   cases: readonly LastElectionDistribution[],
 ): LastElectionDistribution {
@@ -40,23 +40,20 @@ export const toTickDistribution = ({
   truncatedProbability,
 });
 
-/** Was every execution followed to its end, and does each have one? */
+/** Tests whether every execution terminates and none was truncated. */
 export const isCompleteDistribution = ({
   neverStableProbability,
   truncatedProbability,
 }: Omit<TickDistribution, "pairs">): boolean =>
   neverStableProbability <= probabilityTolerance && truncatedProbability <= probabilityTolerance;
 
-/** null if some executions never end, as the mean is then infinite, or if some were cut off. */
+/** Returns the mean, or null if some executions never terminate or were truncated. */
 export const computeMeanTicks = (distribution: TickDistribution): number | null =>
   isCompleteDistribution(distribution)
     ? distribution.pairs.reduce((sum, [ticks, probability]) => sum + ticks * probability, 0)
     : null;
 
-/**
- * The least ticks within which `share` of all executions end; null if fewer ever end, or if what was cut
- * off could change the answer.
- */
+/** Returns a quantile in ticks, or null if it is infinite or truncation could change it. */
 export function computeQuantileTicks(
   { pairs, truncatedProbability }: TickDistribution,
   share: number,
@@ -70,7 +67,7 @@ export function computeQuantileTicks(
   return truncatedProbability <= probabilityTolerance || latest === earliest ? latest : null;
 }
 
-/** The probability of so many ticks or more, with executions that never end or were cut off. */
+/** Returns the tail probability, including executions that never terminate or were truncated. */
 export const probabilityOfAtLeast = (
   { pairs, neverStableProbability, truncatedProbability }: TickDistribution,
   least: number,
@@ -82,15 +79,16 @@ export const probabilityOfAtLeast = (
       truncatedProbability,
   );
 
-/** The first tick that ends no earlier than this time. */
+/** Returns the first tick that ends no earlier than this time. */
 export const secondsToTicks = (seconds: number, tickMs: number): number =>
   Math.ceil((seconds * 1000) / tickMs - probabilityTolerance);
 
-/* The odds of a long election timeout, from those of a shorter one. */
+/* Scaling to longer election timeouts. */
 
 /**
- * The distribution for an election timeout of `to` ticks, from that for `from`. All timeouts grow with the
- * election timeout, and so do the times that they add up to. The finer the ticks, the better this fits.
+ * Returns the distribution for an election timeout of `to` ticks, from that for `from`. All
+ * timeouts grow with the election timeout, and so do the times that they add up to. The finer the
+ * ticks, the better this fits.
  */
 export function scaleDistribution(
   found: LastElectionDistribution,
@@ -113,7 +111,7 @@ export function scaleDistribution(
   return { ...found, distribution: [atOnce, ...distribution] };
 }
 
-/** The relative difference of two means. */
+/** Returns the relative difference of two means. */
 export function relativeMeanError(
   one: LastElectionDistribution,
   other: LastElectionDistribution,
@@ -124,16 +122,15 @@ export function relativeMeanError(
 }
 
 /*
- * Absorbing Markov chains: the distribution of the last election before absorption, and the mean number of
- * campaigns and depositions until then. Nothing is sampled: probability moves along the transitions, round
- * by round.
+ * An absorbing Markov chain. It is solved by propagating probability round by round, without
+ * sampling.
  */
 
 export interface MarkovChain {
   readonly initial: number;
-  /** By state. A state without transitions that is not a goal was not followed further. */
+  /** The transitions of each state. A non-goal state without any is unexplored. */
   readonly transitions: readonly (readonly MarkovTransition[])[];
-  /** States after which nothing counts: no transition leaves them or has anything that is counted. */
+  /** Flags the absorbing states. */
   readonly isGoal: readonly boolean[];
 }
 
@@ -141,19 +138,16 @@ export interface MarkovChain {
 export interface MarkovTransition {
   readonly to: number;
   readonly probability: number;
-  /** The mean for this transition; whether it has an election is certain. */
+  /** The expected count on this transition. Whether it is zero is deterministic. */
   readonly elections: number;
   readonly campaigns: number;
   readonly stepDowns: number;
 }
 
 export interface LastElectionDistribution {
-  /**
-   * By round: the probability that the last election is in it. Round 0: there is none after the initial
-   * state.
-   */
+  /** The probability that the last election falls in each round. Round 0 means no election. */
   readonly distribution: readonly number[];
-  /** Until a goal is reached; if some probability never reaches one, only for what was followed. */
+  /** The expected count until absorption, over the explored executions. */
   readonly campaigns: number;
   readonly stepDowns: number;
   /** The probability of never reaching a goal. */
@@ -169,9 +163,8 @@ const mostRounds = 100_000;
 const tolerance = 1e-9;
 
 /**
- * An election is the last one if a goal is reached after it without another. The probability of that
- * depends only on the state at the end of its round (`calmOf`). So each election counts with the
- * probability that none follows, in whatever round it is.
+ * Computes the distribution of the round of the last election. Each election is weighted by the
+ * probability that none follows, which depends only on the state at the end of its round.
  */
 export function computeLastElectionDistribution(chain: MarkovChain): LastElectionDistribution {
   const { initial, transitions, isGoal } = chain;
@@ -181,7 +174,7 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
   const calm = calmOf(chain, flat);
   const isHopeless = hopeless(chain);
   const distribution = [calm[initial] ?? 0];
-  // How often each state is left: the means follow from that.
+  // The expected number of visits to each state, from which the means are computed.
   const visits = new Float64Array(states);
   let [mass, next] = [new Float64Array(states), new Float64Array(states)];
   mass[initial] = 1;
@@ -250,13 +243,13 @@ function flattened({ transitions }: MarkovChain): Flat {
   };
 }
 
-/** By state: the probability of reaching a goal without an election on the way. */
+/** Computes, for each state, the probability of reaching a goal without another election. */
 function calmOf(
   { transitions, isGoal }: MarkovChain,
   { first, to, probability, isElection }: Flat,
 ): Float64Array {
   const calm = Float64Array.from(isGoal, (goal) => (goal ? 1 : 0));
-  // The least solution, from below, so that what has not converged counts as cut, not as stable.
+  // Iterate from below, so that unconverged probability counts as truncated, not as stable.
   for (let pass = 0, change = 1; pass < mostRounds && change > negligible / 1000; pass += 1) {
     change = 0;
     // Chains mostly lead to states that were found later, so the last one goes first.
@@ -274,7 +267,7 @@ function calmOf(
   return calm;
 }
 
-/** States from which neither a goal nor an unfollowed state can be reached. */
+/** Flags the states that reach neither a goal nor an unexplored state. */
 function hopeless({ transitions, isGoal }: MarkovChain): readonly boolean[] {
   const ends = transitions.map((leaving, state) => isGoal[state] === true || leaving.length === 0);
   return findStatesReaching(transitions, ends).map((reaches) => !reaches);
@@ -287,7 +280,7 @@ function checked(found: LastElectionDistribution): LastElectionDistribution {
   throw new Error(`the probabilities of the last election add up to ${total}, not to 1`);
 }
 
-/** By state: is it marked, or does a path lead from it to a marked one? */
+/** Flags the states that are marked or reach a marked state. */
 export function findStatesReaching(
   successors: readonly (readonly { readonly to: number }[])[],
   isMarked: readonly boolean[],

@@ -1,6 +1,6 @@
 /**
- * How a cluster settles while links stay broken: every execution of the prompt schedule in which members
- * tick once a round, in an order drawn anew each time.
+ * Computes how long a cluster takes to stabilize while links stay cut. The network is synchronous,
+ * and members tick once per round in a random order.
  */
 
 import type { Cluster } from "../../../model/cluster/system.ts";
@@ -22,19 +22,19 @@ import type { Rules } from "../../../model/raft/rules.ts";
 import { quorumSize } from "../../../model/raft/node.ts";
 
 export interface StabilizationTimes {
-  /** The most rounds until the last election, in any execution; null: unknown. */
+  /** The worst-case number of rounds until the last election, or null if unknown. */
   readonly worst: number | "unbounded" | null;
-  /** On average, and in 99 of 100 executions; null: unknown, or some never settle. */
+  /** The mean and the 99th percentile. They are null if unknown or infinite. */
   readonly mean: number | null;
   readonly p99: number | null;
-  /** The share of executions that reach a state from which nothing settles. */
+  /** The probability of never stabilizing. */
   readonly never: number;
   readonly states: number;
-  /** Was every state visited, and every step followed? */
+  /** Whether the search was complete. */
   readonly isWhole: boolean;
 }
 
-/** If there is no worst case, the search for a mean ends after so many states. */
+/** The state limit for estimating the mean when the worst case is unbounded. */
 const statesForMean = 8_000;
 
 export function computeStabilizationTimes(
@@ -70,9 +70,8 @@ export function computeStabilizationTimes(
 }
 
 /**
- * The end of a round in a healthy cluster. Members that ticked after the leader have one tick since its
- * heartbeat, and the leader has ticked several times since its last quorum check. Each case has its
- * probability.
+ * Lists the timer states of a healthy cluster at the end of a round, with their probabilities. They
+ * vary with the tick order and the time since the leader's last quorum check.
  */
 function startsOf(
   { initial: [{ localStates }], processCount }: Cluster,
@@ -107,7 +106,7 @@ function worstOf({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"
 
 const roundsMax = 10_000;
 const negligible = 1e-12;
-/** A mean is reported only if no more than this share of the executions was cut off. */
+/** A mean is reported only if the truncated probability is at most this. */
 const unseenMost = 1e-3;
 
 function timesOf(rounds: TickRoundGraph): Pick<StabilizationTimes, "mean" | "p99" | "never"> {
@@ -158,7 +157,7 @@ function distributionOf({ graph, lengths, probabilities }: TickRoundGraph): Tick
   };
 }
 
-/** 1 for each state from which a settled state, or an unfollowed one, can be reached. */
+/** Flags the states that reach a stable or an unexplored state. */
 function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
   const flags = flagStatesWithEdge(
     graph,
@@ -170,7 +169,7 @@ function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
 }
 
 /*
- * Which members could lead while links stay broken, and when a cluster is settled for good.
+ * Which members could lead while links stay broken, and when a cluster is stable for good.
  *
  * With check-quorum, a cluster that starts with equal logs and takes no proposals settles if and only if
  * some member is linked both ways with a majority:
@@ -183,13 +182,13 @@ function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
  *    `quorate links`.
  */
 
-/** The slots that are linked both ways with a majority, themselves included. */
+/** Returns the members that have two-way links to a majority, counting themselves. */
 export const findQuorumConnectedMembers = (members: readonly Member[]): readonly number[] =>
   members.flatMap((_, processIndex) =>
     groupOf(members, processIndex).length >= quorumSize(members.length) ? [processIndex] : [],
   );
 
-/** A member that no possible leader hears, even through others, changes nothing: it counts as down. */
+/** Marks as down the members that cannot influence any possible leader, even indirectly. */
 export function markUnreachableMembersDown(members: readonly Member[]): readonly Member[] {
   const reached = new Set(findQuorumConnectedMembers(members));
   for (const from of reached) {
@@ -203,15 +202,16 @@ export function markUnreachableMembersDown(members: readonly Member[]): readonly
 }
 
 /**
- * Is a cluster settled, between two ticks of a prompt network, when no message is in flight? It is if a
- * leader is linked both ways with a majority, and every member linked with it both ways follows it and will
- * not time out before its next heartbeat. This lasts for ever:
- *  - Between two heartbeats a member ticks at most twice, so none of them ever times out, and the leader
- *    hears from a quorum before each check.
- *  - Their leases, and the leader's own, ignore vote requests at a higher term, which needs check-quorum.
- *    So the others never get a majority, and none of them ever leads a higher term.
- *  - A member that is not linked both ways with the leader cannot answer it, so it cannot tell it of a
- *    higher term.
+ * Creates a test for stability between ticks, when no message is in flight. A cluster is stable if
+ * its leader has two-way links to a majority, and every member linked to it follows it and will not
+ * time out before the next heartbeat. This condition is invariant:
+ *
+ * - A member ticks at most twice between heartbeats, so no follower times out and the leader passes
+ *   every quorum check.
+ * - With CheckQuorum, their leases ignore vote requests of a higher term, so no other member wins a
+ *   majority.
+ * - A member without a two-way link cannot respond to the leader, so it cannot report a higher
+ *   term.
  */
 export function createStabilityPredicate(
   membersOf: (form: number) => readonly Member[],
@@ -250,7 +250,9 @@ interface Leading {
   readonly hasHeardQuorum: boolean;
 }
 
-/** The leader of a settled cluster of this form, provided that its members' timers allow it. */
+/**
+ * Returns the leader of a stable cluster of this form, provided that its members' timers allow it.
+ */
 function leadingOf(members: readonly Member[]): Leading | null {
   const quorum = quorumSize(members.length);
   for (const [leader, { up, node }] of members.entries()) {
@@ -271,7 +273,7 @@ function leadingOf(members: readonly Member[]): Leading | null {
   return null;
 }
 
-/** The members that are linked with this slot both ways, itself included. */
+/** Returns the members that are linked with this process both ways, itself included. */
 const groupOf = (members: readonly Member[], processIndex: number): readonly number[] =>
   [...members.keys()].filter(
     (other) =>

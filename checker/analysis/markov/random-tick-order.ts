@@ -1,7 +1,7 @@
 /**
- * Rounds in which the members tick in an order drawn anew each time, until the cluster is settled.
- * A state is a form and the members' timers at the end of a round. States that differ only in
- * which member is which are one, and rounds in which all timers only count are skipped.
+ * Explores rounds with a random tick order until the cluster is stable. A state consists of a form
+ * (see timer-abstraction.ts) and the timers at the end of a round. Symmetric states are merged, and
+ * rounds in which timers only advance are skipped.
  */
 
 import type { StateGraph } from "../../explore/graph.ts";
@@ -15,33 +15,33 @@ import {
 import type { TimerAbstraction, TimerRegion, ElectionTimer } from "./timer-abstraction.ts";
 import type { Rules } from "../../../model/raft/rules.ts";
 
-/** State 0 is before the start, and this one stands for all settled states. */
+/** The id that represents all stable states. State 0 is an artificial initial state. */
 export const stableStateId = 1;
-/** No state has this number: edges to it lead to states that were not followed. */
+/** The target of edges to unexplored states. */
 const unknown = 2 ** 31 - 1;
 
 export interface TickRoundGraph {
   readonly graph: StateGraph;
-  /** By state: how many rounds each of its edges takes. */
+  /** For each state, the number of rounds that its edges take. */
   readonly lengths: readonly number[];
-  /** By edge. */
+  /** The probability of each edge. */
   readonly probabilities: readonly number[];
 }
 
-/** The members' timers at the end of a round, with the probability of that. */
+/** The members' timers at the end of a round, with their probability. */
 export interface WeightedTimers {
   readonly timers: readonly ElectionTimer[];
   readonly probability: number;
 }
 
-/** See link-failures.ts. `codes`: each slot's timer; `ticked`: a bit for each slot that ticked in this round. */
+/** Tests for stability, given each member's timer code and a bit set of those that have ticked. */
 export type StabilityPredicate = (
   form: number,
   codes: readonly number[],
   ticked: number,
 ) => boolean;
 
-/** By state. */
+/** Maps states to probabilities. */
 type Chances = Map<number, number>;
 
 function add(chances: Chances | undefined, state: number, probability: number): void {
@@ -52,11 +52,13 @@ export class RandomTickOrderExplorer {
   readonly #forms: TimerAbstraction;
   readonly #turns: TickTransitionTable;
   readonly #isSettled: StabilityPredicate;
-  /** The slots that are up, and the same as bits. */
+  /** The indexes of the running members. `#everyone` is the same as a bit set. */
   readonly #slots: readonly number[];
   readonly #everyone: number;
   readonly #codes: number[] = [];
-  /** By the slots that have ticked in this round: each packed state in which the cluster may then be. */
+  /**
+   * The distribution over packed states, for each set of members that have ticked in this round.
+   */
   readonly #within: readonly Chances[];
   readonly #numbers = new Map<number, number>();
   readonly #states: number[] = [-1, -1];
@@ -100,7 +102,7 @@ export class RandomTickOrderExplorer {
     this.#append(new Map(), 0);
   }
 
-  /** Until so many states are known, or no more follow. */
+  /** Explores until `count` states are known or the graph is complete. */
   expand(count: number): void {
     while (!this.isWhole && this.#states.length < count) this.#expandNext();
   }
@@ -114,7 +116,7 @@ export class RandomTickOrderExplorer {
     this.#lengths.push(length);
   }
 
-  /** The next round in which timers do more than count. */
+  /** Expands the next state, skipping rounds in which timers only advance. */
   #expandNext(): void {
     const { unpack, pack, idleTicks, afterIdle } = this.#turns;
     const codes = this.#codes;
@@ -142,7 +144,7 @@ export class RandomTickOrderExplorer {
   }
 
   /**
-   * Each of the remaining slots is equally likely to tick next. States for which the end of the round does
+   * Each of the remaining processes is equally likely to tick next. States for which the end of the round does
    * not matter go to `ends`.
    */
   #tick(packed: number, ticked: number, probability: number, ends: Chances): void {
@@ -170,7 +172,7 @@ export class RandomTickOrderExplorer {
     }
   }
 
-  /** The number of a state at the end of a round. */
+  /** Returns the number of a state at the end of a round. */
   #ended(form: number, codes: readonly number[]): number {
     if (this.#isSettled(form, codes, 0)) return stableStateId;
     const { pack } = this.#turns;
@@ -188,23 +190,20 @@ export class RandomTickOrderExplorer {
   }
 }
 
-/*
- * Forms and timers as numbers, and a table of what each tick does to them: the rules run once for each form
- * and its stand-ins.
- */
+/* A numeric encoding of forms and timers, with a table of the effects of each tick. */
 
 export interface TickTransitionTable {
   readonly codeOf: (timer: ElectionTimer) => number;
   readonly timerAt: (code: number) => ElectionTimer;
-  /** One number for a form and the timer of each slot. */
+  /** Returns one number for a form and the timer of each process. */
   readonly pack: (form: number, codes: readonly number[]) => number;
   /** Writes the timers' codes, and returns the form. */
   readonly unpack: (packed: number, codes: number[]) => number;
-  /** How many ticks of this slot certainly do nothing but count. */
+  /** Returns how many ticks of this process certainly do nothing but count. */
   readonly idleTicks: (form: number, processIndex: number, code: number) => number;
-  /** The code after one such tick. */
+  /** Returns the code after one such tick. */
   readonly afterIdle: (code: number) => number;
-  /** Each outcome of this slot's tick, with everything that follows from it. */
+  /** Visits each outcome of a member's tick and the deliveries that follow. */
   readonly each: (
     form: number,
     codes: readonly number[],
@@ -219,7 +218,7 @@ type Visit = (form: number, codes: readonly number[], probability: number) => vo
 interface Way {
   readonly form: number;
   readonly probability: number;
-  /** Per slot: from the code of a timer before to the one after. */
+  /** For each member, maps its timer code before the tick to the code after it. */
   readonly after: readonly Int32Array[];
 }
 
@@ -294,7 +293,7 @@ const packingOf = (
   },
 });
 
-/** Every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
+/** Returns every possible timer: its ticks are below its timeout, which is from E to 2E - 1. */
 function codesOf(
   electionTick: number,
 ): Pick<TickTransitionTable, "codeOf"> & { readonly timers: readonly ElectionTimer[] } {
@@ -320,7 +319,7 @@ function codesOf(
   };
 }
 
-/** `standCode`: the stand-in of each slot, in two bits each. */
+/** Computes the outcomes of a tick. `standCode` holds each member's timer region in two bits. */
 function waysFrom(
   forms: TimerAbstraction,
   processCount: number,
@@ -334,7 +333,7 @@ function waysFrom(
     const found = tables.get(key);
     if (found !== undefined) return found;
     const table = Int32Array.from(timers, (before) => {
-      // A stand-in stands only for some timers.
+      // A region contains only some of the timers.
       const { elapsed, timeout, isOpen } = concretizeTimer(
         after,
         timerRegions[stand],

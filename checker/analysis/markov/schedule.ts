@@ -1,5 +1,5 @@
 /**
- * The prompt schedule. In a round every member ticks once, in a fixed order. After each tick all messages
+ * The synchronous schedule. In a round every member ticks once, in a fixed order. After each tick all messages
  * are delivered, first sent first, before the next member ticks. The environment does nothing, except that
  * a restarted member's peers connect at once. Only the timeouts are random.
  */
@@ -9,7 +9,7 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { InputWithoutDraws } from "../../../model/raft/inputs.ts";
 import type { Message } from "../../../model/raft/message.ts";
 
-/** One outcome of some steps, and what happened in them. */
+/** One outcome of a tick, with its probability and event counts. */
 export interface TickOutcome {
   readonly members: readonly Member[];
   readonly probability: number;
@@ -18,12 +18,12 @@ export interface TickOutcome {
   readonly stepDowns: number;
 }
 
-/** Messages in flight, the first sent first. */
+/** A partial outcome, with the messages in flight in sending order. */
 interface Branch extends TickOutcome {
   readonly queue: readonly Message[];
 }
 
-/** One member's tick and everything that follows from it; a member that is down does nothing. */
+/** Ticks one member and delivers all resulting messages. A crashed member does nothing. */
 export function tickAndDeliverAll(
   cluster: Cluster,
   members: readonly Member[],
@@ -34,10 +34,7 @@ export function tickAndDeliverAll(
   return ticked(cluster, start, processIndex).flatMap((branch) => delivered(cluster, branch));
 }
 
-/**
- * The ticks that restarted members make up pass now, as their peers connect at once. Then all messages that
- * this sent are delivered.
- */
+/** Performs the tick advance of restarted members and delivers all resulting messages. */
 export function connectRestartedMembers(
   cluster: Cluster,
   members: readonly Member[],
@@ -71,7 +68,7 @@ const started = (members: readonly Member[]): Branch => ({
   queue: [],
 });
 
-/** Both outcomes if an open timeout may expire now, but need not. */
+/** Ticks one member, branching on whether an undrawn timeout expires. */
 function ticked(cluster: Cluster, branch: Branch, processIndex: number): readonly Branch[] {
   const rules = cluster.memberRules[processIndex] ?? cluster.rules;
   const { node } = memberAt(branch, processIndex);
@@ -107,9 +104,9 @@ export const timeoutExpiryProbability = (timeout: number, electionTick: number):
   1 / (2 * electionTick - timeout);
 
 /**
- * The same for a timer that a leader's message does not restart (`Rules.followersTimer`). When the last
- * message comes, such a timer is anywhere in its run: it has r ticks left with a probability in proportion
- * to that of a run of r ticks or more. If they are too few, another run follows.
+ * Returns the expiry probability of a free-running timer (`Rules.followersTimer`). When the last
+ * message arrives, the timer has r ticks left with a probability proportional to that of a period
+ * of at least r ticks. If r is too small, another period follows.
  */
 export function freeRunningExpiryProbability(timeout: number, electionTick: number): number {
   const runs = Array.from({ length: electionTick }, (_, more) => electionTick + more);
@@ -128,7 +125,7 @@ export function freeRunningExpiryProbability(timeout: number, electionTick: numb
   return (chances.get(timeout) ?? 0) / later;
 }
 
-/** A turn never delivers so many messages; if it does, the model has a bug. */
+/** More deliveries than this after one tick indicate a bug in the model. */
 const mostDeliveries = 100_000;
 
 /** Delivers everything, including what the deliveries send. */
@@ -154,10 +151,10 @@ function delivered(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
   throw new Error(`${cluster.name}: after a tick, ${mostDeliveries} deliveries have not ended`);
 }
 
-/** Members by result, so that equal ones are the same object. */
+/** Interns members by step result. */
 const known = new WeakMap<object, Member>();
 
-/** A step of one member: one outcome, or equally likely ones if timeouts are drawn at the reset. */
+/** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
 function taken(
   { steps, carries }: Cluster,
   branch: Branch,

@@ -1,11 +1,10 @@
 /**
- * Forms: canonical states of a cluster without the members' election timers, and what a turn does to a form
- * and to the timers beside it.
+ * Separates a cluster state into its election timers and the canonical remainder, called its form.
  *
- * Timers are replaced by stand-ins, so that the rules run once for many timers. They run with an election
- * timeout of their own, and each stand-in is on the same side of every comparison as the timers that it
- * stands for. After a turn, a member's ticks are 0 (reset), the stand-in's (unchanged) or one more
- * (ticked), and nothing else.
+ * Each timer is replaced by the representative of its region, so the rules run once for many
+ * timers. A representative is on the same side of every comparison as the timers in its region. A
+ * tick can only reset a timer, increment it or leave it unchanged, and that effect carries over to
+ * the real timer.
  */
 
 import type { Cluster } from "../../../model/cluster/system.ts";
@@ -22,7 +21,7 @@ export interface ElectionTimer {
 }
 
 interface Turned {
-  /** `beyond`: a bound was hit, so what follows is unknown. */
+  /** This is `outOfBoundsStateId` if a bound was hit. */
   readonly form: number;
   readonly timers: readonly ElectionTimer[];
   readonly probability: number;
@@ -34,7 +33,7 @@ export interface TimerAbstraction {
   readonly formOf: (members: readonly Member[]) => number;
   readonly membersOf: (form: number) => readonly Member[];
   readonly leads: (form: number, processIndex: number) => boolean;
-  /** One member's tick and everything that follows from it, with given stand-ins. */
+  /** Returns the outcomes of one member's tick, given each member's timer region. */
   readonly turnOf: (
     form: number,
     processIndex: number,
@@ -43,14 +42,14 @@ export interface TimerAbstraction {
   readonly renamings: readonly Renaming[];
 }
 
-/** A renaming of members that keeps the links as they are: a form and the renamed form behave alike. */
+/** A permutation of members that preserves the links, and therefore the behaviour. */
 interface Renaming {
-  /** The slot to which each slot moves. */
+  /** The new index of each process. */
   readonly processIndexes: readonly number[];
   readonly formOf: (form: number) => number;
 }
 
-/** The election timeout while stand-ins are used; the other numbers here are above or below it. */
+/** The election timeout against which the regions' representatives are defined. */
 const standingTick = 8;
 const fresh: ElectionTimer = { elapsed: 0, timeout: standingTick, isOpen: true };
 export const timerRegions = {
@@ -65,10 +64,10 @@ export const timerRegions = {
 } as const;
 export type TimerRegion = keyof typeof timerRegions;
 
-/** The cluster with this election timeout, with or without renamings. */
+/** Creates the cluster for an election timeout, with or without symmetry. */
 export type ClusterFactory = (electionTick: number, symmetry: "none" | "members") => Cluster;
 
-/** `first`: the members at the start; those that are down stay down. */
+/** Creates the abstraction for the initial members `first`. Crashed members stay down. */
 export function createTimerAbstraction(
   sized: ClusterFactory,
   first: readonly Member[],
@@ -133,7 +132,7 @@ function renamingsOf(
     const renamedAt = all.map((processIndex) =>
       memoizeByObject((member: Member) => apply(processIndex, member).node),
     );
-    // A link is kept at one of its ends, so this stays with the slot.
+    // A link is stored at one of its ends, so link state is not permuted.
     const renamed = (members: readonly Member[]): readonly Member[] =>
       members.map((member, to) => {
         const from = processIndexes.indexOf(to);
@@ -147,7 +146,10 @@ function renamingsOf(
   });
 }
 
-/** The probability that the timeout of a member that does not lead expires with its next tick. */
+/**
+ * Returns the probability that the timeout of a member that does not lead expires with its next
+ * tick.
+ */
 export function nextTickExpiryProbability(
   { elapsed, timeout, isOpen }: ElectionTimer,
   electionTick: number,
@@ -156,7 +158,7 @@ export function nextTickExpiryProbability(
   return isOpen ? timeoutExpiryProbability(timeout, electionTick) : 1;
 }
 
-/** For the member that ticks, the ticks after its tick count; for the others, the present ones. */
+/** Returns a timer's region. For the ticking member, the value after its tick decides. */
 export function timerRegionOf(
   { elapsed }: ElectionTimer,
   electionTick: number,
@@ -166,7 +168,7 @@ export function timerRegionOf(
   return ticks && elapsed + 1 >= electionTick ? "due" : "young";
 }
 
-/** What happened to the stand-in also happens to the timer. */
+/** Applies the change of a representative timer to the real timer. */
 export function concretizeTimer(
   after: ElectionTimer,
   stoodIn: ElectionTimer,
@@ -177,7 +179,7 @@ export function concretizeTimer(
   if (after.timeout === standingTick) return atLeast(electionTick, elapsed, electionTick);
   const isKnown = !after.isOpen;
   if (isKnown) return { elapsed, timeout: before.elapsed + 1, isOpen: false };
-  // A tick that reaches the timeout without ending it shows that the draw was a longer one.
+  // If the timer passes its lower bound without expiring, the bound rises.
   const isSurvived = before.isOpen && elapsed > 0 && elapsed >= before.timeout;
   return isSurvived ? atLeast(elapsed + 1, elapsed, electionTick) : { ...before, elapsed };
 }
@@ -203,7 +205,7 @@ const withTimer = (member: Member, { elapsed, timeout, isOpen }: ElectionTimer):
   node: { ...member.node, electionElapsed: elapsed, timeout, timeoutOpen: isOpen },
 });
 
-/** Does a message from one slot reach another? */
+/** Tests whether a message from one member reaches another. */
 export function canDeliverBetween(members: readonly Member[], from: number, to: number): boolean {
   const [sender, receiver] = [members[from], members[to]];
   if (sender === undefined || receiver === undefined || !sender.up || !receiver.up) return false;

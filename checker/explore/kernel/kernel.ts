@@ -1,15 +1,15 @@
 /**
- * The kernel (AssemblyScript; `npm run kernel` compiles it): finds the successors of packed states, and
- * which of them are new. What an action, a message or a canonical form does is asked of the host once.
+ * The inner loop of the search, in AssemblyScript; `npm run kernel` compiles it. It computes and
+ * deduplicates the successors of packed states, and caches every query to the host.
  */
 
 import * as at from "./layout";
 
-/** An answer of the system; below 0: refused by bound `~answer`. */
+/** Queries the host. A negative result means that the bound `~answer` was hit. */
 @external("host", "answer")
 declare function answer(question: i32, a: i32, b: i32): i32;
 
-/** The step from `source` to the packed state at `to` violates properties, a bit each. */
+/** Reports the bit set of properties that the step from `source` to the state at `to` violates. */
 @external("host", "violation")
 declare function onViolation(properties: i32, source: i32, to: usize): void;
 
@@ -23,13 +23,13 @@ let hasCanonical: bool = false;
 let hasProperties: bool = false;
 let keepsGraph: bool = false;
 
-/** Of this expansion: new states, and edges. */
+/** The numbers of new states and edges in the current expansion. */
 export let found: i32 = 0;
 export let emitted: i32 = 0;
 export let states: i32 = 0;
-/** Memory has no more room: what this expansion found is of no use. */
+/** Set when memory runs out, which invalidates the current expansion. */
 export let isFull: bool = false;
-/** Properties that nothing has violated yet, a bit each. */
+/** The bit set of properties that are not yet violated. */
 export let holding: i32 = 0;
 
 export function start(slotCount: i32, canonical: bool, properties: i32, graph: bool): void {
@@ -99,7 +99,7 @@ export function unpack(from: usize, to: usize): void {
 // Hash tables with open addressing. A key is one word or more, the first of them never 0. An entry's home
 // grows with its hash, so that a table can be enlarged where it is.
 
-/** Beyond the last home, for keys that find theirs taken. */
+/** Overflow slots after the last home position. */
 const tail: u32 = 4096;
 
 @inline
@@ -135,7 +135,7 @@ function copyState(from: usize, to: usize): void {
   for (let word = 0; word < WORDS; word += 1) store<i64>(to + 8 * word, load<i64>(from + 8 * word));
 }
 
-/** Eight bytes or more, in fours. */
+/** Copies an entry whose size is a multiple of four bytes, and at least eight. */
 @inline
 function copyEntry(from: usize, to: usize, bytes: u32): void {
   let byte: u32 = 0;
@@ -143,7 +143,7 @@ function copyEntry(from: usize, to: usize, bytes: u32): void {
   if (byte < bytes) store<i32>(to + byte, load<i32>(from + byte));
 }
 
-/** Moves entries from the end to the beginning; those whose new home lies before their place wait aside. */
+/** Rehashes in place, from the end. Entries that would move backwards are buffered. */
 function enlarge(table: usize, bytes: u32, keyWords: i32, old: u32, places: u32): void {
   let aside: usize = at.asideAt;
   for (let from = table + (old + tail - 1) * bytes; from >= table; from -= bytes) {
@@ -173,7 +173,7 @@ export let maxMemoPlaces: u32 = at.memoPlacesMax;
 export let memoPlaces: u32 = 1 << 12;
 export let memoCount: i32 = 0;
 
-/** The answer to a question that has perhaps been asked before. */
+/** Queries the host through the cache. */
 function ask(question: i32, a: i32, b: i32): i32 {
   const key = (<i64>question << 58) | (<i64>a << 31) | <i64>b;
   const hash = hashOfWord(key);
@@ -202,7 +202,7 @@ function ask(question: i32, a: i32, b: i32): i32 {
   return value;
 }
 
-/** What a guard makes of the shared state, or below 0 the bound that refuses. Asked for each successor. */
+/** Applies a guard to the shared state. A negative result encodes a bound hit. */
 @inline
 function pass(guard: i32, shared: i32): i32 {
   if ((guard | shared) >= at.gridSide) return ask(at.askGuard, guard, shared);
@@ -216,7 +216,7 @@ function pass(guard: i32, shared: i32): i32 {
 
 // Successors.
 
-/** Expands sources until all are, or there is no more room for what they lead to. Returns how many. */
+/** Expands states until all are done or the output buffer is full. Returns how many it expanded. */
 export function expand(sources: i32): i32 {
   found = 0;
   emitted = 0;
@@ -237,7 +237,7 @@ function movesOf(part: i32): usize {
   return known != 0 ? known : answer(at.askMoves, part, 0);
 }
 
-/** The first process's ample action alone; false where there is none or a bound refuses it. */
+/** Takes the first ample transition. Returns false if there is none or a bound prevents it. */
 function takeAmple(source: i32): bool {
   for (let slot = 0; slot < slots; slot += 1) {
     const ample = load<i32>(movesOf(component(at.draftAt, slot)), at.movesAmple);
@@ -267,7 +267,7 @@ function refuse(bound: i32): void {
   store<i64>(counter, load<i64>(counter) + 1);
 }
 
-/** One move: its guard, then its messages in order. The draft is afterwards as it was. */
+/** Applies a transition's guard and messages, then restores the draft state. */
 function take(slot: i32, move: usize, source: i32): void {
   const part = component(at.draftAt, slot);
   const shared = component(at.draftAt, slots);
@@ -290,7 +290,7 @@ function take(slot: i32, move: usize, source: i32): void {
   setComponent(at.draftAt, slots, shared);
 }
 
-/** Messages from `sent` up to `end` are received, in each way in which they can be. */
+/** Delivers the messages from `sent` to `end`, branching on their outcomes. */
 function send(sent: usize, end: usize, source: i32, label: i32, violated: i32): void {
   if (sent == end) return emit(at.draftAt, source, label, violated);
   const to = load<i32>(sent);
@@ -320,7 +320,7 @@ function send(sent: usize, end: usize, source: i32, label: i32, violated: i32): 
   setComponent(at.draftAt, to, part);
 }
 
-/** What leads to the one state that is kept of all that differ by a relabelling; 0: it is that. */
+/** Returns the relabelling to a state's canonical form, or 0 if it is canonical. */
 function relabellingOf(state: usize): i32 {
   let signatures = 0;
   for (let slot = 0; slot < slots; slot += 1) {
@@ -330,7 +330,7 @@ function relabellingOf(state: usize): i32 {
   return ask(at.askRelabelling, signatures, 0);
 }
 
-/** The components of a state relabelled. */
+/** Applies a relabelling and returns the address of the result. */
 function canonicalOf(state: usize, relabelling: i32): usize {
   const record: usize = at.relabellingsAt + relabelling * at.relabellingBytes;
   const bound = load<i32>(record);
@@ -349,15 +349,15 @@ function canonicalOf(state: usize, relabelling: i32): usize {
 let staged: i32 = 0;
 let visitedBytes: u32 = 8;
 let visitedPlaces: u32 = 1 << 12;
-/** Of what was read ahead: kept, so that the reads are not left out as useless. */
+/** Accumulates prefetched words, so that the compiler keeps the loads. */
 export let touched: i64 = 0;
 
-/** Of both tables. */
+/** Returns the combined size of the cache and the visited set. */
 export function bytes(): f64 {
   return <f64>memoPlaces * at.memoEntryBytes + <f64>(visitedPlaces + tail) * <f64>visitedBytes;
 }
 
-/** Adds a state, in each form in which it is kept: a successor, or (source -1) an initial state. */
+/** Adds every canonical form of a state. `source` is -1 for an initial state. */
 export function emit(state: usize, source: i32, label: i32, violated: i32): void {
   let relabelling = hasCanonical ? relabellingOf(state) : 0;
   if (relabelling == 0) return stage(state, source, label, violated);
@@ -443,7 +443,7 @@ function add(state: usize, to: usize, source: i32): void {
   if (violated != 0) violation(violated, source, state);
 }
 
-/** The properties that a packed state violates, a bit each. */
+/** Returns the bit set of properties that a packed state violates. */
 function verdictOf(packed: usize): i32 {
   const state: usize = at.canonicalAt;
   unpack(packed, state);

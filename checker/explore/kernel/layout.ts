@@ -1,22 +1,25 @@
 /**
- * The kernel's memory, as integers alone: TypeScript and AssemblyScript both read this file. Regions are
- * wide apart, as memory that nothing has touched costs nothing.
+ * The kernel's memory layout, shared by TypeScript and AssemblyScript. Regions are far apart,
+ * because untouched pages cost nothing.
  */
 
 /** Process states per global state, and 64-bit words of a packed one. */
 export const slotsMax = 16;
 export const wordsMax = 4;
 
-/** Components of the successor that is being made, of its canonical form, and of a state that violates. */
+/** Unpacked buffers for the current successor, its canonical form, and a violating state. */
 export const draftAt = 0x0001_1000;
 export const canonicalAt = 0x0001_1080;
 export const violatingAt = 0x0001_1100;
 
-/** Per bound, how often it refused (64 bits). */
+/** A 64-bit hit counter per bound. */
 export const refusalsAt = 0x0001_2000;
 export const boundsMax = 512;
 
-/** Per relabelling: the bound that it hits (from 1; 0: none), where each slot goes, another one or 0. */
+/**
+ * Each relabelling has a bound hit (0 for none), a process permutation, and an optional
+ * alternative.
+ */
 export const relabellingsAt = 0x1b00_0000;
 export const relabellingBytes = 128;
 export const relabellingOther = 124;
@@ -33,34 +36,34 @@ export const batchMax = 1024;
 export const originsAt = 0x00a2_0000;
 export const homesAt = 0x00a3_0000;
 
-/** Successors that were found lately, each where its hash says. */
+/** A direct-mapped cache of recent successors. */
 export const recentAt = 0x00b0_0000;
 export const recentBits = 14;
 
-/** Entries that a growing table puts aside. */
+/** A buffer for rehashing. */
 export const asideAt = 0x00c0_0000;
 export const asideEnd = 0x0100_0000;
 
-/** What an expansion hands back: new states with the source of each, and edges (target, label). */
+/** The output of an expansion: new states with their sources, and edges as (target, label). */
 export const foundAt = 0x0100_0000;
 export const originsOfFoundAt = 0x0180_0000;
 export const edgesAt = 0x0190_0000;
 export const emittedMax = 0x0002_0000;
-/** More successors than one state may have. */
+/** An exclusive upper bound on the successors of one state. */
 export const degreeMax = 0x0001_0000;
 
-/** What the first guards make of the first shared states; 0: not known yet. */
+/** A dense cache of guard results for small ids. Zero means not computed. */
 export const gridAt = 0x01a0_0000;
 export const gridSide = 1024;
 
-/** Per shared state: what `receive` may know of it, and what properties see of it. */
+/** Each shared state has its view for `receive` and its observation. */
 export const sharedsAt = 0x0200_0000;
 export const sharedBytes = 8;
 export const sharedView = 0;
 export const sharedSeen = 4;
 export const sharedsMax = 0x0040_0000;
 
-/** Per process state: where its moves are, its signature, what properties see of it. */
+/** Each local state has the address of its transitions, its signature and its observation. */
 export const partsAt = 0x0400_0000;
 export const partBytes = 12;
 export const partMoves = 0;
@@ -72,35 +75,37 @@ export const partsMax = 0x0050_0000;
 export const rulesAt = 0x0800_0000;
 export const rulesEnd = 0x1b00_0000;
 
-/** Moves of a process state: how many, the address of the ample one or 0, times expanded, the moves. */
+/** A transition list has a count, the ample transition's address or 0, and an expansion counter. */
 export const movesCount = 0;
 export const movesAmple = 4;
 export const movesTimes = 8;
 export const movesFirst = 12;
 
-/** A move: its bytes, the state afterwards, a guard or 0, its label, properties violated, times taken. */
+/** A transition has a size, a target, a guard or 0, a label, violated properties and a counter. */
 export const moveBytes = 0;
 export const movePart = 4;
 export const moveGuard = 8;
 export const moveLabel = 12;
 export const moveViolated = 16;
 export const moveTimes = 20;
-/** Then its messages, each as receiver and message. */
+/** Its messages follow, each as a receiver and a message id. */
 export const moveSent = 24;
 export const sentBytes = 8;
 
-/** Outcomes of a message: how many (0: then the bound that refused); each is state, guard, violated. */
+/**
+ * A count of outcomes precedes their (state, guard, violations). If it is 0, a bound id follows.
+ */
 export const outcomesFirst = 4;
 export const outcomeBytes = 12;
 
-/** What the system answered to questions: key, value. Then the visited set, to the end of memory. */
+/** The query cache, followed by the visited set, which extends to the end of memory. */
 export const memoAt = 0x1f00_0000;
 export const memoEntryBytes = 16;
 export const memoPlacesMax = 0x0200_0000;
 export const visitedAt = 0x3f10_0000;
 export const pagesAtStart = 0x3f20;
 
-/** What the kernel asks: about a process or shared state or a tuple, and something else. */
+/** The kinds of query to the host. */
 export const askMoves = 1;
 export const askGuard = 2;
 export const askReceived = 3;

@@ -20,7 +20,7 @@ function edgesOf({ graph, stateAt }: Found): readonly (readonly Edge[])[] {
   if (graph === null) throw new Error("the search kept no graph");
   const { states, starts, targets, edgeLabels: all } = graph;
   const shown = (source: number, own: number): number => {
-    const isDeposed = (own & edgeLabelBits.deposition) !== 0 && decodeSenderLabel(own) !== 0;
+    const isDeposed = (own & edgeLabelBits.stepDown) !== 0 && decodeSenderLabel(own) !== 0;
     const isDisturbance =
       isDeposed && isDisruptiveServer(stateAt(source).localStates, decodeSenderLabel(own));
     // What is settled is one state, whatever may still be lost there.

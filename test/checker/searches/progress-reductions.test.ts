@@ -99,7 +99,7 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
     const hasLeader = flagStates((_processIndex, { up, node }) => up && node.role === "leader");
     // What is settled bears the losses that may still come.
     const stable = findStableStates(graph, hasLeader, {
-      restless: edgeLabelBits.campaign | edgeLabelBits.deposition,
+      restless: edgeLabelBits.campaign | edgeLabelBits.stepDown,
       faults: 0,
     });
     let told = 0;
@@ -132,7 +132,7 @@ slowTest(
         limits,
       });
       assert.ok(graph !== null);
-      const restless = edgeLabelBits.campaign | edgeLabelBits.deposition;
+      const restless = edgeLabelBits.campaign | edgeLabelBits.stepDown;
       const flags = flagStatesWithEdge(graph, 0, (bits) => (bits & restless) !== 0);
       flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
       const isSettled = tellingSettled(question);
