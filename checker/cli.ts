@@ -81,9 +81,9 @@ const commandGroups = {
   "Utilities:": [addListCommand, addSweepCommand, addWorkerCommand],
 };
 
-const argumentText = (one: Argument): string => {
-  const text = `${one.name()}${one.variadic ? "..." : ""}`;
-  return one.required ? `<${text}>` : `[${text}]`;
+const argumentText = (argument: Argument): string => {
+  const text = `${argument.name()}${argument.variadic ? "..." : ""}`;
+  return argument.required ? `<${text}>` : `[${text}]`;
 };
 
 const examples = `
@@ -112,9 +112,11 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
     .configureOutput({ writeErr: err, writeOut: (text) => out(text.trimEnd()) })
     .configureHelp({
       optionDescription: withoutPlainDefault,
-      subcommandTerm: (one) => [one.name(), ...one.registeredArguments.map(argumentText)].join(" "),
+      subcommandTerm: (command) =>
+        [command.name(), ...command.registeredArguments.map(argumentText)].join(" "),
       // The top-level help lists only commands.
-      visibleOptions: (one) => (one.parent === null ? [] : new Help().visibleOptions(one)),
+      visibleOptions: (command) =>
+        command.parent === null ? [] : new Help().visibleOptions(command),
     })
     .addHelpCommand(
       new Command("help")
@@ -131,7 +133,8 @@ export async function main(args: readonly string[], { out, err } = standard): Pr
     for (const addCommand of commands) addCommand(quorate, context);
   }
   quorate.commands.forEach(addJsonAlias);
-  for (const one of quorate.commands) one.showHelpAfterError(`(see: quorate ${one.name()} --help)`);
+  for (const command of quorate.commands)
+    command.showHelpAfterError(`(see: quorate ${command.name()} --help)`);
   try {
     const renamed = describeRenamedArgument(args);
     if (renamed !== null) throw new UsageError(renamed);

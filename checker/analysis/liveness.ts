@@ -15,7 +15,7 @@ export interface EventuallyOptions {
 }
 
 /** The size of a set of states, and the shortest path to one of them. */
-interface Some {
+interface StateSet {
   readonly states: number;
   readonly path: GraphPath;
 }
@@ -23,7 +23,7 @@ interface Some {
 export type EventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }
-  | ({ readonly kind: "stuck" } & Some);
+  | ({ readonly kind: "stuck" } & StateSet);
 
 /**
  * Checks that every execution from every reachable state reaches a good state (AG AF good). It
@@ -54,14 +54,14 @@ export function checkAlwaysEventually(
   });
   flagBackwardReachable(graph, components, faults, canMove);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) canMove[state] = 1;
-  const stuck = unflagged(graph, canMove);
+  const stuck = findUnflagged(graph, canMove);
   return stuck === null ? { kind: "holds" } : { kind: "stuck", ...stuck };
 }
 
 /** `canReach` is 0 for the states that violate the property. */
 export type ReachabilityResult =
   | { readonly kind: "holds" }
-  | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & Some);
+  | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & StateSet);
 
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
@@ -78,7 +78,7 @@ export function checkAlwaysReachable(
   const flags = flagStatesWithEdge(graph, without, (_marks, target) => target >= graph.states);
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
   flagBackwardReachable(graph, components, without, flags);
-  const lost = unflagged(graph, flags);
+  const lost = findUnflagged(graph, flags);
   return lost === null ? { kind: "holds" } : { kind: "violated", canReach: flags, ...lost };
 }
 
@@ -116,7 +116,7 @@ function hasEdgeInside(
 }
 
 /** Counts the unflagged states and finds the nearest. Returns null if there are none. */
-function unflagged(graph: StateGraph, flags: Uint8Array): Some | null {
+function findUnflagged(graph: StateGraph, flags: Uint8Array): StateSet | null {
   let states = 0;
   for (const flag of flags) if (flag === 0) states += 1;
   if (states === 0) return null;

@@ -35,8 +35,8 @@ export function findShortestPath(
   walker = new BfsPathFinder(graph),
 ): GraphPath | null {
   if (isGoal(0)) return emptyPath;
-  const judge: EdgeVisitor = (_edge, _source, target) => (isGoal(target) ? "arrive" : "follow");
-  return walker.find(0, judge);
+  const visitor: EdgeVisitor = (_edge, _source, target) => (isGoal(target) ? "arrive" : "follow");
+  return walker.find(0, visitor);
 }
 
 export const emptyPath: GraphPath = { states: [0], edges: [] };
@@ -81,38 +81,38 @@ export class BfsPathFinder {
    * Returns the shortest non-empty path that the visitor accepts, or null. Only its last state can
    * be on the frontier. The result is deterministic.
    */
-  find(from: number, judge: EdgeVisitor): GraphPath | null {
+  find(from: number, visitor: EdgeVisitor): GraphPath | null {
     if (from >= this.#graph.states) return null;
     this.#queue[0] = from;
     this.#arrivals[from] = isStart;
-    const { last, reached } = this.#walk(judge);
+    const { last, reached } = this.#walk(visitor);
     const path = last === null ? null : this.#pathBy(last);
-    for (let at = 0; at < reached; at += 1) this.#arrivals[this.#queue[at] as number] = unseen;
+    for (let i = 0; i < reached; i += 1) this.#arrivals[this.#queue[i] as number] = unseen;
     return path;
   }
 
   /** Runs one search. `last` is the accepted edge, or null. */
-  #walk(judge: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
+  #walk(visitor: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
     const { states, starts, targets } = this.#graph;
     const arrivals = this.#arrivals;
     const queue = this.#queue;
     let reached = 1;
     let length = 1;
     let levelEnd = 1;
-    for (let at = 0; at < reached; at += 1) {
-      if ((at & 0xffff) === 0) this.#graph.throwIfAborted?.();
-      const source = queue[at] as number;
+    for (let i = 0; i < reached; i += 1) {
+      if ((i & 0xffff) === 0) this.#graph.throwIfAborted?.();
+      const source = queue[i] as number;
       const end = starts[source + 1] as number;
       for (let edge = starts[source] as number; edge < end; edge += 1) {
         const target = targets[edge] as number;
-        const verdict = judge(edge, source, target, length);
+        const verdict = visitor(edge, source, target, length);
         if (verdict === "arrive") return { last: edge, reached };
         if (verdict === "ignore" || target >= states || arrivals[target] !== unseen) continue;
         arrivals[target] = edge + 1;
         queue[reached] = target;
         reached += 1;
       }
-      if (at + 1 < levelEnd) continue;
+      if (i + 1 < levelEnd) continue;
       length += 1;
       levelEnd = reached;
     }
@@ -145,7 +145,7 @@ export interface LassoOptions {
 }
 
 /** The number of candidate edges to try. */
-const candidatesMax = 64;
+const maxCandidates = 64;
 
 /**
  * Finds a short lasso through a wanted edge near the initial state. Returns null if there is none.
@@ -170,7 +170,7 @@ export function findShortLasso(
   const candidates: { readonly edge: number; readonly length: number }[] = [];
   walker.find(0, (edge, source, target, length) => {
     if (isInside(edge, source, target) && isWanted(edge, source)) candidates.push({ edge, length });
-    return candidates.length === candidatesMax ? "arrive" : "follow";
+    return candidates.length === maxCandidates ? "arrive" : "follow";
   });
   let cycle: GraphPath | null = null;
   let totalMin = Infinity;
@@ -181,7 +181,7 @@ export function findShortLasso(
   if (cycle === null) return null;
   const onCycle = new Set(cycle.states);
   const stem = findShortestPath(graph, (state) => onCycle.has(state), walker);
-  return stem === null ? null : { stem, cycle: turnedTo(cycle, stem.states.at(-1) ?? 0) };
+  return stem === null ? null : { stem, cycle: rotateCycle(cycle, stem.states.at(-1) ?? 0) };
 }
 
 /** Returns the shortest cycle that starts with an edge, or null if it exceeds the length limit. */
@@ -204,7 +204,7 @@ function cycleThrough(
 }
 
 /** Rotates a cycle so that it starts at `first`. */
-function turnedTo({ states, edges }: GraphPath, first: number): GraphPath {
+function rotateCycle({ states, edges }: GraphPath, first: number): GraphPath {
   const at = Math.max(0, states.indexOf(first));
   return {
     states: [...states.slice(at, -1), ...states.slice(0, at), first],

@@ -107,7 +107,7 @@ export function analyzeProgress(
   });
   const isWhole = explored.frontier === 0 && limitingBounds.length === 0;
   const hasLeader = statesWithLeader(explored);
-  const stable = stableIn(graph, hasLeader);
+  const stable = flagStableStates(graph, hasLeader);
   // A cycle without a leader is a clearer counterexample than one with an unstable leader.
   const isLeaderless = (state: number): boolean => hasLeader[state] === 0;
   const options = { isWhole, isTelling: isLeaderless };
@@ -132,7 +132,7 @@ export function analyzeProgress(
 }
 
 /** Flags the states whose leader is stable in the absence of further faults. */
-const stableIn = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
+const flagStableStates = (graph: StateGraph, hasLeader: Uint8Array): Uint8Array =>
   findStableStates(graph, hasLeader, { restless, faults: edgeLabelBits.fault });
 
 /**
@@ -145,7 +145,7 @@ export function canKeepInitialLeader(
 ): boolean | null {
   const { graph, stateAt } = explored;
   if (graph === null) throw new Error("the exploration did not keep its graph");
-  const stable = stableIn(graph, statesWithLeader(explored));
+  const stable = flagStableStates(graph, statesWithLeader(explored));
   const isKept = (state: number): boolean => stable[state] === 1 && isOver(stateAt(state));
   const path = new BfsPathFinder(graph).find(0, (edge, _source, target) => {
     if (((graph.edgeLabels[edge] ?? 0) & edgeLabelBits.election) !== 0) return "ignore";
@@ -208,12 +208,12 @@ function worstOf(
         isTelling: isLeaderless,
       });
     case "Disruptions":
-      return counting(edgeLabelBits.stepDown, disruptions(graph, explored));
+      return counting(edgeLabelBits.stepDown, createDisruptionWeights(graph, explored));
   }
 }
 
 /** Weights the step-downs that an unelectable member forces on a leader with a quorum. */
-function disruptions(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
+function createDisruptionWeights(graph: StateGraph, explored: ClusterSearchResult): EdgeWeights {
   return (edge, source) => {
     const own = graph.edgeLabels[edge] ?? 0;
     if ((own & edgeLabelBits.stepDown) === 0 || decodeSenderLabel(own) === 0) return 0;
@@ -256,9 +256,9 @@ function afOfEveryone(
   graph: StateGraph,
   isWhole: boolean,
 ): LivenessFinding {
-  const good = Uint8Array.from({ length: graph.states }, (_, at) => {
-    if ((at & 0xffff) === 0) graph.throwIfAborted?.();
-    return isTrue(stateAt(at).localStates) ? 1 : 0;
+  const good = Uint8Array.from({ length: graph.states }, (_, i) => {
+    if ((i & 0xffff) === 0) graph.throwIfAborted?.();
+    return isTrue(stateAt(i).localStates) ? 1 : 0;
   });
   return afOf(name, graph, good, { isWhole });
 }

@@ -196,16 +196,16 @@ export function flagBackwardReachable(
   without: number,
   flags: Uint8Array,
 ): void {
-  for (let at = 0; at < order.length;) {
-    if ((at & 0xffff) === 0) graph.throwIfAborted?.();
-    const first = at;
-    const component = componentOf[order[at] as number] as number;
+  for (let i = 0; i < order.length;) {
+    if ((i & 0xffff) === 0) graph.throwIfAborted?.();
+    const first = i;
+    const component = componentOf[order[i] as number] as number;
     let isFlagged = false;
-    for (; at < order.length && componentOf[order[at] as number] === component; at += 1) {
-      isFlagged ||= leadsToFlag(graph, order[at] as number, without, flags);
+    for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
+      isFlagged ||= leadsToFlag(graph, order[i] as number, without, flags);
     }
     if (!isFlagged) continue;
-    for (let member = first; member < at; member += 1) flags[order[member] as number] = 1;
+    for (let member = first; member < i; member += 1) flags[order[member] as number] = 1;
   }
 }
 

@@ -52,7 +52,7 @@ export const weightsForEdgeLabels = (bits: number): Uint8Array =>
  */
 export function findWorstCase(graph: StateGraph, options: WorstCaseOptions): WorstCasePath {
   const { endsWith, isTelling } = options;
-  const counting = { weigh: weighing(graph, options), endsWith };
+  const counting = { weigh: createWeightFunction(graph, options), endsWith };
   const components = findSccsCached(graph, 0);
   const { componentOf } = components;
   const longest = new Int32Array(components.count);
@@ -76,7 +76,7 @@ interface Counting {
   readonly endsWith: number;
 }
 
-function weighing(
+function createWeightFunction(
   { edgeLabels }: StateGraph,
   { weights, until }: WorstCaseOptions,
 ): Counting["weigh"] {
@@ -102,12 +102,12 @@ function fillLongest(
   counting: Counting,
 ): boolean {
   const nothing = counting.endsWith === 0 ? 0 : noEnd;
-  for (let at = 0; at < order.length;) {
-    const component = componentOf[order[at] as number] as number;
+  for (let i = 0; i < order.length;) {
+    const component = componentOf[order[i] as number] as number;
     longest[component] = nothing;
-    for (; at < order.length && componentOf[order[at] as number] === component; at += 1) {
-      if ((at & 0xffff) === 0) graph.throwIfAborted?.();
-      const most = mostFrom(graph, order[at] as number, componentOf, longest, counting);
+    for (; i < order.length && componentOf[order[i] as number] === component; i += 1) {
+      if ((i & 0xffff) === 0) graph.throwIfAborted?.();
+      const most = maxWeightFrom(graph, order[i] as number, componentOf, longest, counting);
       if (most === Infinity) return false;
       if (most > 0x7fffffff) throw new RangeError("a worst case beyond 2^31 - 1");
       longest[component] = most;
@@ -117,7 +117,7 @@ function fillLongest(
 }
 
 /** Returns the maximum weight from a state given those of its successors, or Infinity. */
-function mostFrom(
+function maxWeightFrom(
   { states, starts, targets, edgeLabels }: StateGraph,
   source: number,
   componentOf: Int32Array,

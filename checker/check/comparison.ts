@@ -104,7 +104,7 @@ export async function computeProgressRow(
     assumptions: describeAssumptions(setup, true),
     stableStates: progress.stableStates,
     stopReason: one.stopReason,
-    traces: write === null ? {} : written(shown(analyses), write),
+    traces: write === null ? {} : writeTraces(shown(analyses), write),
   };
   return withSearches(
     row,
@@ -167,7 +167,7 @@ const shown = (
   });
 
 /** Writes the traces and returns their file names by property. */
-const written = (
+const writeTraces = (
   evaluated: readonly ResultWithTrace[],
   write: TraceWriter,
 ): Readonly<Record<string, string>> =>

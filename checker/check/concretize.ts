@@ -114,10 +114,10 @@ export function concretizePath(
 ): readonly MachineStep[] | null {
   const taken: MachineStep[] = [];
   let state: MachineState = cluster.initial[0];
-  for (const [at, to] of states.entries()) {
+  for (const [i, to] of states.entries()) {
     const from = state;
     const isArrival = isRepresentativeOf(cluster, to);
-    const isWanted: IsWanted = at === states.length - 1 ? isLast : () => true;
+    const isWanted: IsWanted = i === states.length - 1 ? isLast : () => true;
     const found = listEnabledSteps(cluster, from).find(
       ({ step: { after } }) => isArrival(after) && isWanted(from, after),
     );
@@ -153,7 +153,7 @@ export function concretizeGraphPath(
       stateKey(cluster, canonicalize(cluster, after)) === target;
     const taken: MachineStep[] = [];
     let at = listEnabledSteps(cluster, kept).findIndex(
-      (one) => one.edgeLabels === edgeLabels && isArrival(one.step),
+      (step) => step.edgeLabels === edgeLabels && isArrival(step.step),
     );
     while (at !== -1) {
       const [found, alike] = [listEnabledSteps(real, state)[at], listEnabledSteps(real, kept)[at]];

@@ -177,11 +177,11 @@ export async function evaluateInvariants(
     return await evaluateInvariants({ ...setup, searchConfig }, properties, keepsGraph, run);
   }
   const shortest = await shortestViolations(searched, properties, run);
-  const traces = shortest.map((found, at) => {
-    const property = properties[at];
-    return found === null || property === undefined ? null : counterexample(found, property);
+  const traces = shortest.map((found, i) => {
+    const property = properties[i];
+    return found === null || property === undefined ? null : recordCounterexample(found, property);
   });
-  if (traces.some((trace, at) => trace === null && shortest[at] !== null)) {
+  if (traces.some((trace, i) => trace === null && shortest[i] !== null)) {
     return await evaluateInvariants(
       { ...setup, searchConfig: withConcreteTerms(setup.searchConfig) },
       properties,
@@ -189,11 +189,11 @@ export async function evaluateInvariants(
       run,
     );
   }
-  const evaluated = properties.map((property, at): ResultWithTrace => {
-    const trace = traces[at] ?? null;
-    const notes = shortest[at]?.isShortest === false ? [mayBeLonger] : [];
+  const evaluated = properties.map((property, i): ResultWithTrace => {
+    const trace = traces[i] ?? null;
+    const notes = shortest[i]?.isShortest === false ? [mayBeLonger] : [];
     return {
-      result: resultOf(searched, property, trace, explored.relevant[at] ?? 0, notes),
+      result: resultOf(searched, property, trace, explored.relevant[i] ?? 0, notes),
       trace,
     };
   });
@@ -216,8 +216,8 @@ interface Counterexample extends FinishedSearch {
 }
 
 /** The unreduced search may use this many times as many states as the reduced one. */
-const statesMore = 8;
-const statesLeast = 50_000;
+const unreducedStateFactor = 8;
+const minUnreducedStates = 50_000;
 
 /**
  * Returns the shortest known violation of each property, or null. Partial-order reduction can add
@@ -235,7 +235,7 @@ async function shortestViolations(
       ? null
       : { ...searched, violation, isShortest: isInterleaved || violation.depth <= 1 },
   );
-  const unsure = properties.filter((_, at) => first[at]?.isShortest === false);
+  const unsure = properties.filter((_, i) => first[i]?.isShortest === false);
   if (unsure.length === 0) return first;
   const plain: ModelSetup = {
     ...setup,
@@ -251,11 +251,11 @@ async function shortestViolations(
     isInterrupted: run.isInterrupted,
     limits: {
       ...remainingLimits(run),
-      maxStates: Math.max(statesLeast, statesMore * explored.states),
+      maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
     },
   });
-  return first.map((one, at) => {
-    const violation = again.violations[unsure.indexOf(properties[at] as ClusterProperty)] ?? null;
+  return first.map((one, i) => {
+    const violation = again.violations[unsure.indexOf(properties[i] as ClusterProperty)] ?? null;
     if (one === null || violation === null) return one;
     if (violation.depth === one.violation.depth) return { ...one, isShortest: true };
     return { setup: plain, cluster, explored: again, violation, isShortest: true };
@@ -263,7 +263,7 @@ async function shortestViolations(
 }
 
 /** Records the trace of a violation. Returns null if the path is spurious because of a far gap. */
-function counterexample(
+function recordCounterexample(
   { setup, cluster, explored, violation }: Counterexample,
   property: ClusterProperty,
 ): Trace | null {
@@ -295,7 +295,7 @@ function resultOf(
   relevant: number,
   furtherNotes: readonly string[],
 ): PropertyResult {
-  const limitingBounds = trace === null ? hidingBounds(explored) : [];
+  const limitingBounds = trace === null ? findLimitingBounds(explored) : [];
   const isBoundWithheld =
     trace === null && property.kind === "counter" && omitsRealExecutions(setup);
   const isComplete =
@@ -330,7 +330,7 @@ function resultOf(
 }
 
 /** Lists the search bounds that were hit and could have hidden a violation. */
-const hidingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
+const findLimitingBounds = (explored: ClusterSearchResult): readonly SearchBoundName[] =>
   searchBoundNames.filter((bound) => (explored.boundHits[bound] ?? 0) > 0);
 
 function hidingNote(

@@ -4,7 +4,7 @@ import type { SearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
 
 /** The default network of `check`, `compare`, `odds` and `links`. */
-export const instant = { delay: "sync" } as const;
+export const syncNetwork = { delay: "sync" } as const;
 
 const networkNames = {
   sync: "synchronous network",

@@ -74,7 +74,7 @@ export function computeOdds(setup: ModelSetup, options: OddsOptions = {}): Odds 
   const { electionTick, tickMs, members, term } = scenario;
   const { atLeast: seconds = [incidentDurationSeconds] } = options;
   assertOddsApply(setup);
-  const { found, states, assumptions, approximations } = solvedOrScaled(setup, options);
+  const { found, states, assumptions, approximations } = solveOrScale(setup, options);
   const distribution = toTickDistribution(found);
   const isKnown = isCompleteDistribution(found);
   return {
@@ -151,14 +151,14 @@ const scaledFrom = 12;
  * Solves the chain, or scales up the solution for a shorter timeout. The reported error is that of
  * scaling from half of `scaledFrom` to `scaledFrom`.
  */
-function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
+function solveOrScale(setup: ModelSetup, options: OddsOptions): Solved {
   const { electionTick, members, memberOverrides = {} } = setup.scenario;
   const orders = permutations(Array.from({ length: members }, (_, processIndex) => processIndex));
   const roundsWith = (ticks: number): MarkovChainBuilder => {
     const resized = { ...setup, scenario: { ...setup.scenario, electionTick: ticks } };
     return createMarkovChainBuilder(
       createChainCluster(resized),
-      options.maxStates ?? mostStatesOf(members),
+      options.maxStates ?? defaultMaxStates(members),
     );
   };
   const rounds = roundsWith(electionTick);
@@ -166,9 +166,9 @@ function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
   const mayScale =
     electionTick > scaledFrom && members === 3 && options.maxStates === undefined && isShared;
   // The other orders have about as many states.
-  if (!mayScale || !rounds.chain(orders[0] ?? []).isCut) return solved(rounds, orders);
-  const half = solved(roundsWith(scaledFrom / 2), orders);
-  const whole = solved(roundsWith(scaledFrom), orders);
+  if (!mayScale || !rounds.chain(orders[0] ?? []).isCut) return solveAllOrders(rounds, orders);
+  const half = solveAllOrders(roundsWith(scaledFrom / 2), orders);
+  const whole = solveAllOrders(roundsWith(scaledFrom), orders);
   const error = relativeMeanError(
     scaleDistribution(half.found, scaledFrom / 2, scaledFrom),
     whole.found,
@@ -185,7 +185,10 @@ function solvedOrScaled(setup: ModelSetup, options: OddsOptions): Solved {
 }
 
 /** Solves the chain of each tick order and averages the results. */
-function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])[]): Solved {
+function solveAllOrders(
+  rounds: MarkovChainBuilder,
+  orders: readonly (readonly number[])[],
+): Solved {
   const chains = orders.map(rounds.chain);
   return {
     found: mixDistributions(chains.map(computeLastElectionDistribution)),
@@ -198,7 +201,7 @@ function solved(rounds: MarkovChainBuilder, orders: readonly (readonly number[])
 }
 
 /** Returns the default state limit per tick order. Five members have 120 orders instead of 6. */
-const mostStatesOf = (members: number): number => (members > 3 ? 4_000 : 14_000);
+const defaultMaxStates = (members: number): number => (members > 3 ? 4_000 : 14_000);
 
 export function permutations(items: readonly number[]): readonly (readonly number[])[] {
   if (items.length === 0) return [[]];

@@ -119,11 +119,11 @@ export function confirmProgressFindings(
   }): boolean => shown === null || traceOf(searched, name, "", shown) !== null;
   return {
     ...progress,
-    worst: progress.worst.map((one) =>
-      isReal(one) ? one : { ...one, worst: null, atLeast: null, shown: null },
+    worst: progress.worst.map((finding) =>
+      isReal(finding) ? finding : { ...finding, worst: null, atLeast: null, shown: null },
     ),
-    liveness: progress.liveness.map((one) =>
-      isReal(one) ? one : { ...one, verdict: "unknown", reason: null, shown: null },
+    liveness: progress.liveness.map((finding) =>
+      isReal(finding) ? finding : { ...finding, verdict: "unknown", reason: null, shown: null },
     ),
   };
 }
@@ -146,8 +146,8 @@ function traceOf(
     throw new Error(`${property} of ${cluster.name}: ${why}`);
   };
   const edgesOf = ({ edges, states }: GraphPath): readonly PathEdge[] =>
-    edges.map((edge, at) => ({
-      to: explored.stateAt(states[at + 1] ?? 0),
+    edges.map((edge, i) => ({
+      to: explored.stateAt(states[i + 1] ?? 0),
       edgeLabels: explored.graph?.edgeLabels[edge] ?? 0,
     }));
   // Traces are replayed without abstraction.

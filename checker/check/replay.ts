@@ -60,7 +60,7 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
   if (trace.kind === "walk") return found;
   const name = trace.property;
   if (trace.kind !== "counterexample") {
-    const why = unshownIn(trace, system, found.states);
+    const why = findUnsupportedClaim(trace, system, found.states);
     return why === null ? found : { ok: false, step: -1, why: `every step replays, but ${why}.` };
   }
   if (property === null) {
@@ -72,8 +72,8 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
     };
   }
   const { states } = found;
-  const reasons = states.map((after, at) =>
-    checkStepViolation(system, property, states[at - 1] ?? after, after),
+  const reasons = states.map((after, i) =>
+    checkStepViolation(system, property, states[i - 1] ?? after, after),
   );
   const first = reasons.findIndex((reason) => reason !== null);
   const refused = (why: string): StepReplayResult => ({
@@ -97,11 +97,15 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
 /* Verification of lassos and worst-case witnesses. */
 
 /** Describes a claim that a lasso or witness does not support, or returns null. */
-function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState[]): string | null {
+function findUnsupportedClaim(
+  trace: Trace,
+  cluster: Cluster,
+  states: readonly MachineState[],
+): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
   if (property === null) return `"${name}" is no known property of progress`;
-  const taken = marksAlong(trace, cluster, states);
+  const taken = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { finding } = property;
   const claim = isLiveness(finding) ? livenessReasons[finding] : describeUnbounded(finding);
@@ -112,12 +116,12 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
     return reason === expected ? null : `its reason should be "${expected}"`;
   }
   if (kind === "witness") {
-    const why = unseenIn(property, reason, countIn(property.finding, taken, states));
+    const why = findCountMismatch(property, reason, computeMetric(property.finding, taken, states));
     if (why === null || property.finding !== "TimeToStableLeader") return why;
-    return unseenIn(
+    return findCountMismatch(
       property,
       reason,
-      countIn("TimeToStableLeader", withoutCalm(taken, cluster, states), states),
+      computeMetric("TimeToStableLeader", removeStableTime(taken, cluster, states), states),
     );
   }
   const end = loop + (steps.length - loop) / loopIterations;
@@ -126,7 +130,7 @@ function unshownIn(trace: Trace, cluster: Cluster, states: readonly MachineState
     mayRepeat[property.finding](cycle, within) ||
     // A leader is also unstable if it can remain indefinitely and still be deposed later.
     (aboutStability.includes(property.finding) &&
-      mayEnd(cluster, states[loop] ?? cluster.initial[0]));
+      canLeaderChange(cluster, states[loop] ?? cluster.initial[0]));
   if (!isShown) return `nothing in its cycle breaks ${name}`;
   const keepsLeader = finding === "EventuallyStableLeader" && !isRestless(cycle, within);
   const expected = keepsLeader ? threatenedLeaderReason : claim;
@@ -154,27 +158,27 @@ function keepsTicking(cluster: Cluster, from: MachineState): boolean {
 }
 
 /** Removes the time label from steps in stable states. Finding those requires a search. */
-const withoutCalm = (
+const removeStableTime = (
   taken: readonly number[],
   cluster: Cluster,
   states: readonly MachineState[],
 ): readonly number[] =>
-  taken.map((own, at) => {
-    const state = states[at] ?? cluster.initial[0];
-    return hasLeaderWithQuorum(state.localStates) && !mayEnd(cluster, state)
+  taken.map((own, i) => {
+    const state = states[i] ?? cluster.initial[0];
+    return hasLeaderWithQuorum(state.localStates) && !canLeaderChange(cluster, state)
       ? own & ~edgeLabelBits.time
       : own;
   });
 
 /** Returns the edge labels of each step. */
-function marksAlong(
+function computeEdgeLabels(
   { steps }: Trace,
   cluster: Cluster,
   states: readonly MachineState[],
 ): readonly number[] {
   const { hashOf } = createStateMachine(cluster);
-  return steps.map(({ action, hash }, at) => {
-    const ways = listEnabledSteps(cluster, states[at] ?? cluster.initial[0]);
+  return steps.map(({ action, hash }, i) => {
+    const ways = listEnabledSteps(cluster, states[i] ?? cluster.initial[0]);
     return (
       ways.find(({ step }) => isJsonEqual(step.action, action) && hashOf(step.after) === hash)
         ?.edgeLabels ?? 0
@@ -188,11 +192,9 @@ const has =
     taken.some((own) => (own & mark) !== 0);
 
 const disruptions = (taken: readonly number[], states: readonly MachineState[]): number =>
-  taken.filter((own, at) => {
+  taken.filter((own, i) => {
     const isDeposition = (own & edgeLabelBits.stepDown) !== 0 && decodeSenderLabel(own) !== 0;
-    return (
-      isDeposition && isDisruptiveServer(states[at]?.localStates ?? [], decodeSenderLabel(own))
-    );
+    return isDeposition && isDisruptiveServer(states[i]?.localStates ?? [], decodeSenderLabel(own));
   }).length;
 
 /** Tests whether the cycle has an election, a step-down, or a state without a working leader. */
@@ -210,11 +212,11 @@ const aboutStability: readonly ProgressProperty["finding"][] = [
 const maxStates = 20_000;
 
 /** Tests whether an election or step-down is reachable without further faults. */
-function mayEnd(cluster: Cluster, from: MachineState): boolean {
+function canLeaderChange(cluster: Cluster, from: MachineState): boolean {
   const found = new Set<string>();
   const open = [canonicalize(cluster, from)];
-  for (let at = 0; at < open.length && at < maxStates; at += 1) {
-    for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[at] ?? from)) {
+  for (let i = 0; i < open.length && i < maxStates; i += 1) {
+    for (const { step, edgeLabels: taken } of listEnabledSteps(cluster, open[i] ?? from)) {
       if ((taken & edgeLabelBits.fault) !== 0) continue;
       if ((taken & (edgeLabelBits.election | edgeLabelBits.stepDown)) !== 0) return true;
       const next = canonicalize(cluster, step.after);
@@ -231,7 +233,7 @@ type Repeats = (cycle: readonly number[], states: readonly MachineState[]) => bo
 const neverShared =
   (name: LivenessName): Repeats =>
   (_cycle, states) => {
-    const property = allMemberLivenessGoals.find((one) => one.name === name);
+    const property = allMemberLivenessGoals.find((goal) => goal.name === name);
     return states.every(({ localStates }) => property?.isTrue(localStates) === false);
   };
 
@@ -250,7 +252,7 @@ const mayRepeat: Readonly<Record<ProgressProperty["finding"], Repeats>> = {
 };
 
 /** Computes a worst-case metric for one execution. Returns null for a liveness property. */
-function countIn(
+function computeMetric(
   finding: WorstCaseMetric | LivenessName,
   taken: readonly number[],
   states: readonly MachineState[],
@@ -275,7 +277,7 @@ function countIn(
 }
 
 /** Checks that a witness has the count that its reason states. */
-function unseenIn(
+function findCountMismatch(
   { finding }: ProgressProperty,
   reason: string,
   count: number | null,

@@ -189,7 +189,9 @@ function findScenario(name: string): Scenario {
 function withPreVote(variant: Variant, preVote: boolean | undefined): Variant {
   if (preVote === undefined || preVote === variant.rules.preVote) return variant;
   const rules = { ...variant.rules, preVote };
-  const known = [...variants, ...nonEtcdVariants].find((one) => isJsonEqual(one.rules, rules));
+  const known = [...variants, ...nonEtcdVariants].find((variant) =>
+    isJsonEqual(variant.rules, rules),
+  );
   return known ?? { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
 }
 

@@ -57,9 +57,9 @@ export async function simulate(
     for (const step of randomWalk(machine, own)) {
       const before = path.at(-1)?.after ?? machine.initial;
       path.push(step);
-      violations.forEach((violation, at) => {
-        if (found[at] === null && violation(before, step.after) !== null)
-          found[at] = { seed: own, path: [...path] };
+      violations.forEach((violation, i) => {
+        if (found[i] === null && violation(before, step.after) !== null)
+          found[i] = { seed: own, path: [...path] };
       });
       stopReason = stop();
       if (path.length >= steps || stopReason !== null || isDone(found)) break;
@@ -118,7 +118,8 @@ export function* randomWalk(machine: StateMachine, seed: number): Generator<Mach
     const kinds = [...new Set(steps.map(({ action }) => action.kind))];
     const total = kinds.reduce((sum, kind) => sum + (leanings[kind] ?? weightOfReads), 0);
     let left = (random.below(2 ** 20) / 2 ** 20) * total;
-    const kind = kinds.find((one) => (left -= leanings[one] ?? weightOfReads) < 0) ?? kinds.at(-1);
+    const kind =
+      kinds.find((kind) => (left -= leanings[kind] ?? weightOfReads) < 0) ?? kinds.at(-1);
     const step = pick(
       steps.filter(({ action }) => action.kind === kind),
       random,
@@ -164,8 +165,8 @@ export function shrink(
   let best = path;
   /** Tests whether omitting some actions leaves a shorter counterexample. */
   const goesWithout = (isLeftOut: (at: number) => boolean): boolean => {
-    const actions = best.flatMap(({ action }, at) => (isLeftOut(at) ? [] : [action]));
-    const found = followed(machine, actions, violation);
+    const actions = best.flatMap(({ action }, i) => (isLeftOut(i) ? [] : [action]));
+    const found = replayActions(machine, actions, violation);
     if (found === null || found.length >= best.length) return false;
     best = found;
     return true;
@@ -177,7 +178,7 @@ export function shrink(
       }
     }
   } while (
-    best.length <= mostForPairs &&
+    best.length <= maxLengthForPairs &&
     pairs(best.length).some((pair) => goesWithout((at) => pair.includes(at)))
   );
   return best;
@@ -189,13 +190,13 @@ const pairs = (count: number): readonly (readonly number[])[] =>
   ).flat();
 
 /** Pairs are tried up to this length; the effort grows with its square. */
-const mostForPairs = 40;
+const maxLengthForPairs = 40;
 
 /**
  * Replays the actions that are enabled, ignoring differences in terms and indexes. Returns null if
  * no violation occurs.
  */
-function followed(
+function replayActions(
   machine: StateMachine,
   actions: readonly Action[],
   violation: ViolationCheck,
@@ -203,9 +204,11 @@ function followed(
   const taken: MachineStep[] = [];
   let state = machine.initial;
   for (const action of actions) {
-    const alike = machine.successors(state).filter((one) => kindOf(one.action) === kindOf(action));
+    const alike = machine
+      .successors(state)
+      .filter((step) => kindOf(step.action) === kindOf(action));
     const text = JSON.stringify(action);
-    const step = alike.find((one) => JSON.stringify(one.action) === text) ?? alike[0];
+    const step = alike.find((step) => JSON.stringify(step.action) === text) ?? alike[0];
     if (step === undefined) continue;
     taken.push(step);
     if (violation(state, step.after) !== null) return taken;

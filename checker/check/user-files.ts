@@ -50,14 +50,14 @@ import type { RequestedProperties } from "../properties/properties.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
-export const readVariantFile = (path: string): Variant => madeVariant(readTextFile(path), path);
-export const readScenarioFile = (path: string): Scenario => madeScenario(readTextFile(path), path);
+export const readVariantFile = (path: string): Variant => buildVariant(readTextFile(path), path);
+export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
 
 /** Validates a variant object as if it were a file. `where` names it in errors. */
 export const parseVariant = (file: VariantFile, where: string): Variant =>
-  madeVariant(JSON.stringify(file), where);
+  buildVariant(JSON.stringify(file), where);
 export const parseScenario = (file: ScenarioFile, where: string): Scenario =>
-  madeScenario(JSON.stringify(file), where);
+  buildScenario(JSON.stringify(file), where);
 
 /**
  * Reads a UTF-8 file.
@@ -103,7 +103,7 @@ export function findBuiltInVariant(name: string): Variant | null {
   );
 }
 
-function madeVariant(text: string, where: string): Variant {
+function buildVariant(text: string, where: string): Variant {
   const {
     name,
     description,
@@ -121,7 +121,7 @@ function madeVariant(text: string, where: string): Variant {
   };
 }
 
-function madeScenario(text: string, where: string): Scenario {
+function buildScenario(text: string, where: string): Scenario {
   const file = unwrap(parseDocument("quorate-scenario", text), where);
   const base = named(file.extends, scenarios, "scenario", where);
   refuseTaken(file.name, scenarios, "scenario", where);
@@ -161,7 +161,7 @@ function madeScenario(text: string, where: string): Scenario {
     tickMs: tickMs ?? base.tickMs,
     budgets: { ...base.budgets, ...budgets },
     targets:
-      targets?.map((name, at) => numberOf(name, names, `${where}: targets[${at}]`)) ?? base.targets,
+      targets?.map((name, i) => numberOf(name, names, `${where}: targets[${i}]`)) ?? base.targets,
     oneEntryPerAppend: oneEntryPerAppend ?? base.oneEntryPerAppend,
     ...breakagesOf(file, names, where),
     ...(cluster === null ? {} : { cluster }),
@@ -222,10 +222,10 @@ function clusterOf(
   names: readonly string[],
   where: string,
 ): readonly InitialMemberSpec[] {
-  given.forEach(({ name }, at) => numberOf(name, names, `${where}: cluster[${at}].name`));
+  given.forEach(({ name }, i) => numberOf(name, names, `${where}: cluster[${i}].name`));
   const leaders = given.filter(({ role }) => role === "leader");
   const cluster = given
-    .toSorted((one, other) => names.indexOf(one.name) - names.indexOf(other.name))
+    .toSorted((a, b) => names.indexOf(a.name) - names.indexOf(b.name))
     .map(
       ({
         name,
@@ -250,7 +250,7 @@ function clusterOf(
         };
         const itself = role === "leader" ? name : undefined;
         const knowsLead = condition === "up" || condition === "isolated";
-        const leader = knowsLead ? leaders.find((one) => one.term === term)?.name : undefined;
+        const leader = knowsLead ? leaders.find((leader) => leader.term === term)?.name : undefined;
         return {
           name,
           condition,
@@ -360,7 +360,7 @@ export function resolveProperties(
     const text = formatUnknownName("property", unknown, [
       "safety",
       "liveness",
-      ...allProperties.map((one) => one.name),
+      ...allProperties.map((property) => property.name),
     ]);
     throw new UsageError(
       `${text} List them: quorate list properties. Your own is a .ts or .js file.`,
@@ -379,7 +379,7 @@ const isModule = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);
 
 /** Imports a module's `property` or `properties` export. TypeScript types are not checked. */
 export async function importUserProperties(path: string): Promise<readonly UserProperty[]> {
-  const exported = await imported(path);
+  const exported = await importModule(path);
   // Node exposes the exports of a CommonJS module as `default`.
   const { property, properties }: typeof exported = {
     ...(exported["default"] as object),
@@ -392,7 +392,7 @@ export async function importUserProperties(path: string): Promise<readonly UserP
   );
 }
 
-async function imported(path: string): Promise<Readonly<Record<string, unknown>>> {
+async function importModule(path: string): Promise<Readonly<Record<string, unknown>>> {
   const file = resolve(path);
   if (!existsSync(file)) {
     throw new UsageError(`${path}: there is no such file. Give the path of a property's file.`);
@@ -421,13 +421,14 @@ async function imported(path: string): Promise<Readonly<Record<string, unknown>>
 export function validateUserProperty(value: unknown, where: string): UserProperty {
   const wrong =
     typeof value === "object" && value !== null
-      ? wrongIn(value)
+      ? findShapeError(value)
       : "is no object with name, description, checkState";
   if (wrong === null) return value as UserProperty;
   throw new UsageError(`${where}: ${wrong}. Fix the property.`);
 }
 
-function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): string | null {
+function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
+  string | null {
   const { name, description, checkState, checkTransition, relevant, ...others } = given;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
@@ -446,7 +447,7 @@ function wrongIn(given: { readonly [Field in keyof UserProperty]?: unknown }): s
     name === "safety" ||
     name === "liveness" ||
     (findInvariant(name) ?? findProgressProperty(name)) !== null;
-  return isTaken || allProperties.some((one) => one.name === name)
+  return isTaken || allProperties.some((property) => property.name === name)
     ? `name: "${name}" is a property of quorate's own`
     : null;
 }

@@ -38,7 +38,7 @@ export interface BugsOptions {
 
 /** The result of one known bug's scenario under one variant. */
 export interface KnownBugResult {
-  readonly exhibit: KnownBug;
+  readonly knownBug: KnownBug;
   readonly result: PropertyResult;
   readonly summary: CheckSummary;
   /** The worst-case ticks to a stable leader, or null if unbounded or not computed. */
@@ -59,7 +59,7 @@ export async function runBugsCommand(
   { variant, out: folder, format, quiet }: BugsOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const asked = name === undefined ? knownBugs : [exhibitNamed(name)];
+  const asked = name === undefined ? knownBugs : [findKnownBug(name)];
   const own = variant === undefined ? null : resolveVariant(variant);
   const found: KnownBugResult[] = [];
   const missing: KnownBug[] = [];
@@ -77,7 +77,7 @@ export async function runBugsCommand(
   return missing.length > 0 ? 3 : exitCodeOf(written, own !== null);
 }
 
-function exhibitNamed(name: string): KnownBug {
+function findKnownBug(name: string): KnownBug {
   const found = knownBugs.find((exhibit) => exhibit.name === name);
   if (found !== undefined) return found;
   throw new UsageError(
@@ -156,7 +156,7 @@ export async function checkKnownBug(
     property === "StableLeaderReachable" ? traces.get("EventuallyStableLeader") : undefined;
   const slowest = result.verdict === "holds" ? traces.get("TimeToStableLeader") : undefined;
   return {
-    exhibit,
+    knownBug: exhibit,
     summary: buildCheckSummary(setup, asked, explorations),
     explorations,
     result,
@@ -166,10 +166,10 @@ export async function checkKnownBug(
 }
 
 /** Returns the file name of a result's HTML report, or null if it has none. */
-const pageOf = (one: KnownBugResult): string | null =>
-  one.trace === null || one.result.verdict === "unknown"
+const pageOf = (result: KnownBugResult): string | null =>
+  result.trace === null || result.result.verdict === "unknown"
     ? null
-    : `${isCure(one) ? curedName(one.exhibit) : one.exhibit.name}.html`;
+    : `${isCure(result) ? curedName(result.knownBug) : result.knownBug.name}.html`;
 
 /** Writes each trace as JSON and HTML, and an index page. */
 async function writeAll(
@@ -191,18 +191,18 @@ async function writeAll(
   const titles = missing.map(({ title }) => title);
   const museum = { bugs: pairs.map((pair) => onPage(pair, own)), missing: titles };
   unwrap(writeFileAtomic(folder, "index.html", await renderKnownBugsPage(museum)));
-  return shown.map((one) =>
-    one.trace !== null && one.result.verdict === "violated"
-      ? { ...one, result: { ...one.result, trace: traceFileName(one.trace) } }
-      : one,
+  return shown.map((result) =>
+    result.trace !== null && result.result.verdict === "violated"
+      ? { ...result, result: { ...result.result, trace: traceFileName(result.trace) } }
+      : result,
   );
 }
 
 /** Returns the heading and the navigation links of a trace's report. */
-function frameOf(one: KnownBugResult, { bug, fix }: Pair): PageFrame {
-  const { name, title, description, fixDescription } = one.exhibit;
+function frameOf(result: KnownBugResult, { bug, fix }: Pair): PageFrame {
+  const { name, title, description, fixDescription } = result.knownBug;
   const back = { text: "← All known bugs", href: `index.html#${name}` };
-  if (one === fix) {
+  if (result === fix) {
     const toBug = pageOf(bug);
     const links = toBug === null ? [back] : [back, { text: "With the bug", href: toBug }];
     return { title: `${title}: the fix`, description: fixDescription, links };
@@ -212,16 +212,16 @@ function frameOf(one: KnownBugResult, { bug, fix }: Pair): PageFrame {
 }
 
 function onPage({ bug, fix }: Pair, own: Variant | null): KnownBugEntry {
-  const { name, title, description, source, fixDescription } = bug.exhibit;
+  const { name, title, description, source, fixDescription } = bug.knownBug;
   return {
     name,
     title,
     description: description,
     source,
-    result: inWords(bug),
+    result: summarizeResult(bug),
     isViolated: bug.result.verdict === "violated",
     variantLabel: own === null ? "With the bug" : own.name,
-    fixResult: fix === null ? null : inWords(fix),
+    fixResult: fix === null ? null : summarizeResult(fix),
     fixDescription: fixDescription,
     link: pageOf(bug),
     fixLink: fix === null ? null : pageOf(fix),
@@ -236,15 +236,15 @@ const reportOf = (shown: readonly KnownBugResult[]): CheckReport => ({
   explorations: shown.flatMap(({ explorations }) => explorations),
 });
 
-const isCure = ({ exhibit, result }: KnownBugResult): boolean =>
-  result.variant === curedName(exhibit);
+const isCure = ({ knownBug, result }: KnownBugResult): boolean =>
+  result.variant === curedName(knownBug);
 
 /** Computes the exit code. A bug that has no fix does not count against a user's variant. */
 function exitCodeOf(shown: readonly KnownBugResult[], isOwn: boolean): number {
-  const isAsWanted = (one: KnownBugResult): boolean =>
+  const isAsWanted = (result: KnownBugResult): boolean =>
     isOwn
-      ? one.result.verdict === "holds" || one.exhibit.fix === null
-      : one.result.verdict === (isCure(one) ? "holds" : "violated");
+      ? result.result.verdict === "holds" || result.knownBug.fix === null
+      : result.result.verdict === (isCure(result) ? "holds" : "violated");
   const decided = shown.filter(({ result }) => !isInconclusive(result.verdict));
   if (!decided.every(isAsWanted)) return 1;
   return decided.length < shown.length ? 3 : 0;
@@ -262,7 +262,7 @@ function textOf(
   { missing, isWhole, folder }: TextOptions,
 ): string {
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
-  const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].exhibit), ""] : [];
+  const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].knownBug), ""] : [];
   const pages =
     folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
   const more = isWhole
@@ -297,17 +297,21 @@ interface Pair {
 
 const pairsOf = (shown: readonly KnownBugResult[]): readonly Pair[] =>
   shown
-    .filter((one) => !isCure(one))
+    .filter((result) => !isCure(result))
     .map((bug) => ({
       bug,
-      fix: shown.find((one) => one.exhibit === bug.exhibit && isCure(one)) ?? null,
+      fix: shown.find((result) => result.knownBug === bug.knownBug && isCure(result)) ?? null,
     }));
 
 function sideBySide(shown: readonly KnownBugResult[]): readonly string[] {
   const rows = pairsOf(shown).map(({ bug, fix }) => [
-    bug.exhibit.name,
-    inWords(bug),
-    fix !== null ? inWords(fix) : bug.exhibit.fix === null ? "Raft has no fix" : "not looked at",
+    bug.knownBug.name,
+    summarizeResult(bug),
+    fix !== null
+      ? summarizeResult(fix)
+      : bug.knownBug.fix === null
+        ? "Raft has no fix"
+        : "not looked at",
   ]);
   return [formatTerminalTable({ head: ["known bug", "with the bug", "with the fix"], rows })];
 }
@@ -322,14 +326,14 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
       ? []
       : [
           "",
-          ...wrapText(`${says}: ${ones.map(({ exhibit }) => exhibit.name).join(", ")}.`, "", ""),
+          ...wrapText(`${says}: ${ones.map(({ knownBug }) => knownBug.name).join(", ")}.`, "", ""),
         ];
   return [
     `${name} fails in ${shared.length} of ${shown.length} known bugs${shared.length === 0 ? "." : ":"}`,
-    ...shared.flatMap((one) => [
+    ...shared.flatMap((result) => [
       "",
-      `${one.exhibit.name}: ${inWords(one)}`,
-      ...wrapText(`Fix there: ${one.exhibit.fixDescription}`, "  ", "  "),
+      `${result.knownBug.name}: ${summarizeResult(result)}`,
+      ...wrapText(`Fix there: ${result.knownBug.fixDescription}`, "  ", "  "),
     ]),
     ...named("Proved not to fail", by("holds")),
     ...named("Vacuous (the scenario does not exercise the property)", by("vacuous")),
@@ -338,7 +342,7 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
 }
 
 /** Summarizes a result in a few words. */
-function inWords({ result, ticks }: KnownBugResult): string {
+function summarizeResult({ result, ticks }: KnownBugResult): string {
   const { verdict, property, worst, depth } = result;
   if (verdict === "vacuous") return "vacuous: the property is not exercised";
   if (verdict === "unknown") return "stopped early: not all states were searched";

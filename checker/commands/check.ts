@@ -42,7 +42,10 @@ export async function runCheckCommand(
   const questions = names.flatMap((name) =>
     planCheck(name, { ...pickModelOptions(options), maxEntries: options.maxEntries }, properties),
   );
-  const asked = questions.flatMap((one) => [...one.asked.properties, ...one.asked.progress]);
+  const asked = questions.flatMap((question) => [
+    ...question.asked.properties,
+    ...question.asked.progress,
+  ]);
   const expectations = parseExpectations(
     options.expect,
     asked.map(({ name }) => name),

@@ -56,7 +56,7 @@ export async function runCompareCommand(
 ): Promise<number> {
   const { property } = options;
   if (property !== undefined) return compareReads(names, { ...options, property }, out);
-  const { rows } = await compared(createComparisonJobs(names, options), options, out);
+  const { rows } = await runComparison(createComparisonJobs(names, options), options, out);
   if (rows.some(({ safety }) => safety === "violated")) return 1;
   return rows.some(({ stopReason, safety }) => stopReason !== null || isInconclusive(safety))
     ? 3
@@ -102,7 +102,7 @@ interface FoundRow {
 /**
  * Runs the jobs and prints rows in job order. As text, each table is printed once it is complete.
  */
-async function compared(
+async function runComparison(
   jobs: readonly Job[],
   options: CompareOptions,
   out: Out,
@@ -110,7 +110,7 @@ async function compared(
   const { out: folder, jobs: atOnce, format } = options;
   const startMs = performance.now();
   const found: (FoundRow | undefined)[] = [];
-  const unprinted = byRegime(jobs);
+  const unprinted = groupByNetwork(jobs);
   const rowsOf = (some: readonly Job[]): readonly FoundRow[] =>
     some.flatMap((job) => found[jobs.indexOf(job)] ?? []);
   await runWithProgress(options, async (run, signal) => {
@@ -122,19 +122,22 @@ async function compared(
       found[jobs.indexOf(row.job)] = row;
       while (
         format === "text" &&
-        unprinted[0]?.every((one) => found[jobs.indexOf(one)] !== undefined)
+        unprinted[0]?.every((job) => found[jobs.indexOf(job)] !== undefined)
       ) {
         run.progress.done();
         for (const line of tablesOf(rowsOf(unprinted.shift() ?? []))) out(line);
       }
     };
     // Start with the last and the first built-in variant, which take longest.
-    const ordered = byRegime(jobs).flatMap((some) => [...some.slice(-1), ...some.slice(0, -1)]);
-    await askForRows(ordered, ask, onRow, signal);
+    const ordered = groupByNetwork(jobs).flatMap((some) => [
+      ...some.slice(-1),
+      ...some.slice(0, -1),
+    ]);
+    await runRowJobs(ordered, ask, onRow, signal);
   });
   const all = rowsOf(jobs);
   const elapsedMs = Math.round(performance.now() - startMs);
-  const times = Object.fromEntries(all.map((one, at) => [`row${at}Ms`, one.elapsedMs]));
+  const times = Object.fromEntries(all.map((row, i) => [`row${i}Ms`, row.elapsedMs]));
   const rows = all.map(({ row }) => row);
   const run = { elapsedMs, ...times };
   const comparison: Comparison = { format: "quorate-comparison", version: 2, rows, run };
@@ -148,7 +151,7 @@ async function compared(
 }
 
 /** Each row needs two searches, for progress and for safety: threads can run both at once. */
-async function askForRows(
+async function runRowJobs(
   jobs: readonly Job[],
   ask: JobExecutor,
   onRow: (found: FoundRow) => void,
@@ -158,14 +161,14 @@ async function askForRows(
     jobs.flatMap((job) => partsOf(job).map((part) => [{ ...job, ask: part }, job] as const)),
   );
   const known = new Map<Job, readonly Answered[]>();
-  const cut: Cut[] = [];
+  const cut: IncompleteSearch[] = [];
   const onOutcome: Parameters<JobExecutor>[1] = (search, { answer, failed }, elapsedMs) => {
     const job = searches.get(search);
     if (job === undefined || answer === null)
       throw new UsageError(
         `${search.command}: ${failed?.replaceAll(/\n */g, "; ") ?? "gave no row"}`,
       );
-    if (wasCut(answer)) cut.push({ search, answer });
+    if (isIncomplete(answer)) cut.push({ search, answer });
     const both = [...(known.get(job) ?? []), { answer, elapsedMs }];
     known.set(job, both);
     if (both.length === partsOf(job).length) onRow(rowFrom(job, both));
@@ -176,7 +179,7 @@ async function askForRows(
         (one) => one.search.ask === search.ask && isStricter(one.search, search),
       );
       if (before === undefined) yield search;
-      else onOutcome(search, { answer: cutToo(before.answer, search) }, 0);
+      else onOutcome(search, { answer: deriveUnknownResult(before.answer, search) }, 0);
     }
   }
   await ask(worthwhile(), onOutcome, signal);
@@ -196,12 +199,12 @@ interface Answered {
 
 /* An incomplete search. The same search on a more permissive network would be incomplete too. */
 
-interface Cut {
+interface IncompleteSearch {
   readonly search: Job;
   readonly answer: JobResult;
 }
 
-const wasCut = (answer: JobResult): boolean =>
+const isIncomplete = (answer: JobResult): boolean =>
   answer.format === "quorate-report"
     ? answer.explorations.some(({ stopReason }) => isLimit(stopReason))
     : answer.format === "quorate-comparison" &&
@@ -225,7 +228,7 @@ function isStricter({ setup: strict }: Job, { setup: loose }: Job): boolean {
 }
 
 /** Derives an unknown result from an incomplete search on a stricter network. */
-function cutToo(answer: JobResult, { setup }: Job): JobResult {
+function deriveUnknownResult(answer: JobResult, { setup }: Job): JobResult {
   if (answer.format === "quorate-report") return { ...answer, explorations: [] };
   if (answer.format !== "quorate-comparison") return answer;
   const rows = answer.rows.map((row): ComparisonRow => {
@@ -250,11 +253,11 @@ function rowFrom(job: Job, answered: readonly Answered[]): FoundRow {
   );
   if (row === undefined)
     throw new UsageError(`${job.command}: was interrupted before it gave a row`);
-  const elapsedMs = Math.round(answered.reduce((sum, one) => sum + one.elapsedMs, 0));
+  const elapsedMs = Math.round(answered.reduce((sum, answered) => sum + answered.elapsedMs, 0));
   return { job, row: safety === undefined ? row : withSafetyVerdict(row, safety), elapsedMs };
 }
 
-function byRegime(jobs: readonly Job[]): (readonly Job[])[] {
+function groupByNetwork(jobs: readonly Job[]): (readonly Job[])[] {
   const groups = new Map<string, Job[]>();
   for (const job of jobs) {
     const key = JSON.stringify(job.setup.searchConfig);

@@ -77,7 +77,7 @@ export async function runDrillCommand(
       accessSync(`${folder}/.`, constants.W_OK);
     });
   }
-  if (fault === "late-acknowledgements") return readsDrilled(program, options, out);
+  if (fault === "late-acknowledgements") return runReadDrill(program, options, out);
   const asked = (fault === "all" ? faultNames : [fault]).flatMap((name) =>
     resolveServerSettings(options, program, drillFaults[name]).map((setting) => ({
       name,
@@ -87,7 +87,7 @@ export async function runDrillCommand(
   );
   const progress = createProgressReporter(options.quiet);
   const [at, startMs] = [new Date().toISOString(), performance.now()];
-  const relaysBecause = await whyNoMachines();
+  const relaysBecause = await probeNamespaces();
   const rows = await rowsFor(asked, program, relaysBecause === null, options, progress);
   progress.done();
   const document: DrillReport = {
@@ -116,7 +116,7 @@ export async function runDrillCommand(
 }
 
 /** Runs the stale read drill. Returns 1 if a linearizable read was stale. */
-async function readsDrilled(
+async function runReadDrill(
   program: EtcdBinary,
   options: DrillOptions,
   out: (text: string) => void,
@@ -132,7 +132,7 @@ async function readsDrilled(
   const progress = createProgressReporter(options.quiet);
   const exitCodes: number[] = [];
   for (const setting of resolveServerSettings(options, program, drillFaults.pause)) {
-    const { text, exitCode, histories } = await whileStarted((started) =>
+    const { text, exitCode, histories } = await withClusterCleanup((started) =>
       runStaleReadDrill(program, setting, { runs, say: progress.note, started }),
     );
     progress.done();
@@ -148,7 +148,7 @@ async function readsDrilled(
 }
 
 /** Returns why network namespaces are unavailable, or null if they work. */
-async function whyNoMachines(): Promise<string | null> {
+async function probeNamespaces(): Promise<string | null> {
   try {
     (await createNamespaceNetwork()).close();
     return null;
@@ -205,7 +205,7 @@ async function rowsFor(
   progress: ProgressReporter,
 ): Promise<readonly DrillRow[]> {
   const rows: DrillRow[] = [];
-  return whileStarted(async (started) => {
+  return withClusterCleanup(async (started) => {
     const all = await runDrillTasks(asked, {
       program,
       runs: count,
@@ -220,9 +220,9 @@ async function rowsFor(
       const own = all.filter((cluster) => cluster.task === one);
       progress.note(`${name}, ${variant}: reading the logs`);
       const logs = [];
-      for (const [at, one] of own.entries()) {
-        logs.push(await analyzeDrillLogs(one.cluster.logFiles, setting));
-        if (out !== undefined) keep(one, join(out, `${name}-${variant}-${at + 1}`));
+      for (const [i, result] of own.entries()) {
+        logs.push(await analyzeDrillLogs(result.cluster.logFiles, setting));
+        if (out !== undefined) keep(result, join(out, `${name}-${variant}-${i + 1}`));
       }
       progress.note(`${name}, ${variant}: asking the model`);
       const model = await predictDrillOutcome(fault, setting, {
@@ -249,7 +249,7 @@ async function rowsFor(
 }
 
 /** Runs a drill and stops its servers however the process ends. */
-async function whileStarted<Found>(
+async function withClusterCleanup<Found>(
   drilled: (started: Set<DrillCluster>) => Promise<Found>,
 ): Promise<Found> {
   const started = new Set<DrillCluster>();

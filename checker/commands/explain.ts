@@ -102,7 +102,7 @@ async function historyFrom(
   const reading = {
     members,
     ...(version === undefined ? {} : { version }),
-    onRead: readingShown(progress),
+    onRead: createReadProgress(progress),
   };
   if (paths.length === 0) return await ownHistory(reading, progress);
   if (!paths.includes("-")) return unwrap(await readHistory(paths, reading));
@@ -117,7 +117,7 @@ const msWithoutProgress = 1000;
 const msBetweenShows = 100;
 
 /** Creates a callback that shows the progress of a long read. */
-function readingShown(progress: ProgressReporter): (bytes: number, all: number) => void {
+function createReadProgress(progress: ProgressReporter): (bytes: number, all: number) => void {
   let nextMs = performance.now() + msWithoutProgress;
   return (bytes, all) => {
     if (!process.stderr.isTTY || performance.now() < nextMs) return;
@@ -170,7 +170,7 @@ export const explainWithModel = (
   explain(history, {
     // Five members take ten times as long.
     askGain: gain ? (asked) => (asked.members === 3 ? oddsFor(asked, gainStatesMax) : null) : null,
-    ask: episodes ? modelAsked(progress) : null,
+    ask: episodes ? createRejoinModel(progress) : null,
   });
 
 /** Renders the HTML report. The renderer is loaded on demand. */
@@ -185,7 +185,7 @@ function exitCodeOf({ checks, complete }: Explanation): number {
 }
 
 /** Creates a memoized model, because episodes repeat the same queries. */
-function modelAsked(progress: ProgressReporter): RejoinModel {
+function createRejoinModel(progress: ProgressReporter): RejoinModel {
   const known = new Map<string, ModelOdds | null>();
   return (asked) => {
     const key = JSON.stringify(asked);

@@ -11,7 +11,7 @@ import {
   findQuorumConnectedMembers,
   computeStabilizationTimes,
 } from "../analysis/markov/link-failures.ts";
-import { instant, describeNetwork, describeTiming } from "../check/network.ts";
+import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
 import { permutations } from "../check/odds.ts";
 import { runWithProgress } from "../check/search-context.ts";
 import { createCluster, resolveSetup, resolveVariant } from "../check/setup.ts";
@@ -53,7 +53,7 @@ export async function runLinksCommand(
   refuseSizes(members, electionTick, oneWay);
   const shown = options.broken?.join() ?? "mn-0--sn-2";
   const asked = names.length === 0 ? ["etcd-3.5", "etcd-3.5+no-prevote"] : names;
-  const variants = asked.map((name) => variantAsked(name, shown, electionTick));
+  const variants = asked.map((name) => resolveSupportedVariant(name, shown, electionTick));
   const nameOf = defaultMemberIdentities(members).map(({ name }) => name);
   const links = options.broken?.map((link) => parseLink(link, nameOf, "--broken"));
   const patterns =
@@ -92,7 +92,7 @@ export async function runLinksCommand(
  * Resolves a variant and rejects it unless it has etcd's rules with CheckQuorum, which the timer
  * abstraction assumes.
  */
-function variantAsked(name: string, broken: string, electionTick: number): Variant {
+function resolveSupportedVariant(name: string, broken: string, electionTick: number): Variant {
   const variant = rejectModule(resolveVariant(name), "links");
   if (!variant.rules.checkQuorum) {
     throw new UsageError(
@@ -128,9 +128,11 @@ type Pattern = readonly string[];
 
 /** Lists the patterns up to permutation of followers, with the fewest cut links first. */
 function patternsOf(members: number, oneWay: boolean): readonly Pattern[] {
-  const numbers = Array.from({ length: members }, (_, at) => at + 1);
+  const numbers = Array.from({ length: members }, (_, i) => i + 1);
   const followers = numbers.filter((number) => number !== leader);
-  const pairs = numbers.flatMap((one) => numbers.slice(one).map((other) => [one, other] as const));
+  const pairs = numbers.flatMap((number) =>
+    numbers.slice(number).map((other) => [number, other] as const),
+  );
   const all = pairs.reduce<readonly Pattern[]>(
     (patterns, [one, other]) => {
       const oneWays = oneWay ? [[`${one}->${other}`], [`${other}->${one}`]] : [];
@@ -140,7 +142,7 @@ function patternsOf(members: number, oneWay: boolean): readonly Pattern[] {
     [[]],
   );
   const renamings = permutations(followers).map(
-    (order) => new Map(followers.map((number, at) => [String(number), String(order[at])])),
+    (order) => new Map(followers.map((number, i) => [String(number), String(order[i])])),
   );
   const firsts = all.map((links) => {
     const [first = []] = renamings.map((names) => renamed(links, names)).sort(byText);
@@ -230,10 +232,10 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
     patterns.length > patternsShown ? patterns.filter((cells) => !isCalm(cells)) : patterns;
   const cells = {
     head: ["broken links", ...variants],
-    rows: shown.map((own) => [brokenIn(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
+    rows: shown.map((own) => [describeLinks(own[0]?.broken ?? [], members), ...own.map(cellOf)]),
   };
   return [
-    `${members} members, ${leading} leads, ${describeNetwork(overrideConfig(defaultSearchConfig, instant))}, ${describeTiming({ electionTick, tickMs })}:`,
+    `${members} members, ${leading} leads, ${describeNetwork(overrideConfig(defaultSearchConfig, syncNetwork))}, ${describeTiming({ electionTick, tickMs })}:`,
     ...(shown.length === patterns.length
       ? []
       : [
@@ -260,9 +262,9 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
 const patternsShown = 40;
 
 /** Lists the cut links or, for five members, the working links if there are fewer of those. */
-function brokenIn(broken: readonly string[], members: number): string {
+function describeLinks(broken: readonly string[], members: number): string {
   const names = defaultMemberIdentities(members).map(({ name }) => name);
-  const all = names.flatMap((one, at) => names.slice(at + 1).map((other) => `${one}--${other}`));
+  const all = names.flatMap((name, i) => names.slice(i + 1).map((other) => `${name}--${other}`));
   const whole = all.filter((link) => !broken.includes(link));
   if (broken.length === 0) return "none";
   if (members === 3 || broken.length <= all.length / 2) return broken.join(", ");

@@ -4,7 +4,7 @@ import { defaultSearchConfig, overrideConfig } from "../../model/cluster/config.
 import type { Odds } from "../../traces/schema/documents.ts";
 import type { ModelOptions } from "../../traces/schema/options.ts";
 import { probabilityTolerance } from "../analysis/markov/distribution.ts";
-import { instant, describeNetwork, describeTiming } from "../check/network.ts";
+import { syncNetwork, describeNetwork, describeTiming } from "../check/network.ts";
 import { areOddsExact, computeOdds } from "../check/odds.ts";
 import { pickModelOptions, resolveModel } from "../check/resolve.ts";
 
@@ -45,7 +45,7 @@ function oddsLines(odds: Odds): readonly string[] {
   const start = [
     variant,
     scenario,
-    describeNetwork(overrideConfig(defaultSearchConfig, instant)),
+    describeNetwork(overrideConfig(defaultSearchConfig, syncNetwork)),
     describeTiming(odds),
   ];
   const cut = isBound
@@ -96,8 +96,8 @@ function histogram(
     )?.[0] ?? first;
   const ticksPerRow = Math.ceil((last - first + 1) / mostRows);
   const count = Math.ceil((last - first + 1) / ticksPerRow);
-  const rows = Array.from({ length: count }, (_, at) => {
-    const from = first + at * ticksPerRow;
+  const rows = Array.from({ length: count }, (_, i) => {
+    const from = first + i * ticksPerRow;
     const to = from + ticksPerRow - 1;
     const ends = ticksPerRow === 1 ? [from] : [from, to];
     return {

@@ -91,7 +91,7 @@ function tickRange(text: string): readonly number[] {
   const [from, to] = [count(first), count(last)];
   if (rest.length > 0 || to < from)
     throw new InvalidArgumentError("Give ticks, or a range such as 3..10.");
-  return Array.from({ length: to - from + 1 }, (_, at) => from + at);
+  return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
 function channelOrder(text: string): "fifo" | "any" {
@@ -165,7 +165,11 @@ export const addMultiValueSetupOptions = (command: Command): Command =>
       .optionsGroup(network)
       .option("--network <list>", `${networkHelp}; default: sync`, listParser(networkKind))
       .option("--delay <list>", delayHelp, listParser(delayTicks))
-      .option("--order <list>", `${configDescriptions.order}: fifo or any`, listParser(channelOrder))
+      .option(
+        "--order <list>",
+        `${configDescriptions.order}: fifo or any`,
+        listParser(channelOrder),
+      )
       .option("--loss <list>", configDescriptions.loss, listParser(count)),
   );
 

@@ -50,7 +50,7 @@ export async function runSimulateCommand(
 ): Promise<number> {
   const setup = setupBeyondBounds(name, options);
   const { variant, scenario, searchConfig } = setup;
-  const properties = propertiesAsked(options.property);
+  const properties = resolveSimulatedProperties(options.property);
   const expectations = parseExpectations(
     options.expect,
     properties.map((property) => property.name),
@@ -165,14 +165,14 @@ function setupBeyondBounds(name: string, options: SimulateOptions): ModelSetup {
   return resolveModel(name, pickModelOptions(options), simulationDefaults);
 }
 
-function propertiesAsked(names: readonly string[]): readonly ClusterProperty[] {
+function resolveSimulatedProperties(names: readonly string[]): readonly ClusterProperty[] {
   if (names.length === 0) return safetyProperties;
   return names.flatMap((name) => {
     const found = safetyProperties.filter(
       (property) => name === "safety" || property.name === name,
     );
     if (found.length > 0) return found;
-    const known = ["safety", ...safetyProperties.map((one) => one.name)].join(", ");
+    const known = ["safety", ...safetyProperties.map((property) => property.name)].join(", ");
     const why =
       findInvariant(name) === null
         ? `no safety property "${name}"`

@@ -52,11 +52,15 @@ export async function runWorkerCommand({
       );
     }
   }
-  await runQueueWorker({ url, sourceVersion: getSourceVersion(), log: say }, jobs, signalled());
+  await runQueueWorker(
+    { url, sourceVersion: getSourceVersion(), log: say },
+    jobs,
+    createShutdownSignal(),
+  );
 }
 
 /** Returns a signal that the first SIGINT or SIGTERM aborts. A second one ends the process. */
-function signalled(): AbortSignal {
+function createShutdownSignal(): AbortSignal {
   const abort = new AbortController();
   for (const name of ["SIGINT", "SIGTERM"] as const) process.once(name, () => abort.abort());
   return abort.signal;
@@ -68,7 +72,7 @@ export async function runSweepCommand(
   options: SweepOptions,
   out: (text: string) => void,
 ): Promise<number> {
-  const { found, hasUsageError } = await answered(path, options);
+  const { found, hasUsageError } = await runSweepJobs(path, options);
   const table = buildSweepTable(found);
   const texts = {
     json: () => JSON.stringify(found, null, 1),
@@ -83,7 +87,7 @@ export async function runSweepCommand(
   return answers.some((answer) => answer === null || stopReasonOf(answer) !== null) ? 3 : 0;
 }
 
-async function answered(
+async function runSweepJobs(
   path: string,
   { jobs, queue, store: folder, quiet }: SweepOptions,
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
@@ -113,7 +117,7 @@ async function answered(
     if (outcome.answer !== null) store.put(id, outcome.answer);
     progress.note(`${outcomes.size} of ${cells.length} questions answered`);
   };
-  if (missing.length > 0) await ask(missing, onOutcome, signalled());
+  if (missing.length > 0) await ask(missing, onOutcome, createShutdownSignal());
   progress.done();
   const found: SweepReport = {
     format: "quorate-sweep",
@@ -164,9 +168,9 @@ export function buildSweepTable({ cells }: SweepReport): Table {
   const measures = [...new Set(found.flatMap(Object.keys))];
   return {
     head: [...varied, ...measures],
-    rows: cells.map(({ fields }, at) => [
+    rows: cells.map(({ fields }, i) => [
       ...varied.map((name) => String(fields[name] ?? "")),
-      ...measures.map((name) => found[at]?.[name] ?? ""),
+      ...measures.map((name) => found[i]?.[name] ?? ""),
     ]),
   };
 }

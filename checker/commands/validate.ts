@@ -202,7 +202,7 @@ export function validateAgainstVariants(
       isTimeUp,
     );
   const asked = (variant === "auto" ? rankLikelyVariants(history) : [variant]).map(ask);
-  const [found] = asked.toSorted((a, b) => worth(b) - worth(a));
+  const [found] = asked.toSorted((a, b) => scoreValidation(b) - scoreValidation(a));
   if (found === undefined) throw new Error("no variant was asked");
   if (found.lines.raft === 0) {
     throw new UsageError(
@@ -218,9 +218,10 @@ export function validateAgainstVariants(
 type Answer = Omit<Validation, "explainedBy">;
 
 /** Scores a validation. The best score, 0, means that all lines match and none is missing. */
-const worth = ({ verdict, lines }: Answer): number =>
+const scoreValidation = ({ verdict, lines }: Answer): number =>
   verdict === "explained" ? -lines.missing : lines.matched - 2 * lines.raft;
 
 /** Tests whether another variant matches without assuming more missing lines. */
 const explainsAsWell = (other: Answer, found: Answer): boolean =>
-  other.verdict === "explained" && (found.verdict !== "explained" || worth(other) >= worth(found));
+  other.verdict === "explained" &&
+  (found.verdict !== "explained" || scoreValidation(other) >= scoreValidation(found));

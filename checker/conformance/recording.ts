@@ -313,7 +313,7 @@ function validateHeader(
     );
   }
   for (const { id, base, log } of members) {
-    const gap = log.findIndex(([, index], at) => index !== base[1] + at + 1);
+    const gap = log.findIndex(([, index], i) => index !== base[1] + i + 1);
     if (gap >= 0) {
       throw createError(
         `the initial log of ${id} has a gap before its entry ${gap + 1}. ` +

@@ -320,7 +320,7 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: RecordedChange["type
 const changeKinds = Object.keys(changeNames) as readonly ConfChange["kind"][];
 
 function fromRecordedChange({ type, node }: RecordedChange): ConfChange {
-  const kind = changeKinds.find((one) => changeNames[one] === type);
+  const kind = changeKinds.find((kind) => changeNames[kind] === type);
   if (kind === undefined) throw new Error(`no change ${type}`);
   return { kind, member: node };
 }

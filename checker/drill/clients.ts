@@ -187,7 +187,7 @@ export const formatClientHistory = (
 ): string =>
   history
     .filter(({ f, isSerializable: isOther }) => f === "write" || isOther === isSerializable)
-    .map((one) => `${JSON.stringify(one)}\n`)
+    .map((operation) => `${JSON.stringify(operation)}\n`)
     .join("");
 
 /** Counts the acknowledged writes, and the operations that were refused or timed out. */

@@ -52,9 +52,9 @@ export async function runDrillTasks(
   const clustersAtOnce = clustersPerCore * availableParallelism();
   const batchSize = Math.min(runsPerCluster, Math.ceil((wanted * rows.length) / clustersAtOnce));
   const waiting = rows.flatMap((asked) =>
-    Array.from({ length: Math.ceil(wanted / batchSize) }, (_, at) => ({
+    Array.from({ length: Math.ceil(wanted / batchSize) }, (_, i) => ({
       asked,
-      count: Math.min(batchSize, wanted - at * batchSize),
+      count: Math.min(batchSize, wanted - i * batchSize),
     })),
   );
   const done: DrillTaskResult[] = [];

@@ -61,7 +61,7 @@ export const passesKsTest = ({ difference, criticalValue }: KsTestResult): boole
 export function runKsTest(runs: readonly DrillRun[], { distribution, tickMs }: Odds): KsTestResult {
   const ticks = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs)).toSorted((a, b) => a - b);
   const differences = Array.from({ length: (ticks.at(-1) ?? 0) + 1 }, (_, most) => {
-    const share = ticks.filter((one) => one <= most).length / ticks.length;
+    const share = ticks.filter((tick) => tick <= most).length / ticks.length;
     const probability = distribution.reduce(
       (sum, [one, part]) => (one <= most ? sum + part : sum),
       0,

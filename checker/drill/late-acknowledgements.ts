@@ -46,9 +46,9 @@ export function createMessageDelayer(): MessageDelayer {
   let waiting: readonly HeldMessage[] = [];
   let isBegun = false;
   let late: (from: string, toId: string | null, bytes: Buffer) => boolean = () => false;
-  const sent = (which: (one: HeldMessage) => boolean): void => {
+  const sent = (which: (message: HeldMessage) => boolean): void => {
     const free = waiting.filter(which);
-    waiting = waiting.filter((one) => !free.includes(one));
+    waiting = waiting.filter((message) => !free.includes(message));
     for (const { send } of free) send();
   };
   return {
@@ -66,7 +66,7 @@ export function createMessageDelayer(): MessageDelayer {
       };
     },
     isBegun: () => isBegun,
-    release: (from, untilMs) => sent((one) => one.from === from && one.atMs <= untilMs),
+    release: (from, untilMs) => sent((message) => message.from === from && message.atMs <= untilMs),
     end: () => {
       late = () => false;
       sent(() => true);

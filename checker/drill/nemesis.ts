@@ -186,8 +186,8 @@ function measureRecovery(
   const elected = since.findLast(({ line }) => line.kind === "becameLeader");
   const leads = new Set<string>();
   let stepDowns = 0;
-  for (const [at, { member, line }] of raftLines.entries()) {
-    if (line.kind === "becameFollower" && leads.has(member) && at >= from) stepDowns += 1;
+  for (const [i, { member, line }] of raftLines.entries()) {
+    if (line.kind === "becameFollower" && leads.has(member) && i >= from) stepDowns += 1;
     if (line.kind === "becameLeader") leads.add(member);
     else if (electionLines.has(line.kind)) leads.delete(member);
   }

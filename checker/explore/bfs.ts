@@ -83,7 +83,7 @@ export class BreadthFirstSearch<
     this.#kernel = this.#startKernel(layout);
     for (const state of system.initial) {
       this.host.draft(state);
-      this.#kernel.emit(at.draftAt, -1, 0, 0);
+      this.#kernel.emit(at.draftAddress, -1, 0, 0);
     }
     this.#kernel.settle();
     this.#collectNewStates();
@@ -115,7 +115,7 @@ export class BreadthFirstSearch<
 
   /** Expands a batch of frontier states, all of one level, or else widens the packed states for that batch. */
   advance(): void {
-    const batchSize = this.#hostCallsInBatch > smallBatch ? smallBatch : at.sourcesMax;
+    const batchSize = this.#hostCallsInBatch > smallBatch ? smallBatch : at.maxSources;
     this.#hostCallsInBatch = 0;
     const sources = this.#loadStates(
       this.expanded,
@@ -141,8 +141,8 @@ export class BreadthFirstSearch<
 
   stateAt(state: number): GlobalState<LocalState, Shared> {
     this.#loadStates(state, 1);
-    this.#kernel.unpack(at.sourcesAt, at.draftAt);
-    return this.host.stateAt(at.draftAt);
+    this.#kernel.unpack(at.sourcesAddress, at.draftAddress);
+    return this.host.stateAt(at.draftAddress);
   }
 
   /** Returns a shortest path to a state, beginning with an initial state. The path to -1 is empty. */
@@ -160,8 +160,8 @@ export class BreadthFirstSearch<
     const flags = new Uint8Array(this.count);
     if (!localFlags.includes(1)) return flags;
     const ids = this.host.words.subarray(
-      at.draftAt >>> 2,
-      (at.draftAt >>> 2) + this.#system.processCount,
+      at.draftAddress >>> 2,
+      (at.draftAddress >>> 2) + this.#system.processCount,
     );
     this.#unpackEach((state) => {
       for (const id of ids) if (localFlags[id] === 1) flags[state] = 1;
@@ -204,11 +204,11 @@ export class BreadthFirstSearch<
     kernel.memoCount.value = this.#kernel.memoCount.value;
     const states = new ChunkedArray(2 * layout.words);
     const packed = this.host.words.subarray(
-      at.foundAt >>> 2,
-      (at.foundAt >>> 2) + 2 * layout.words,
+      at.foundAddress >>> 2,
+      (at.foundAddress >>> 2) + 2 * layout.words,
     );
     this.#unpackEach(() => {
-      kernel.restore(at.draftAt);
+      kernel.restore(at.draftAddress);
       states.append(packed);
     });
     this.#kernel = kernel;
@@ -220,19 +220,19 @@ export class BreadthFirstSearch<
   /** Copies up to `maxCount` packed states to the kernel's source area, and returns their number. */
   #loadStates(first: number, maxCount: number): number {
     const rows = this.#states.read(first, maxCount);
-    this.host.words.set(rows, at.sourcesAt >>> 2);
+    this.host.words.set(rows, at.sourcesAddress >>> 2);
     return rows.length / (2 * this.#layout.words);
   }
 
   /** Calls `visit` for every state in order, with the state unpacked in the kernel's draft area. */
   #unpackEach(visit: (state: number) => void): void {
     const { unpack } = this.#kernel;
-    const { sourcesAt, draftAt } = at;
+    const { sourcesAddress, draftAddress } = at;
     const stateBytes = 8 * this.#layout.words;
     for (let first = 0; first < this.count;) {
-      const loaded = this.#loadStates(first, at.sourcesMax);
+      const loaded = this.#loadStates(first, at.maxSources);
       for (let i = 0; i < loaded; i += 1) {
-        unpack(sourcesAt + i * stateBytes, draftAt);
+        unpack(sourcesAddress + i * stateBytes, draftAddress);
         visit(first + i);
       }
       first += loaded;
@@ -242,9 +242,12 @@ export class BreadthFirstSearch<
   #collectNewStates(): void {
     const found = this.#kernel.found.value;
     const { words } = this.host;
-    const first = at.foundAt >>> 2;
+    const first = at.foundAddress >>> 2;
     this.#states.append(words.subarray(first, first + 2 * this.#layout.words * found));
-    const parents = words.subarray(at.originsOfFoundAt >>> 2, (at.originsOfFoundAt >>> 2) + found);
+    const parents = words.subarray(
+      at.originsOfFoundAddress >>> 2,
+      (at.originsOfFoundAddress >>> 2) + found,
+    );
     // Initial states keep -1, because nothing has been expanded when they are collected.
     for (let i = 0; i < found; i += 1) parents[i] = (parents[i] as number) + this.expanded;
     this.#parents.append(parents);
@@ -266,11 +269,11 @@ export class BreadthFirstSearch<
   }
 
   #recordViolation(propertyBits: number, source: number, to: number): void {
-    this.#kernel.unpack(to, at.violatingAt);
+    this.#kernel.unpack(to, at.violatingAddress);
     const found = {
       depth: source === -1 ? 0 : this.depth + 1,
       from: source === -1 ? -1 : this.expanded + source,
-      to: this.host.stateAt(at.violatingAt),
+      to: this.host.stateAt(at.violatingAddress),
     };
     for (const property of this.violations.keys()) {
       if ((propertyBits & (1 << property)) !== 0) this.violations[property] ??= found;

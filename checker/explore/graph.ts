@@ -25,13 +25,13 @@ export class GraphBuilder {
     this.#targets = ensureCapacity(this.#targets, first + edges);
     this.#marks = ensureCapacity(this.#marks, first + edges);
     this.#starts = ensureCapacity(this.#starts, this.#sources + sources + 1);
-    for (let edge = 0, from = at.edgesAt >>> 2; edge < edges; edge += 1, from += 2) {
+    for (let edge = 0, from = at.edgesAddress >>> 2; edge < edges; edge += 1, from += 2) {
       this.#targets[first + edge] = words[from] as number;
       this.#marks[first + edge] = words[from + 1] as number;
     }
     let start = first;
     for (let source = 0; source < sources; source += 1) {
-      start += words[(at.degreesAt >>> 2) + source] as number;
+      start += words[(at.degreesAddress >>> 2) + source] as number;
       this.#starts[this.#sources + source + 1] = start;
     }
     this.#sources += sources;

@@ -74,7 +74,7 @@ export class KernelHost<
   /** Corrections for batches that were counted but discarded. */
   readonly #corrections: ActionCounts = { actions: {}, refusals: {} };
   readonly #counted: Counted[] = [];
-  #rulesEnd = at.rulesAt;
+  #rulesEnd = at.rulesAddress;
 
   constructor(
     system: TransitionSystem<
@@ -89,8 +89,9 @@ export class KernelHost<
     properties: readonly Property<Observation, SharedObservation>[],
     layout: StateBitLayout,
   ) {
-    if (system.processCount > at.slotsMax) throw new Error(`more than ${at.slotsMax} slots`);
-    if (system.bounds.length > at.boundsMax) throw new Error("more bounds than can be counted");
+    if (system.processCount > at.maxProcesses)
+      throw new Error(`more than ${at.maxProcesses} slots`);
+    if (system.bounds.length > at.maxBounds) throw new Error("more bounds than can be counted");
     if (properties.length > propertiesMax) throw new Error("too many properties for one search");
     this.#system = system;
     this.#properties = properties;
@@ -99,7 +100,7 @@ export class KernelHost<
     const numbered: (LocalState | undefined)[] = [undefined];
     this.localStates = Array.from({ length: system.processCount }, (_, processIndex) => {
       const onNew = (id: number, localState: LocalState): void => {
-        if (id >= Math.min(2 ** this.layout.partBits, at.partsMax))
+        if (id >= Math.min(2 ** this.layout.partBits, at.maxLocalStates))
           throw new IdOverflowError("part");
         this.#slotOf.push(processIndex);
         this.#describe(processIndex, id, localState);
@@ -107,15 +108,15 @@ export class KernelHost<
       return new Interner(system.compactLocalStateKey ?? system.localStateKey, onNew, numbered);
     });
     const onShared = (id: number, shared: Shared): void => {
-      if (id >= Math.min(2 ** this.layout.sharedBits, at.sharedsMax))
+      if (id >= Math.min(2 ** this.layout.sharedBits, at.maxSharedStates))
         throw new IdOverflowError("shared");
       this.#describeShared(id, shared);
     };
     this.shareds = new Interner(system.sharedKey, onShared, [undefined]);
     this.#messages = new Interner(system.messageKey);
     this.#demands = new Interner(system.sharedEffectKey, undefined, [undefined]);
-    const onRelabelling = (id: number, one: Relabelling<LocalState, Shared>): void =>
-      this.#record(id, one);
+    const onRelabelling = (id: number, relabelling: Relabelling<LocalState, Shared>): void =>
+      this.#record(id, relabelling);
     this.#relabellings = new Interner(({ key }) => key, onRelabelling, [undefined]);
   }
 
@@ -124,7 +125,7 @@ export class KernelHost<
     const numbers = localStates.map((localState, processIndex) =>
       this.#interner(processIndex).idOf(localState),
     );
-    this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAt >>> 2);
+    this.words.set([...numbers, this.shareds.idOf(shared)], at.draftAddress >>> 2);
   }
 
   /** Returns the state whose components the kernel has at `address`. */
@@ -152,20 +153,20 @@ export class KernelHost<
 
   answer(question: number, a: number, b: number): number {
     switch (question) {
-      case at.askMoves:
+      case at.queryTransitions:
         return this.#movesOf(a);
-      case at.askGuard:
+      case at.queryGuard:
         return this.#passed(a, b);
-      case at.askReceived:
+      case at.queryReceived:
         return this.#received(a, this.#messages.valueOf(b >>> 8), b & 255);
-      case at.askSignature:
-      case at.askSeen:
+      case at.querySignature:
+      case at.queryObservation:
         return this.#tuples.extend(a, b);
-      case at.askRelabelling:
+      case at.queryRelabelling:
         return this.#relabelling(this.#tuples.read(a, this.#signatures));
-      case at.askRelabelled:
+      case at.queryRelabelled:
         return this.#relabelled(a, this.#relabellings.valueOf(b));
-      case at.askRelabelledShared: {
+      case at.queryRelabelledShared: {
         const { applyShared } = this.#relabellings.valueOf(b);
         return applyShared === undefined
           ? a
@@ -177,23 +178,25 @@ export class KernelHost<
   }
 
   #describe(processIndex: number, id: number, localState: LocalState): void {
-    const record = (at.partsAt + id * at.partBytes) >>> 2;
+    const record = (at.localStatesAddress + id * at.localStateBytes) >>> 2;
     const { canonical, observe } = this.#system;
     if (canonical !== null) {
       const signature = this.#signatures.idOf(canonical.signature(processIndex, localState));
-      this.words[record + at.partSignature / 4] = signature;
+      this.words[record + at.localStateSignatureOffset / 4] = signature;
     }
     if (this.#properties.length === 0) return;
-    this.words[record + at.partSeen / 4] = this.#seen.idOf(observe(processIndex, localState));
+    this.words[record + at.localStateObservationOffset / 4] = this.#seen.idOf(
+      observe(processIndex, localState),
+    );
   }
 
   #describeShared(id: number, shared: Shared): void {
-    const record = (at.sharedsAt + id * at.sharedBytes) >>> 2;
+    const record = (at.sharedStatesAddress + id * at.sharedBytes) >>> 2;
     const view = this.#system.view(shared);
     if (!(view >= 0 && view < 256)) throw new Error(`a view must be 0 to 255, not ${view}`);
-    this.words[record + at.sharedView / 4] = view;
+    this.words[record + at.sharedViewOffset / 4] = view;
     const seen = this.#sharedSeen.idOf(this.#system.observeShared(shared));
-    this.words[record + at.sharedSeen / 4] = seen;
+    this.words[record + at.sharedObservationOffset / 4] = seen;
   }
 
   /** Appends a record for the kernel; returns its address. */
@@ -217,7 +220,7 @@ export class KernelHost<
         transition.localState === localState
           ? id
           : this.#interner(processIndex).idOf(transition.localState);
-      const bytes = at.moveSent + transition.messages.length * at.sentBytes;
+      const bytes = at.transitionSentOffset + transition.messages.length * at.sentBytes;
       record.push(
         bytes,
         after,
@@ -230,8 +233,10 @@ export class KernelHost<
         record.push(to, this.#messages.idOf(message) << 8);
     });
     const address = this.#write(record);
-    if (ampleAt > 0) this.words[(address + at.movesAmple) >>> 2] = address + ampleAt;
-    this.words[(at.partsAt + id * at.partBytes + at.partMoves) >>> 2] = address;
+    if (ampleAt > 0) this.words[(address + at.transitionListAmpleOffset) >>> 2] = address + ampleAt;
+    this.words[
+      (at.localStatesAddress + id * at.localStateBytes + at.localStateTransitionsOffset) >>> 2
+    ] = address;
     this.#counted.push({
       transitions: address,
       taken: transitions.map(({ kind }) => kind),
@@ -284,15 +289,15 @@ export class KernelHost<
   }
 
   #record(id: number, { hit, processIndexes, other }: Relabelling<LocalState, Shared>): void {
-    if (id >= at.relabellingsMax) throw new IdOverflowError("rules");
+    if (id >= at.maxRelabellings) throw new IdOverflowError("rules");
     const places = this.localStates.map(
       (_, processIndex) => processIndexes?.[processIndex] ?? processIndex,
     );
     const bound = hit === null ? 0 : this.#boundOf(hit) + 1;
-    const record = (at.relabellingsAt + id * at.relabellingBytes) >>> 2;
+    const record = (at.relabellingsAddress + id * at.relabellingBytes) >>> 2;
     this.words.set([bound, ...places], record);
     if (other !== undefined)
-      this.words[record + at.relabellingOther / 4] = this.#relabellings.idOf(other);
+      this.words[record + at.relabellingOtherOffset / 4] = this.#relabellings.idOf(other);
   }
 
   #relabelled(id: number, { apply, processIndexes }: Relabelling<LocalState, Shared>): number {
@@ -323,7 +328,11 @@ export class KernelHost<
   }
 
   #seenOf(id: number): number {
-    return this.words[(at.partsAt + id * at.partBytes + at.partSeen) >>> 2] ?? 0;
+    return (
+      this.words[
+        (at.localStatesAddress + id * at.localStateBytes + at.localStateObservationOffset) >>> 2
+      ] ?? 0
+    );
   }
 
   /**
@@ -351,15 +360,15 @@ export class KernelHost<
     };
     const words = this.words;
     bounds.forEach((name, bound) => {
-      const low = (at.refusalsAt >>> 2) + 2 * bound;
+      const low = (at.refusalsAddress >>> 2) + 2 * bound;
       add(counts.refusals, name, ((words[low] ?? 0) >>> 0) + (words[low + 1] ?? 0) * 2 ** 32);
     });
     for (const { transitions, taken, refused } of this.#counted) {
-      const times = words[(transitions + at.movesTimes) >>> 2] ?? 0;
+      const times = words[(transitions + at.transitionListTimesOffset) >>> 2] ?? 0;
       for (const bound of refused) add(counts.refusals, bound, times);
-      let transition = (transitions + at.movesFirst) >>> 2;
+      let transition = (transitions + at.transitionListFirstOffset) >>> 2;
       for (const kind of taken) {
-        add(counts.actions, kind, (words[transition + at.moveTimes / 4] ?? 0) >>> 0);
+        add(counts.actions, kind, (words[transition + at.transitionTimesOffset / 4] ?? 0) >>> 0);
         transition += (words[transition] ?? 0) >>> 2;
       }
     }

@@ -26,7 +26,7 @@ export function chooseStateBitLayout(
     const room = last === perWord ? 64 - sharedBits : 64;
     const bits = Math.floor(room / perWord);
     const left = Math.min(64 - last * bits, maxIdBits);
-    if (words > at.wordsMax) return null;
+    if (words > at.maxWords) return null;
     if (Math.min(bits, maxIdBits) < partBits || left < sharedBits) continue;
     return { words, partBits: bits, sharedShift: last * bits, sharedBits: left };
   }

@@ -80,7 +80,7 @@ export function applyTransition<
     .reduce<readonly MarkedState<LocalState, Shared>[]>(
       (reached, { to, message }) =>
         reached.flatMap((from) => afterMessage(system, from, to, message, refused)),
-      guarded(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
+      applyGuard(system, moved, transition.sharedEffect, transition.edgeLabels, refused),
     )
     .map(({ whole, edgeLabels }) => ({ processIndex, transition, edgeLabels, after: whole }));
 }
@@ -90,7 +90,15 @@ interface MarkedState<LocalState, Shared> {
   readonly edgeLabels: number;
 }
 
-function guarded<LocalState, Shared, Action, Message, SharedEffect, Observation, SharedObservation>(
+function applyGuard<
+  LocalState,
+  Shared,
+  Action,
+  Message,
+  SharedEffect,
+  Observation,
+  SharedObservation,
+>(
   system: TransitionSystem<
     LocalState,
     Shared,
@@ -146,7 +154,7 @@ function afterMessage<
   if (refusedBy !== null && outcomes.length === 0) refused.push(refusedBy);
   return received.outcomes.flatMap((outcome) => {
     const next = { ...whole, localStates: whole.localStates.with(to, outcome.localState) };
-    return guarded(system, next, outcome.sharedEffect, edgeLabels, refused);
+    return applyGuard(system, next, outcome.sharedEffect, edgeLabels, refused);
   });
 }
 
@@ -201,8 +209,8 @@ export function listCanonicalForms<
   const relabelling = canonical.relabelling(signatures);
   if (relabelling === null) return [state];
   const { other } = relabelling;
-  return [relabelling, ...(other === undefined ? [] : [other])].map((one) =>
-    applyRelabelling(state, one),
+  return [relabelling, ...(other === undefined ? [] : [other])].map((relabelling) =>
+    applyRelabelling(state, relabelling),
   );
 }
 

@@ -22,11 +22,11 @@ const isLeader = ({ role, up }: MemberObservation): boolean => up && role === "l
 /** Returns the first non-null result of `shows` over pairs of distinct members. */
 function firstOfPairs(
   members: readonly MemberObservation[],
-  shows: (one: MemberObservation, other: MemberObservation) => string | null,
+  shows: (a: MemberObservation, b: MemberObservation) => string | null,
 ): string | null {
-  for (const one of members) {
+  for (const member of members) {
     for (const other of members) {
-      const found = one.id === other.id ? null : shows(one, other);
+      const found = member.id === other.id ? null : shows(member, other);
       if (found !== null) return found;
     }
   }
@@ -35,8 +35,8 @@ function firstOfPairs(
 
 const hasPair = (
   members: readonly MemberObservation[],
-  isPair: (one: MemberObservation, other: MemberObservation) => boolean,
-): boolean => firstOfPairs(members, (one, other) => (isPair(one, other) ? "" : null)) !== null;
+  isPair: (a: MemberObservation, b: MemberObservation) => boolean,
+): boolean => firstOfPairs(members, (a, b) => (isPair(a, b) ? "" : null)) !== null;
 
 export const electionSafety: ClusterProperty = {
   kind: "safety",
@@ -44,9 +44,9 @@ export const electionSafety: ClusterProperty = {
   description: "At most one member leads in any one term.",
   source: "Raft §5.2, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (one, other) =>
-      isLeader(one) && isLeader(other) && one.term === other.term
-        ? `member ${one.id} and member ${other.id} both lead in term ${one.term}`
+    firstOfPairs(localStates, (a, b) =>
+      isLeader(a) && isLeader(b) && a.term === b.term
+        ? `member ${a.id} and member ${b.id} both lead in term ${a.term}`
         : null,
     ),
   checkTransition: null,
@@ -93,24 +93,22 @@ export const logMatching: ClusterProperty = {
   description: "Logs that hold an entry of the same index and term are the same up to there.",
   source: "Raft §5.3, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (one, other) => {
-      const indexes = findLogOverlaps(one.log, other.log);
+    firstOfPairs(localStates, (a, b) => {
+      const indexes = findLogOverlaps(a.log, b.log);
       const differing = indexes.find((some) => !hasEqualTerms(some));
       const same = indexes.findLast(hasEqualTerms);
       if (differing === undefined || same === undefined || same.last < differing.first) return null;
       return (
-        `member ${one.id} and member ${other.id} hold the same entry at index ${same.last} ` +
+        `member ${a.id} and member ${b.id} hold the same entry at index ${same.last} ` +
         `(term ${same.terms[0]}), but at index ${differing.first} entries of terms ` +
         `${differing.terms.join(" and ")}`
       );
     }),
   checkTransition: null,
   relevant: ({ localStates }) =>
-    hasPair(localStates, (one, other) => {
-      const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
-      return findLogOverlaps(one.log, other.log).some(
-        (some) => hasEqualTerms(some) && some.last > known,
-      );
+    hasPair(localStates, (a, b) => {
+      const known = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
+      return findLogOverlaps(a.log, b.log).some((some) => hasEqualTerms(some) && some.last > known);
     }),
 };
 
@@ -163,19 +161,19 @@ export const stateMachineSafety: ClusterProperty = {
   description: "No two members apply different entries at the same index.",
   source: "Raft §5.4.3, Figure 3",
   checkState: ({ localStates }) =>
-    firstOfPairs(localStates, (one, other) => {
-      const differs = findFirstLogConflict(one.log, other.log, Math.min(one.commit, other.commit));
+    firstOfPairs(localStates, (a, b) => {
+      const differs = findFirstLogConflict(a.log, b.log, Math.min(a.commit, b.commit));
       if (differs === undefined) return null;
       return (
-        `member ${one.id} and member ${other.id} both know index ${differs.first} as committed, ` +
+        `member ${a.id} and member ${b.id} both know index ${differs.first} as committed, ` +
         `with entries of terms ${differs.terms.join(" and ")}`
       );
     }),
   checkTransition: null,
   relevant: ({ localStates }) =>
-    hasPair(localStates, (one, other) => {
-      const known = Math.max(baseIndexOf(one.log), baseIndexOf(other.log));
-      return Math.min(one.commit, other.commit) > known;
+    hasPair(localStates, (a, b) => {
+      const known = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
+      return Math.min(a.commit, b.commit) > known;
     }),
 };
 
@@ -298,9 +296,9 @@ const baseIndexOf = (log: Log): number => log.base.last;
 /** Returns the parts of a log: its base, then its runs; ascending, without gaps. */
 function stretchesOf({ base, runs }: Log): readonly Stretch[] {
   const ends = [base, ...runs];
-  return ends.map(({ term, last }, at) => ({
+  return ends.map(({ term, last }, i) => ({
     term,
-    first: at === 0 ? last : (ends[at - 1]?.last ?? last) + 1,
+    first: i === 0 ? last : (ends[i - 1]?.last ?? last) + 1,
     last,
   }));
 }
@@ -401,11 +399,11 @@ function isSharedByAll(
 }
 
 /** Tests whether both members are up and connected in both directions. */
-function areLinked(one: Member, other: Member): boolean {
+function areLinked(a: Member, b: Member): boolean {
   const isBrokenAt = ({ broken = [] }: Member, { node }: Member): boolean =>
     broken.some(({ to }) => to === node.id);
-  const areInTouch = [one, other].every((member) => member.up && !member.cut);
-  return areInTouch && !isBrokenAt(one, other) && !isBrokenAt(other, one);
+  const areInTouch = [a, b].every((member) => member.up && !member.cut);
+  return areInTouch && !isBrokenAt(a, b) && !isBrokenAt(b, a);
 }
 
 /** Tests whether the candidate's log is at least as up to date as the voter's. */

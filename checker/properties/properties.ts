@@ -45,7 +45,7 @@ const bounds: readonly Bound[] = [
   },
 ];
 
-const bounded = (
+const createCountInvariant = (
   { name, description, source, counter, reason }: Bound,
   most: number,
 ): ClusterProperty => ({
@@ -61,16 +61,18 @@ const bounded = (
 });
 
 /** The parts of a name such as ElectionRounds:3; null: it has no number. */
-function numbered(name: string): { readonly family: string; readonly max: number } | null {
+function parseParameterizedName(
+  name: string,
+): { readonly family: string; readonly max: number } | null {
   const [, family = "", most] = /^(\w+):(0|[1-9]\d{0,5})$/.exec(name) ?? [];
   return most === undefined ? null : { family, max: Number(most) };
 }
 
 /** Returns the invariant with this name, or null. */
 export function findInvariant(name: string): ClusterProperty | null {
-  const { family, max = 0 } = numbered(name) ?? {};
-  const bound = bounds.find((one) => one.name === family);
-  if (bound !== undefined) return bounded(bound, max);
+  const { family, max = 0 } = parseParameterizedName(name) ?? {};
+  const bound = bounds.find((bound) => bound.name === family);
+  if (bound !== undefined) return createCountInvariant(bound, max);
   return (
     [...safetyProperties, invariants.linearizableReads].find(
       (property) => property.name === name,
@@ -129,7 +131,7 @@ export interface ProgressProperty {
   readonly max: number | null;
 }
 
-const ofProgress = (
+const defineProgressProperty = (
   finding: ProgressProperty["finding"],
   description: string,
 ): ProgressProperty => ({
@@ -140,27 +142,39 @@ const ofProgress = (
 });
 
 const progressProperties: readonly ProgressProperty[] = [
-  ofProgress("ElectionRounds", "The campaigns of an execution are bounded; the exact worst case."),
-  ofProgress("Elections", "The elections of leaders are bounded; the exact worst case."),
-  ofProgress("StepDowns", "The step-downs of leaders are bounded; the exact worst case."),
-  ofProgress(
+  defineProgressProperty(
+    "ElectionRounds",
+    "The campaigns of an execution are bounded; the exact worst case.",
+  ),
+  defineProgressProperty(
+    "Elections",
+    "The elections of leaders are bounded; the exact worst case.",
+  ),
+  defineProgressProperty(
+    "StepDowns",
+    "The step-downs of leaders are bounded; the exact worst case.",
+  ),
+  defineProgressProperty(
     "TimeToStableLeader",
     "The ticks until the stable leader's election are bounded; the exact worst case.",
   ),
-  ofProgress(
+  defineProgressProperty(
     "Disruptions",
     "Step-downs caused by a member with a stale log are bounded; the exact worst case.",
   ),
-  ofProgress("EventuallyStableLeader", "Every execution reaches a stable leader (AF stable)."),
-  ofProgress(
+  defineProgressProperty(
+    "EventuallyStableLeader",
+    "Every execution reaches a stable leader (AF stable).",
+  ),
+  defineProgressProperty(
     "StableLeaderReachable",
     "A stable leader is reachable from every state (AG EF stable).",
   ),
-  ofProgress(
+  defineProgressProperty(
     "EventuallyFollowed",
     "Everyone who is up, and can reach the leader, follows it again and again.",
   ),
-  ofProgress(
+  defineProgressProperty(
     "EventuallyCaughtUp",
     "Everyone who is up, and can reach the leader, has its whole log again and again.",
   ),
@@ -175,7 +189,7 @@ const progressProperties: readonly ProgressProperty[] = [
 const stableWithin = "The stable leader is elected within t ticks in every execution.";
 
 export function findProgressProperty(name: string): ProgressProperty | null {
-  const { family, max = 0 } = numbered(name) ?? {};
+  const { family, max = 0 } = parseParameterizedName(name) ?? {};
   if (family === "TimeToStableLeader")
     return { name, description: stableWithin, finding: "TimeToStableLeader", max };
   return progressProperties.find((property) => property.name === name) ?? null;

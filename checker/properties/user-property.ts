@@ -67,7 +67,7 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
     ([name]) => !hidden.includes(name),
   );
   const { id, log, progress } = member.node;
-  return frozen({
+  return deepFreeze({
     ...(Object.fromEntries(fields) as Omit<MemberFields, Hidden>),
     name: nameOf(id),
     inbox: member.inbox.map(({ message }) => toTraceMessage(message, nameOf)),
@@ -77,12 +77,12 @@ export function toMemberView(member: Member, members: readonly MemberIdentity[])
 }
 
 export const toEnvironmentView = ({ left }: Environment): EnvironmentView =>
-  frozen({ left: { ...left } });
+  deepFreeze({ left: { ...left } });
 
 /** Freezes a value deeply, so that a property cannot mutate its argument. */
-function frozen<Value>(value: Value): Value {
+function deepFreeze<Value>(value: Value): Value {
   if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
-  for (const inner of Object.values(value)) frozen(inner);
+  for (const inner of Object.values(value)) deepFreeze(inner);
   return Object.freeze(value);
 }
 
@@ -105,7 +105,7 @@ export function adaptUserProperty(property: UserProperty, from: string): Adapted
       return answer();
     } catch (error) {
       throw new UsageError(
-        `${from}: ${name}: ${part} threw ${shownError(error, from)}. Fix the property.`,
+        `${from}: ${name}: ${part} threw ${formatUserError(error, from)}. Fix the property.`,
       );
     }
   };
@@ -130,7 +130,7 @@ export function adaptUserProperty(property: UserProperty, from: string): Adapted
       checkTransition === undefined
         ? null
         : (before, after) =>
-            reason("checkTransition", () => checkTransition(viewIn(before), viewIn(after))),
+            reason("checkTransition", () => checkTransition(getView(before), getView(after))),
     relevant: (state) => relevant === undefined || ask("relevant", () => relevant(viewOf(state))),
   };
 }
@@ -144,7 +144,7 @@ function shownAnswer(answer: unknown): string {
 }
 
 /** Formats an error with its location in the user's file. */
-function shownError(error: unknown, from: string): string {
+function formatUserError(error: unknown, from: string): string {
   if (!(error instanceof Error)) return shownAnswer(error);
   const file = from.replace(/^.*[\\/]/, "");
   const line = (error.stack ?? "").split("\n").find((text) => text.includes(file));
@@ -173,7 +173,7 @@ export const withFullStateObservation = (
   }),
 });
 
-function viewIn<View>(seen: object): View {
+function getView<View>(seen: object): View {
   const { view } = seen as Viewed<View>;
   if (view === undefined) throw new Error("a user's property needs the whole state");
   return view;
@@ -183,6 +183,6 @@ const viewOf = ({
   localStates,
   shared,
 }: ObservedState<MemberObservation, EnvironmentObservation>): StateView => ({
-  members: localStates.map((localState) => viewIn<MemberView>(localState)),
-  environment: viewIn<EnvironmentView>(shared),
+  members: localStates.map((localState) => getView<MemberView>(localState)),
+  environment: getView<EnvironmentView>(shared),
 });

@@ -32,17 +32,17 @@ interface Row {
 
 /** Returns the lines of the table. A lasso's cycle is shown once, although the trace holds it twice. */
 export function formatCounterexample(trace: Trace): string[] {
-  const story = buildTraceTimeline(trace);
+  const timeline = buildTraceTimeline(trace);
   // With unsynchronized clocks there is no common time, so rows are numbered by step.
   const isTimed = trace.network.skew !== "async";
-  const events = listEvents(story, isTimed, trace.kind === "counterexample");
+  const events = listEvents(timeline, isTimed, trace.kind === "counterexample");
   const start = isTimed ? "0.0" : "0";
   const rows: Row[] = [
-    { step: 0, time: start, text: "initial state", members: story.initial, isHeading: true },
-    ...markCycle(story, events),
+    { step: 0, time: start, text: "initial state", members: timeline.initial, isHeading: true },
+    ...markCycle(timeline, events),
   ];
   return [
-    `Counterexample for ${trace.property}: ${describeLength(story)}`,
+    `Counterexample for ${trace.property}: ${describeLength(timeline)}`,
     ...formatRows(rows, isTimed ? "time/s" : "step"),
     `  ${legend}`,
   ];
@@ -56,15 +56,15 @@ function describeLength({ steps, loop }: Timeline): string {
 }
 
 /** Lists election events, faults and client requests, and optionally changes to logs. */
-function listEvents(story: Timeline, isTimed: boolean, includesLogs: boolean): Row[] {
+function listEvents(timeline: Timeline, isTimed: boolean, includesLogs: boolean): Row[] {
   const rows: Row[] = [];
   const addRow = (first: TimelineStep, last: TimelineStep, text: string): void => {
     const time =
       isTimed && first.atMs !== null ? (first.atMs / 1000).toFixed(1) : `${first.index + 1}`;
     rows.push({ step: first.index, time, text, members: last.after });
   };
-  for (const passage of narrate({ ...story, loop: null })) {
-    const moments = story.steps.slice(passage.firstStep, passage.lastStep + 1);
+  for (const passage of narrate({ ...timeline, loop: null })) {
+    const moments = timeline.steps.slice(passage.firstStep, passage.lastStep + 1);
     const [first, last] = [moments[0], moments.at(-1)];
     if (first === undefined || last === undefined) continue;
     if (passage.kind === "event") {

@@ -155,11 +155,11 @@ function buildMeasurementTable(
     rows: [
       ...[...new Set(edgeLabels)].map((most) => [
         `within ${seconds(most)}`,
-        percent(ticks.filter((one) => one <= most).length / ticks.length),
+        percent(ticks.filter((tick) => tick <= most).length / ticks.length),
         percent(within(most)),
       ]),
       ["mean time", seconds(average(ticks)), meanTicks === null ? "-" : seconds(meanTicks)],
-      ["the longest", seconds(ticks.at(-1) ?? 0), longestIn(odds, ticks)],
+      ["the longest", seconds(ticks.at(-1) ?? 0), describeLongestRun(odds, ticks)],
       [
         "campaigns, mean",
         expected(average(runs.map((run) => run.campaigns))),
@@ -175,10 +175,10 @@ function buildMeasurementTable(
 }
 
 const average = (numbers: readonly number[]): number =>
-  numbers.reduce((sum, one) => sum + one, 0) / Math.max(1, numbers.length);
+  numbers.reduce((sum, number) => sum + number, 0) / Math.max(1, numbers.length);
 
 /** Describes how likely the longest measured time is in this many runs. */
-function longestIn({ distribution }: Odds, ticks: readonly number[]): string {
+function describeLongestRun({ distribution }: Odds, ticks: readonly number[]): string {
   const tail = distribution.reduce(
     (sum, [at, part]) => (at >= (ticks.at(-1) ?? 0) ? sum + part : sum),
     0,
@@ -204,7 +204,7 @@ export function buildDrillTable(rows: readonly DrillRow[]): Table {
       fault,
       variant,
       compared: `${selectComparableRuns(row).runs.length} of ${runs.length}`,
-      "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${fateIn(model)})`,
+      "leader replaced": `${runs.filter(({ elections }) => elections > 0).length} of ${runs.length} (${describeLeaderOutcome(model)})`,
       campaigns: `${mean((run) => run.campaigns).toFixed(1)} (${odds?.expectedCampaigns?.toFixed(1) ?? bound(model.campaignsMax)})`,
       "step-downs": `${mean((run) => run.stepDowns).toFixed(1)} (${bound(model.maxStepDowns)})`,
       seconds: `${seconds.toFixed(1)}${expected === null ? "" : ` (${expected.toFixed(1)})`}`,
@@ -214,5 +214,5 @@ export function buildDrillTable(rows: readonly DrillRow[]): Table {
 }
 
 /** Describes whether the model replaces the leader. */
-const fateIn = ({ electionsMin, electionsMax }: DrillPrediction): string =>
+const describeLeaderOutcome = ({ electionsMin, electionsMax }: DrillPrediction): string =>
   electionsMax === 0 ? "never" : electionsMin === 1 ? "always" : "perhaps";

@@ -15,18 +15,18 @@ const gap = "  ";
 
 /** Formats a table with aligned columns, and coloured verdicts on a terminal. */
 export function formatTerminalTable({ head, rows }: Table): string {
-  const widths = head.map((title, at) =>
-    Math.max(title.length, ...rows.map((row) => row[at]?.length ?? 0)),
+  const widths = head.map((title, i) =>
+    Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)),
   );
   const line = (cells: readonly string[], paint: (cell: string) => string): string =>
     cells
-      .map((cell, at) => paint(cell) + " ".repeat((widths[at] ?? 0) - cell.length))
+      .map((cell, i) => paint(cell) + " ".repeat((widths[i] ?? 0) - cell.length))
       .join(gap)
       .trimEnd();
-  return [line(head, colours.bold), ...rows.map((row) => line(row, painted))].join("\n");
+  return [line(head, colours.bold), ...rows.map((row) => line(row, colourVerdict))].join("\n");
 }
 
-function painted(cell: string): string {
+function colourVerdict(cell: string): string {
   if (cell === "unbounded" || cell === "violated" || cell === "failed") return colours.red(cell);
   if (cell === "holds") return colours.green(cell);
   return cell.includes("unknown") ? colours.yellow(cell) : cell;
@@ -41,7 +41,7 @@ export function fitTableToWidth(table: Table, width: number): readonly Table[] {
 type Cells = readonly string[];
 
 function cutAt(width: number, { head, rows, naming = 1 }: Table): readonly Table[] {
-  const all = transposed([head, ...rows]);
+  const all = transpose([head, ...rows]);
   const names = all.slice(0, naming);
   const tables: Cells[][] = [];
   for (const column of all.slice(naming)) {
@@ -58,12 +58,12 @@ const widthOf = (some: readonly Cells[]): number =>
     -gap.length,
   );
 
-const transposed = (lines: readonly Cells[]): readonly Cells[] =>
-  (lines[0] ?? []).map((_, at) => lines.map((cells) => cells[at] ?? ""));
+const transpose = (lines: readonly Cells[]): readonly Cells[] =>
+  (lines[0] ?? []).map((_, i) => lines.map((cells) => cells[i] ?? ""));
 
 /** Builds a table from its columns. */
 function tableWith(some: readonly Cells[]): Table {
-  const [head = [], ...rows] = transposed(some);
+  const [head = [], ...rows] = transpose(some);
   return { head, rows };
 }
 

@@ -231,7 +231,7 @@ function expandRange(value: SweepParameterValue): readonly SweepParameterValue[]
     throw new UsageError(`"${value}": the end of a range must not be below its start.`);
   if (to - from >= maxCells)
     throw new UsageError(`"${value}": the range exceeds the maximum number of cells.`);
-  return Array.from({ length: to - from + 1 }, (_, at) => from + at);
+  return Array.from({ length: to - from + 1 }, (_, i) => from + i);
 }
 
 const matchesFilter = (cell: SweepParameters, match: SweepCellFilter): boolean =>

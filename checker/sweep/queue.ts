@@ -46,13 +46,13 @@ export const createQueueExecutor =
     const awaited = new Set<Job>();
     const poll = async (waiting: readonly Job[]): Promise<readonly Job[]> => {
       const known = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
-      const missing = waiting.filter((_, at) => known[at] === undefined);
+      const missing = waiting.filter((_, i) => known[i] === undefined);
       await queue.addBulk(
         missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
       );
       const done: Job[] = [];
-      for (const [at, job] of waiting.entries()) {
-        const one = known[at];
+      for (const [i, job] of waiting.entries()) {
+        const one = known[i];
         if (one?.finishedOn === undefined) awaited.add(job);
         if (one?.finishedOn === undefined || signal.aborted) continue;
         const { processedOn = one.finishedOn, returnvalue, failedReason } = one;

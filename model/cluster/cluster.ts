@@ -117,7 +117,12 @@ function createTransitionLister(
 }
 
 /** Lists the kinds of action that can occur in a scenario. */
-const listActionKinds = ({ pauseTicks, flappingLinks, steps, budgets }: Scenario): readonly string[] =>
+const listActionKinds = ({
+  pauseTicks,
+  flappingLinks,
+  steps,
+  budgets,
+}: Scenario): readonly string[] =>
   actionKinds.filter((kind) => {
     if (kind === "cut") return flappingLinks !== undefined;
     if (kind === "pause" || kind === "resume") return pauseTicks !== undefined;

@@ -33,7 +33,9 @@ export const createStateInterners = (): StateInterners => ({
   message: createInterner(messageKey),
 });
 
-function createInterner<Noun extends object>(keyOf: (noun: Noun) => string): (noun: Noun) => number {
+function createInterner<Noun extends object>(
+  keyOf: (noun: Noun) => string,
+): (noun: Noun) => number {
   const numbers = new Map<string, number>();
   return memoizeByObject((noun) => {
     const key = keyOf(noun);

@@ -57,7 +57,9 @@ export const withReadEffects = (
   isAlwaysTold: boolean,
 ): MemberTransitions => ({
   ...found,
-  transitions: found.transitions.map((transition) => applyReadResult(transition, before, isAlwaysTold)),
+  transitions: found.transitions.map((transition) =>
+    applyReadResult(transition, before, isAlwaysTold),
+  ),
 });
 
 function applyReadResult(

@@ -351,11 +351,19 @@ function replacementMember(
 ): MemberSpec {
   const { old, leader, fresh } = assignReplacementRoles(settings);
   if (id === fresh) return { ...neverRun, condition: "down" };
-  return { ...describeHealthyMember(leader, term, 1, id), condition: id === old ? oldCondition : "up" };
+  return {
+    ...describeHealthyMember(leader, term, 1, id),
+    condition: id === old ? oldCondition : "up",
+  };
 }
 
 /** Describes a member of a healthy cluster whose log is committed up to its end, `last`. */
-const describeHealthyMember = (leader: NodeId, at: number, last: number, id: NodeId): MemberSpec => ({
+const describeHealthyMember = (
+  leader: NodeId,
+  at: number,
+  last: number,
+  id: NodeId,
+): MemberSpec => ({
   condition: "up",
   role: id === leader ? "leader" : "follower",
   term: at,
@@ -517,7 +525,7 @@ function progressOf(
 }
 
 /** Returns the last index up to which two logs are the same. */
-function agreedUpTo(one: Log, other: Log): Index {
+function agreedUpTo(a: Log, b: Log): Index {
   let agreed = noIndex;
   for (const [i, run] of a.runs.entries()) {
     const same = b.runs[i];

@@ -77,7 +77,8 @@ export function listMemberTransitions(
       refused: [],
     };
   }
-  if (member.paused !== undefined) return listPausedTransitions(processIndex, member, member.paused);
+  if (member.paused !== undefined)
+    return listPausedTransitions(processIndex, member, member.paused);
   const tickable = mayTick(member, context.searchConfig);
   const transitions = [
     ...(tickable ? listTicks(processIndex, member, context) : []),
@@ -184,7 +185,10 @@ function listTickAdvances(
 }
 
 /** Returns the values of `fires` to explore: both if an undrawn timeout can expire now. */
-function listExpiryChoices({ node }: Member, { memberRules, steps }: TransitionContext): readonly boolean[] {
+function listExpiryChoices(
+  { node }: Member,
+  { memberRules, steps }: TransitionContext,
+): readonly boolean[] {
   const probability = steps.expiryProbability(node);
   if (probability !== null) return probability > 0 ? [false, true] : [false];
   const longest = maxElectionTimeout(
@@ -414,7 +418,11 @@ function linkFaults(
  * Lists the transitions of a paused member. It resumes with its timers unchanged and its messages
  * queued.
  */
-function listPausedTransitions(processIndex: number, member: Member, ticks: number): MemberTransitions {
+function listPausedTransitions(
+  processIndex: number,
+  member: Member,
+  ticks: number,
+): MemberTransitions {
   const resumed = { ...member, paused: undefined };
   const [kind, localState, sharedEffect]: [MemberTransition["kind"], Member, SharedEffect] =
     ticks > 0

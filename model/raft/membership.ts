@@ -53,7 +53,10 @@ export const unappliedChanges = ({ log, applied, commit }: NodeState): readonly 
   applied === undefined ? [] : changesWithin(log, applied, commit);
 
 /** Applies a change. Adding a voter as a learner demotes it, which etcd's server never requests. */
-function applyConfChange({ voters, learners }: Membership, { kind, member }: ConfChange): Membership {
+function applyConfChange(
+  { voters, learners }: Membership,
+  { kind, member }: ConfChange,
+): Membership {
   const without = (ids: readonly NodeId[]): readonly NodeId[] => ids.filter((id) => id !== member);
   const withIt = (ids: readonly NodeId[]): readonly NodeId[] =>
     [...without(ids), member].sort((a, b) => a - b);

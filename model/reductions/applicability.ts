@@ -168,11 +168,12 @@ const budgetsKnownBy: KnownBy<keyof Budgets> = {
 /** Every reduction either supports these fields or checks them itself. */
 type NetworkFields = "delay" | "order" | "loss" | "dup" | "skew";
 
-const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> = {
-  // Members then tick in the order of their names.
-  lockStep: ["numbers"],
-  timers: ["numbers", "names", "messages"],
-};
+const networkKnownBy: KnownBy<Exclude<keyof SearchConfig["network"], NetworkFields> | "lockStep"> =
+  {
+    // Members then tick in the order of their names.
+    lockStep: ["numbers"],
+    timers: ["numbers", "names", "messages"],
+  };
 
 /** Tests whether a reduction is sound for all members' rules, the scenario and the network. */
 export function isReductionApplicable(

@@ -294,7 +294,9 @@ function relabellingOf(
 ): MemberRelabelling | null {
   if (numbering === null && permutation === null) return null;
   const numbered =
-    numbering === null ? (member: Member) => member : createMemberRenumberer(numbering, searchConfig);
+    numbering === null
+      ? (member: Member) => member
+      : createMemberRenumberer(numbering, searchConfig);
   const common = {
     key: `${numbering?.key ?? ""} ${permutation?.join() ?? ""}`,
     hit: numbering?.isWithinFarGap === true ? "farGap" : null,
@@ -408,7 +410,11 @@ const renumberedMessage = (message: Message, numbering: TermIndexRenumbering): M
 
 function renumberedLog({ base, runs }: Log, numbering: TermIndexRenumbering): Log {
   return {
-    base: { ...base, term: mapEntryTerm(numbering, base.term), last: mapIndex(numbering, base.last) },
+    base: {
+      ...base,
+      term: mapEntryTerm(numbering, base.term),
+      last: mapIndex(numbering, base.last),
+    },
     runs: renumberedRuns(runs, numbering),
   };
 }

@@ -211,7 +211,12 @@ const indexNumbers = (positions: readonly number[], isNear: boolean): Gapped =>
   compressGaps(0, [1, ...positions.filter((at) => at > 0)], nearGap, isNear);
 
 /** Renumbers the values above `first`. With `isNear`, far gaps that have shrunk become near. */
-function compressGaps(first: number, greater: readonly number[], near: number, isNear = false): Gapped {
+function compressGaps(
+  first: number,
+  greater: readonly number[],
+  near: number,
+  isNear = false,
+): Gapped {
   const numbers = new Map<number, number>([[first, first]]);
   const shrunk: number[] = [];
   let before = first;

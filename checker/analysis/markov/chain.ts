@@ -18,7 +18,7 @@ export interface MarkovChainBuilder {
 }
 
 /** Creates a builder that shares tick outcomes between orders and limits the size of each chain. */
-export function createMarkovChainBuilder(cluster: Cluster, mostStates: number): MarkovChainBuilder {
+export function createMarkovChainBuilder(cluster: Cluster, maxStates: number): MarkovChainBuilder {
   const states = createCanonicalStateTable(cluster);
   const numbered = (outcomes: readonly TickOutcome[]): readonly MarkovTransition[] =>
     outcomes.map(({ members, ...counted }) => ({ ...counted, to: states.numberOf(members) }));
@@ -37,19 +37,21 @@ export function createMarkovChainBuilder(cluster: Cluster, mostStates: number): 
   const roundFrom = (state: number, order: readonly number[]): readonly MarkovTransition[] =>
     order.reduce<readonly MarkovTransition[]>(
       (reached, processIndex) =>
-        merged(
-          reached.flatMap((way) => turnFrom(way.to, processIndex).map((next) => joined(way, next))),
+        mergeTransitions(
+          reached.flatMap((way) =>
+            turnFrom(way.to, processIndex).map((next) => joinTransitions(way, next)),
+          ),
         ),
       state === initial ? begun : [{ ...stay, to: state }],
     );
   const hasLeader = (state: number): boolean => hasLeaderWithQuorum(states.membersOf(state));
   return {
-    chain: (order) => chainFrom(initial, mostStates, hasLeader, (state) => roundFrom(state, order)),
+    chain: (order) => chainFrom(initial, maxStates, hasLeader, (state) => roundFrom(state, order)),
     hits: states.hits,
   };
 }
 
-const joined = (first: MarkovTransition, second: MarkovTransition): MarkovTransition => ({
+const joinTransitions = (first: MarkovTransition, second: MarkovTransition): MarkovTransition => ({
   to: second.to,
   probability: first.probability * second.probability,
   elections: first.elections + second.elections,
@@ -58,23 +60,23 @@ const joined = (first: MarkovTransition, second: MarkovTransition): MarkovTransi
 });
 
 /** Outcomes that end in the same state are merged, unless only one has an election. */
-function merged(ways: readonly MarkovTransition[]): readonly MarkovTransition[] {
+function mergeTransitions(ways: readonly MarkovTransition[]): readonly MarkovTransition[] {
   if (ways.length < 2) return ways;
   const byEnd = new Map<number, MarkovTransition>();
   for (const way of ways) {
     const end = way.to * 2 + (way.elections > 0 ? 1 : 0);
     const other = byEnd.get(end);
-    byEnd.set(end, other === undefined ? way : averaged(other, way));
+    byEnd.set(end, other === undefined ? way : averageTransitions(other, way));
   }
   return [...byEnd.values()];
 }
 
-function averaged(one: MarkovTransition, other: MarkovTransition): MarkovTransition {
-  const probability = one.probability + other.probability;
+function averageTransitions(a: MarkovTransition, b: MarkovTransition): MarkovTransition {
+  const probability = a.probability + b.probability;
   const average = (count: "elections" | "campaigns" | "stepDowns"): number =>
-    (one[count] * one.probability + other[count] * other.probability) / probability;
+    (a[count] * a.probability + b[count] * b.probability) / probability;
   return {
-    to: one.to,
+    to: a.to,
     probability,
     elections: average("elections"),
     campaigns: average("campaigns"),
@@ -89,7 +91,7 @@ function averaged(one: MarkovTransition, other: MarkovTransition): MarkovTransit
  */
 function chainFrom(
   initial: number,
-  mostStates: number,
+  maxStates: number,
   hasLeader: (state: number) => boolean,
   roundFrom: (state: number) => readonly MarkovTransition[],
 ): ReturnType<MarkovChainBuilder["chain"]> {
@@ -102,17 +104,17 @@ function chainFrom(
     return states.push(state) - 1;
   };
   const transitions: (readonly MarkovTransition[])[] = [];
-  for (let at = 0; at < Math.min(states.length, mostStates); at += 1) {
-    const ways = roundFrom(states[at] ?? initial);
+  for (let i = 0; i < Math.min(states.length, maxStates); i += 1) {
+    const ways = roundFrom(states[i] ?? initial);
     transitions.push(ways.map((way) => ({ ...way, to: positionOf(way.to) })));
   }
   while (transitions.length < states.length) transitions.push([]);
-  const isUnsettled = transitions.map((leaving, at) => {
+  const isUnsettled = transitions.map((leaving, i) => {
     const isDisturbed = leaving.some(({ elections, stepDowns }) => elections + stepDowns > 0);
-    return leaving.length === 0 || isDisturbed || !hasLeader(states[at] ?? initial);
+    return leaving.length === 0 || isDisturbed || !hasLeader(states[i] ?? initial);
   });
   const isGoal = findStatesReaching(transitions, isUnsettled).map((reaches) => !reaches);
-  return { initial: 0, transitions, isGoal, isCut: states.length > mostStates };
+  return { initial: 0, transitions, isGoal, isCut: states.length > maxStates };
 }
 
 export interface CanonicalStateTable {

@@ -14,12 +14,12 @@ export const probabilityTolerance = 1e-9;
 export function mixDistributions(
   cases: readonly LastElectionDistribution[],
 ): LastElectionDistribution {
-  const average = (valueOf: (one: LastElectionDistribution) => number): number =>
-    cases.reduce((sum, one) => sum + valueOf(one), 0) / cases.length;
+  const average = (valueOf: (distribution: LastElectionDistribution) => number): number =>
+    cases.reduce((sum, distribution) => sum + valueOf(distribution), 0) / cases.length;
   const longest = Math.max(...cases.map(({ distribution }) => distribution.length));
   return {
-    distribution: Array.from({ length: longest }, (_, at) =>
-      average(({ distribution }) => distribution[at] ?? 0),
+    distribution: Array.from({ length: longest }, (_, i) =>
+      average(({ distribution }) => distribution[i] ?? 0),
     ),
     campaigns: average(({ campaigns }) => campaigns),
     stepDowns: average(({ stepDowns }) => stepDowns),
@@ -113,12 +113,12 @@ export function scaleDistribution(
 
 /** Returns the relative difference of two means. */
 export function relativeMeanError(
-  one: LastElectionDistribution,
-  other: LastElectionDistribution,
+  a: LastElectionDistribution,
+  b: LastElectionDistribution,
 ): number {
   const mean = ({ distribution }: LastElectionDistribution): number =>
     distribution.reduce((sum, part, ticks) => sum + part * ticks, 0);
-  return mean(other) === 0 ? 0 : Math.abs(mean(one) / mean(other) - 1);
+  return mean(b) === 0 ? 0 : Math.abs(mean(a) / mean(b) - 1);
 }
 
 /*
@@ -158,7 +158,7 @@ export interface LastElectionDistribution {
 
 /** Smaller probabilities are not followed further. */
 const negligible = 1e-12;
-const mostRounds = 100_000;
+const maxRounds = 100_000;
 /** How far the sum of all probabilities may be from 1. */
 const tolerance = 1e-9;
 
@@ -169,10 +169,10 @@ const tolerance = 1e-9;
 export function computeLastElectionDistribution(chain: MarkovChain): LastElectionDistribution {
   const { initial, transitions, isGoal } = chain;
   const states = transitions.length;
-  const flat = flattened(chain);
+  const flat = flattenChain(chain);
   const { first, to, probability, isElection } = flat;
-  const calm = calmOf(chain, flat);
-  const isHopeless = hopeless(chain);
+  const calm = computeNoElectionProbabilities(chain, flat);
+  const isHopeless = findTrapStates(chain);
   const distribution = [calm[initial] ?? 0];
   // The expected number of visits to each state, from which the means are computed.
   const visits = new Float64Array(states);
@@ -180,7 +180,7 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
   mass[initial] = 1;
   let moving = isGoal[initial] === true ? 0 : 1;
   let [neverStableProbability, truncatedProbability] = [0, 0];
-  for (let round = 1; round <= mostRounds && moving >= negligible; round += 1) {
+  for (let round = 1; round <= maxRounds && moving >= negligible; round += 1) {
     next.fill(0);
     let lastNow = 0;
     moving = 0;
@@ -208,11 +208,14 @@ export function computeLastElectionDistribution(chain: MarkovChain): LastElectio
   });
   const until = (count: "campaigns" | "stepDowns"): number =>
     transitions.reduce((sum, leaving, state) => {
-      const each = leaving.reduce((all, one) => all + one.probability * one[count], 0);
+      const each = leaving.reduce(
+        (all, transition) => all + transition.probability * transition[count],
+        0,
+      );
       return sum + each * (visits[state] as number);
     }, 0);
   const last = distribution.findLastIndex((share) => share > 0);
-  return checked({
+  return assertTotalProbability({
     distribution: distribution.slice(0, last + 1),
     campaigns: until("campaigns"),
     stepDowns: until("stepDowns"),
@@ -229,7 +232,7 @@ interface Flat {
   readonly isElection: Uint8Array;
 }
 
-function flattened({ transitions }: MarkovChain): Flat {
+function flattenChain({ transitions }: MarkovChain): Flat {
   const all = transitions.flat();
   const first = new Int32Array(transitions.length + 1);
   transitions.forEach(
@@ -244,13 +247,13 @@ function flattened({ transitions }: MarkovChain): Flat {
 }
 
 /** Computes, for each state, the probability of reaching a goal without another election. */
-function calmOf(
+function computeNoElectionProbabilities(
   { transitions, isGoal }: MarkovChain,
   { first, to, probability, isElection }: Flat,
 ): Float64Array {
   const calm = Float64Array.from(isGoal, (goal) => (goal ? 1 : 0));
   // Iterate from below, so that unconverged probability counts as truncated, not as stable.
-  for (let pass = 0, change = 1; pass < mostRounds && change > negligible / 1000; pass += 1) {
+  for (let pass = 0, change = 1; pass < maxRounds && change > negligible / 1000; pass += 1) {
     change = 0;
     // Chains mostly lead to states that were found later, so the last one goes first.
     for (let state = transitions.length - 1; state >= 0; state -= 1) {
@@ -268,12 +271,12 @@ function calmOf(
 }
 
 /** Flags the states that reach neither a goal nor an unexplored state. */
-function hopeless({ transitions, isGoal }: MarkovChain): readonly boolean[] {
+function findTrapStates({ transitions, isGoal }: MarkovChain): readonly boolean[] {
   const ends = transitions.map((leaving, state) => isGoal[state] === true || leaving.length === 0);
   return findStatesReaching(transitions, ends).map((reaches) => !reaches);
 }
 
-function checked(found: LastElectionDistribution): LastElectionDistribution {
+function assertTotalProbability(found: LastElectionDistribution): LastElectionDistribution {
   const ended = found.distribution.reduce((sum, part) => sum + part, 0);
   const total = ended + found.neverStableProbability + found.truncatedProbability;
   if (Math.abs(total - 1) <= tolerance) return found;

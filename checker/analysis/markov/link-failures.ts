@@ -79,8 +79,8 @@ function startsOf(
 ): readonly WeightedTimers[] {
   const timers = localStates.map(({ node }) => electionTimerOf(node));
   const leader = localStates.findIndex(({ node }) => node.role === "leader");
-  return Array.from({ length: electionTick << processCount }, (_, at) => {
-    const [sinceCount, after] = [at >> processCount, at & ((1 << processCount) - 1)];
+  return Array.from({ length: electionTick << processCount }, (_, i) => {
+    const [sinceCount, after] = [i >> processCount, i & ((1 << processCount) - 1)];
     const isAfter = (processIndex: number): boolean => (after & (1 << processIndex)) !== 0;
     const later = timers.filter((_timer, processIndex) => isAfter(processIndex)).length;
     const orders = factorial(later) * factorial(processCount - 1 - later);
@@ -104,14 +104,14 @@ function worstOf({ graph, lengths }: TickRoundGraph): StabilizationTimes["worst"
 
 /* The distribution: probability moves along the edges, round by round. */
 
-const roundsMax = 10_000;
+const maxRounds = 10_000;
 const negligible = 1e-12;
 /** A mean is reported only if the truncated probability is at most this. */
-const unseenMost = 1e-3;
+const maxTruncatedProbability = 1e-3;
 
 function timesOf(rounds: TickRoundGraph): Pick<StabilizationTimes, "mean" | "p99" | "never"> {
   const found = distributionOf(rounds);
-  const isSeen = found.truncatedProbability <= unseenMost;
+  const isSeen = found.truncatedProbability <= maxTruncatedProbability;
   return {
     mean: computeMeanTicks(isSeen ? { ...found, truncatedProbability: 0 } : found),
     p99: computeQuantileTicks(found, 0.99),
@@ -121,13 +121,13 @@ function timesOf(rounds: TickRoundGraph): Pick<StabilizationTimes, "mean" | "p99
 
 function distributionOf({ graph, lengths, probabilities }: TickRoundGraph): TickDistribution {
   const { states, starts, targets } = graph;
-  const maySettle = whatMaySettle(graph);
+  const maySettle = findStatesThatMayStabilize(graph);
   const span = 1 + lengths.reduce((most, length) => Math.max(most, length), 0);
   const masses = Array.from({ length: span }, () => new Float64Array(states));
   const ended: number[] = [];
   (masses[0] as Float64Array)[0] = 1;
   let [moving, neverStableProbability, truncatedProbability] = [1, 0, 0];
-  for (let round = 0; round < roundsMax && moving > negligible; round += 1) {
+  for (let round = 0; round < maxRounds && moving > negligible; round += 1) {
     const mass = masses[round % span] as Float64Array;
     for (let state = 0; state < states; state += 1) {
       const here = mass[state] as number;
@@ -158,7 +158,7 @@ function distributionOf({ graph, lengths, probabilities }: TickRoundGraph): Tick
 }
 
 /** Flags the states that reach a stable or an unexplored state. */
-function whatMaySettle(graph: TickRoundGraph["graph"]): Uint8Array {
+function findStatesThatMayStabilize(graph: TickRoundGraph["graph"]): Uint8Array {
   const flags = flagStatesWithEdge(
     graph,
     0,

@@ -252,23 +252,23 @@ export function createTickTransitionTable(
       const code = codes[processIndex] as number;
       const isLeader = forms.leads(form, processIndex);
       if (!isLeader && (idle[code] as number) > 0) {
-        for (let at = 0; at < processCount; at += 1) next[at] = codes[at] as number;
+        for (let i = 0; i < processCount; i += 1) next[i] = codes[i] as number;
         next[processIndex] = afterIdle[code] as number;
         visit(form, next, 1);
         return;
       }
       const expires = isLeader ? 0 : (chances[code] as number);
       let others = 0;
-      for (let at = 0; at < processCount; at += 1) {
-        if (at !== processIndex) others |= (standing[codes[at] as number] as number) << (2 * at);
+      for (let i = 0; i < processCount; i += 1) {
+        if (i !== processIndex) others |= (standing[codes[i] as number] as number) << (2 * i);
       }
       for (let fires = 0; fires < 2; fires += 1) {
         const chance = fires === 1 ? expires : 1 - expires;
         if (chance === 0) continue;
         const own = fires === 1 ? expiring : (ticking[code] as number);
         for (const way of waysOf(form, processIndex, others | (own << (2 * processIndex)))) {
-          for (let at = 0; at < processCount; at += 1) {
-            next[at] = (way.after[at] as Int32Array)[codes[at] as number] as number;
+          for (let i = 0; i < processCount; i += 1) {
+            next[i] = (way.after[i] as Int32Array)[codes[i] as number] as number;
           }
           visit(way.form, next, way.probability * chance);
         }
@@ -353,12 +353,12 @@ function waysFrom(
     if (found !== undefined) return found;
     const own = Array.from(
       { length: processCount },
-      (_, at) => stands[(standCode >> (2 * at)) & 3] ?? "young",
+      (_, i) => stands[(standCode >> (2 * i)) & 3] ?? "young",
     );
     const ways = forms.turnOf(form, processIndex, own).map((turned) => ({
       form: turned.form,
       probability: turned.probability,
-      after: turned.timers.map((after, at) => tableOf(after, own[at] ?? "young")),
+      after: turned.timers.map((after, i) => tableOf(after, own[i] ?? "young")),
     }));
     known.set(key, ways);
     return ways;

@@ -29,9 +29,9 @@ export function tickAndDeliverAll(
   members: readonly Member[],
   processIndex: number,
 ): readonly TickOutcome[] {
-  const start = started(members);
+  const start = createBranch(members);
   if (members[processIndex]?.up !== true) return [start];
-  return ticked(cluster, start, processIndex).flatMap((branch) => delivered(cluster, branch));
+  return tickMember(cluster, start, processIndex).flatMap((branch) => deliverAll(cluster, branch));
 }
 
 /** Performs the tick advance of restarted members and delivers all resulting messages. */
@@ -39,7 +39,7 @@ export function connectRestartedMembers(
   cluster: Cluster,
   members: readonly Member[],
 ): readonly TickOutcome[] {
-  let outcomes: readonly TickOutcome[] = [started(members)];
+  let outcomes: readonly TickOutcome[] = [createBranch(members)];
   for (const [processIndex, member] of members.entries()) {
     const { owedTicks, up, cut } = member;
     if (!up || cut || owedTicks === 0) continue;
@@ -52,14 +52,14 @@ export function connectRestartedMembers(
       };
     });
     for (let tick = 0; tick < owedTicks; tick += 1) {
-      branches = branches.flatMap((branch) => ticked(cluster, branch, processIndex));
+      branches = branches.flatMap((branch) => tickMember(cluster, branch, processIndex));
     }
-    outcomes = branches.flatMap((branch) => delivered(cluster, branch));
+    outcomes = branches.flatMap((branch) => deliverAll(cluster, branch));
   }
   return outcomes;
 }
 
-const started = (members: readonly Member[]): Branch => ({
+const createBranch = (members: readonly Member[]): Branch => ({
   members,
   probability: 1,
   elections: 0,
@@ -69,7 +69,7 @@ const started = (members: readonly Member[]): Branch => ({
 });
 
 /** Ticks one member, branching on whether an undrawn timeout expires. */
-function ticked(cluster: Cluster, branch: Branch, processIndex: number): readonly Branch[] {
+function tickMember(cluster: Cluster, branch: Branch, processIndex: number): readonly Branch[] {
   const rules = cluster.memberRules[processIndex] ?? cluster.rules;
   const { node } = memberAt(branch, processIndex);
   const { role, electionElapsed, timeout, timeoutOpen } = node;
@@ -82,7 +82,7 @@ function ticked(cluster: Cluster, branch: Branch, processIndex: number): readonl
   const tick = (fires: boolean, probability: number): readonly Branch[] =>
     probability === 0
       ? []
-      : taken(cluster, branch, processIndex, { kind: "tick", fires }, probability);
+      : stepMember(cluster, branch, processIndex, { kind: "tick", fires }, probability);
   return [...tick(true, chance), ...tick(false, 1 - chance)];
 }
 
@@ -126,13 +126,13 @@ export function freeRunningExpiryProbability(timeout: number, electionTick: numb
 }
 
 /** More deliveries than this after one tick indicate a bug in the model. */
-const mostDeliveries = 100_000;
+const maxDeliveries = 100_000;
 
 /** Delivers everything, including what the deliveries send. */
-function delivered(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
+function deliverAll(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
   const open = [branch];
   const done: TickOutcome[] = [];
-  for (let count = 0; count < mostDeliveries; count += 1) {
+  for (let count = 0; count < maxDeliveries; count += 1) {
     const next = open.pop();
     if (next === undefined) return done;
     const [message, ...queue] = next.queue;
@@ -145,17 +145,19 @@ function delivered(cluster: Cluster, branch: Branch): readonly TickOutcome[] {
     const isReached = receiver.up && cluster.carries(receiver, message.from, message.to);
     const rest = { ...next, queue };
     open.push(
-      ...(isReached ? taken(cluster, rest, processIndex, { kind: "deliver", message }, 1) : [rest]),
+      ...(isReached
+        ? stepMember(cluster, rest, processIndex, { kind: "deliver", message }, 1)
+        : [rest]),
     );
   }
-  throw new Error(`${cluster.name}: after a tick, ${mostDeliveries} deliveries have not ended`);
+  throw new Error(`${cluster.name}: after a tick, ${maxDeliveries} deliveries have not ended`);
 }
 
 /** Interns members by step result. */
 const known = new WeakMap<object, Member>();
 
 /** Steps one member. If timeouts are drawn eagerly, each draw is an equally likely branch. */
-function taken(
+function stepMember(
   { steps, carries }: Cluster,
   branch: Branch,
   processIndex: number,

@@ -86,7 +86,7 @@ export function createTimerAbstraction(
     turnOf: (form, processIndex, stands) => {
       const begun = states
         .membersOf(form)
-        .map((member, at) => begunAs[stands[at] ?? "young"](member));
+        .map((member, i) => begunAs[stands[i] ?? "young"](member));
       return tickAndDeliverAll(cluster, begun, processIndex).map(({ members, probability }) => ({
         form: states.hitOf(members.map(atRest)) === null ? formOf(members) : outOfBoundsStateId,
         timers: members.map(({ node }) => electionTimerOf(node)),

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { deflateRawSync } from "node:zlib";
 
-import { wordsMax } from "./layout.ts";
+import { maxWords } from "./layout.ts";
 
 const here = dirname(fileURLToPath(import.meta.url));
 const columns = 103;
@@ -16,7 +16,7 @@ const columns = 103;
 const compiler = join(here, "node_modules", "assemblyscript", "bin", "asc.js");
 
 /** Compiles the kernel for one state width, using `folder` for the output. */
-function compiled(words: number, folder: string): Buffer {
+function compileKernel(words: number, folder: string): Buffer {
   const binary = join(folder, `${words}.wasm`);
   const options = [
     "kernel.ts",
@@ -57,7 +57,7 @@ export function sourceHashHeader(): string {
 export function generateWasmModuleSource(): string {
   execFileSync("npm", ["ci", "--silent", "--prefix", here], { stdio: "inherit" });
   const folder = mkdtempSync(join(tmpdir(), "quorate-kernel-"));
-  const modules = Array.from({ length: wordsMax }, (_, at) => compiled(at + 1, folder));
+  const modules = Array.from({ length: maxWords }, (_, i) => compileKernel(i + 1, folder));
   rmSync(folder, { recursive: true });
   const text = deflateRawSync(Buffer.concat(modules), { level: 9 }).toString("base64");
   const lines = text.match(new RegExp(`.{1,${columns}}`, "g")) ?? [];

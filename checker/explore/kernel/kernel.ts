@@ -61,7 +61,7 @@ function setComponent(to: usize, index: i32, value: i32): void {
 
 @inline
 function partAt(part: i32): usize {
-  return at.partsAt + part * at.partBytes;
+  return at.localStatesAddress + part * at.localStateBytes;
 }
 
 @inline
@@ -145,7 +145,7 @@ function copyEntry(from: usize, to: usize, bytes: u32): void {
 
 /** Rehashes in place, from the end. Entries that would move backwards are buffered. */
 function enlarge(table: usize, bytes: u32, keyWords: i32, old: u32, places: u32): void {
-  let aside: usize = at.asideAt;
+  let aside: usize = at.asideAddress;
   for (let from = table + (old + tail - 1) * bytes; from >= table; from -= bytes) {
     if (load<i64>(from) == 0) continue;
     const home = table + homeOf(hashOf(from, keyWords), places) * bytes;
@@ -156,7 +156,7 @@ function enlarge(table: usize, bytes: u32, keyWords: i32, old: u32, places: u32)
     copyEntry(from, to, bytes);
     for (let byte: u32 = 0; byte < bytes; byte += 4) store<i32>(from + byte, 0);
   }
-  for (let from: usize = at.asideAt; from < aside; from += bytes) {
+  for (let from: usize = at.asideAddress; from < aside; from += bytes) {
     const home = table + homeOf(hashOf(from, keyWords), places) * bytes;
     copyEntry(from, freePlace(home, bytes), bytes);
   }
@@ -169,7 +169,7 @@ function freePlace(home: usize, bytes: u32): usize {
   return to;
 }
 
-export let maxMemoPlaces: u32 = at.memoPlacesMax;
+export let maxMemoPlaces: u32 = at.maxMemoPlaces;
 export let memoPlaces: u32 = 1 << 12;
 export let memoCount: i32 = 0;
 
@@ -177,7 +177,7 @@ export let memoCount: i32 = 0;
 function ask(question: i32, a: i32, b: i32): i32 {
   const key = (<i64>question << 58) | (<i64>a << 31) | <i64>b;
   const hash = hashOfWord(key);
-  let to: usize = at.memoAt + homeOf(hash, memoPlaces) * at.memoEntryBytes;
+  let to: usize = at.memoAddress + homeOf(hash, memoPlaces) * at.memoEntryBytes;
   for (;;) {
     const known = load<i64>(to);
     if (known == key) return load<i32>(to, 8);
@@ -187,16 +187,16 @@ function ask(question: i32, a: i32, b: i32): i32 {
   const value = answer(question, a, b);
   if (2 * memoCount > <i32>memoPlaces) {
     if (memoPlaces < maxMemoPlaces) {
-      enlarge(at.memoAt, at.memoEntryBytes, 1, memoPlaces, 2 * memoPlaces);
+      enlarge(at.memoAddress, at.memoEntryBytes, 1, memoPlaces, 2 * memoPlaces);
       memoPlaces *= 2;
     } else {
       // The table is only a cache, so a full one is emptied and the search continues.
-      memory.fill(at.memoAt, 0, (memoPlaces + tail) * at.memoEntryBytes);
+      memory.fill(at.memoAddress, 0, (memoPlaces + tail) * at.memoEntryBytes);
       memoCount = 0;
     }
   }
   memoCount += 1;
-  to = freePlace(at.memoAt + homeOf(hash, memoPlaces) * at.memoEntryBytes, at.memoEntryBytes);
+  to = freePlace(at.memoAddress + homeOf(hash, memoPlaces) * at.memoEntryBytes, at.memoEntryBytes);
   store<i64>(to, key);
   store<i32>(to, value, 8);
   return value;
@@ -205,11 +205,11 @@ function ask(question: i32, a: i32, b: i32): i32 {
 /** Applies a guard to the shared state. A negative result encodes a bound hit. */
 @inline
 function pass(guard: i32, shared: i32): i32 {
-  if ((guard | shared) >= at.gridSide) return ask(at.askGuard, guard, shared);
-  const place: usize = at.gridAt + (guard * at.gridSide + shared) * 4;
+  if ((guard | shared) >= at.gridSide) return ask(at.queryGuard, guard, shared);
+  const place: usize = at.gridAddress + (guard * at.gridSide + shared) * 4;
   const known = load<i32>(place);
   if (known != 0) return known;
-  const passed = answer(at.askGuard, guard, shared);
+  const passed = answer(at.queryGuard, guard, shared);
   store<i32>(place, passed);
   return passed;
 }
@@ -221,11 +221,11 @@ export function expand(sources: i32): i32 {
   found = 0;
   emitted = 0;
   let source = 0;
-  for (; source < sources && emitted <= at.emittedMax - at.degreeMax; source += 1) {
+  for (; source < sources && emitted <= at.maxEmitted - at.maxDegree; source += 1) {
     const before = emitted;
-    unpack(at.sourcesAt + source * 8 * WORDS, at.draftAt);
+    unpack(at.sourcesAddress + source * 8 * WORDS, at.draftAddress);
     if (!takeAmple(source)) takeAll(source);
-    store<i32>(at.degreesAt + source * 4, emitted - before);
+    store<i32>(at.degreesAddress + source * 4, emitted - before);
   }
   settle();
   return source;
@@ -233,14 +233,14 @@ export function expand(sources: i32): i32 {
 
 @inline
 function movesOf(part: i32): usize {
-  const known = load<i32>(partAt(part), at.partMoves);
-  return known != 0 ? known : answer(at.askMoves, part, 0);
+  const known = load<i32>(partAt(part), at.localStateTransitionsOffset);
+  return known != 0 ? known : answer(at.queryTransitions, part, 0);
 }
 
 /** Takes the first ample transition. Returns false if there is none or a bound prevents it. */
 function takeAmple(source: i32): bool {
   for (let slot = 0; slot < slots; slot += 1) {
-    const ample = load<i32>(movesOf(component(at.draftAt, slot)), at.movesAmple);
+    const ample = load<i32>(movesOf(component(at.draftAddress, slot)), at.transitionListAmpleOffset);
     if (ample != 0) {
       const before = emitted;
       take(slot, ample, source);
@@ -252,56 +252,56 @@ function takeAmple(source: i32): bool {
 
 function takeAll(source: i32): void {
   for (let slot = 0; slot < slots; slot += 1) {
-    const moves = movesOf(component(at.draftAt, slot));
-    store<i32>(moves, load<i32>(moves, at.movesTimes) + 1, at.movesTimes);
-    let move = moves + at.movesFirst;
-    for (let left = load<i32>(moves, at.movesCount); left > 0; left -= 1) {
+    const moves = movesOf(component(at.draftAddress, slot));
+    store<i32>(moves, load<i32>(moves, at.transitionListTimesOffset) + 1, at.transitionListTimesOffset);
+    let move = moves + at.transitionListFirstOffset;
+    for (let left = load<i32>(moves, at.transitionListCountOffset); left > 0; left -= 1) {
       take(slot, move, source);
-      move += load<i32>(move, at.moveBytes);
+      move += load<i32>(move, at.transitionBytesOffset);
     }
   }
 }
 
 function refuse(bound: i32): void {
-  const counter: usize = at.refusalsAt + bound * 8;
+  const counter: usize = at.refusalsAddress + bound * 8;
   store<i64>(counter, load<i64>(counter) + 1);
 }
 
 /** Applies a transition's guard and messages, then restores the draft state. */
 function take(slot: i32, move: usize, source: i32): void {
-  const part = component(at.draftAt, slot);
-  const shared = component(at.draftAt, slots);
-  let label = load<i32>(move, at.moveLabel);
-  const guard = load<i32>(move, at.moveGuard);
+  const part = component(at.draftAddress, slot);
+  const shared = component(at.draftAddress, slots);
+  let label = load<i32>(move, at.transitionLabelOffset);
+  const guard = load<i32>(move, at.transitionGuardOffset);
   if (guard != 0) {
     const passed = pass(guard, shared);
     if (passed < 0) return refuse(~passed);
-    setComponent(at.draftAt, slots, passed >> 8);
+    setComponent(at.draftAddress, slots, passed >> 8);
     label |= passed & 255;
   }
-  setComponent(at.draftAt, slot, load<i32>(move, at.movePart));
+  setComponent(at.draftAddress, slot, load<i32>(move, at.transitionTargetOffset));
   const before = emitted;
-  const end = move + load<i32>(move, at.moveBytes);
-  const violated = load<i32>(move, at.moveViolated);
-  if (end == move + at.moveSent) emit(at.draftAt, source, label, violated);
-  else send(move + at.moveSent, end, source, label, violated);
-  store<i32>(move, load<i32>(move, at.moveTimes) + emitted - before, at.moveTimes);
-  setComponent(at.draftAt, slot, part);
-  setComponent(at.draftAt, slots, shared);
+  const end = move + load<i32>(move, at.transitionBytesOffset);
+  const violated = load<i32>(move, at.transitionViolatedOffset);
+  if (end == move + at.transitionSentOffset) emit(at.draftAddress, source, label, violated);
+  else send(move + at.transitionSentOffset, end, source, label, violated);
+  store<i32>(move, load<i32>(move, at.transitionTimesOffset) + emitted - before, at.transitionTimesOffset);
+  setComponent(at.draftAddress, slot, part);
+  setComponent(at.draftAddress, slots, shared);
 }
 
 /** Delivers the messages from `sent` to `end`, branching on their outcomes. */
 function send(sent: usize, end: usize, source: i32, label: i32, violated: i32): void {
-  if (sent == end) return emit(at.draftAt, source, label, violated);
+  if (sent == end) return emit(at.draftAddress, source, label, violated);
   const to = load<i32>(sent);
-  const part = component(at.draftAt, to);
-  const shared = component(at.draftAt, slots);
-  const view = load<i32>(at.sharedsAt + shared * at.sharedBytes, at.sharedView);
-  const outcomes = <usize>ask(at.askReceived, part, load<i32>(sent, 4) | view);
+  const part = component(at.draftAddress, to);
+  const shared = component(at.draftAddress, slots);
+  const view = load<i32>(at.sharedStatesAddress + shared * at.sharedBytes, at.sharedViewOffset);
+  const outcomes = <usize>ask(at.queryReceived, part, load<i32>(sent, 4) | view);
   const count = load<i32>(outcomes);
   if (count == 0) return refuse(load<i32>(outcomes, 4));
-  const last = outcomes + at.outcomesFirst + count * at.outcomeBytes;
-  for (let outcome = outcomes + at.outcomesFirst; outcome < last; outcome += at.outcomeBytes) {
+  const last = outcomes + at.outcomesFirstOffset + count * at.outcomeBytes;
+  for (let outcome = outcomes + at.outcomesFirstOffset; outcome < last; outcome += at.outcomeBytes) {
     const guard = load<i32>(outcome, 4);
     let marks = 0;
     if (guard != 0) {
@@ -310,38 +310,38 @@ function send(sent: usize, end: usize, source: i32, label: i32, violated: i32): 
         refuse(~passed);
         continue;
       }
-      setComponent(at.draftAt, slots, passed >> 8);
+      setComponent(at.draftAddress, slots, passed >> 8);
       marks = passed & 255;
     }
-    setComponent(at.draftAt, to, load<i32>(outcome));
+    setComponent(at.draftAddress, to, load<i32>(outcome));
     send(sent + at.sentBytes, end, source, label | marks, violated | load<i32>(outcome, 8));
-    setComponent(at.draftAt, slots, shared);
+    setComponent(at.draftAddress, slots, shared);
   }
-  setComponent(at.draftAt, to, part);
+  setComponent(at.draftAddress, to, part);
 }
 
 /** Returns the relabelling to a state's canonical form, or 0 if it is canonical. */
 function relabellingOf(state: usize): i32 {
   let signatures = 0;
   for (let slot = 0; slot < slots; slot += 1) {
-    const own = load<i32>(partAt(component(state, slot)), at.partSignature);
-    signatures = ask(at.askSignature, signatures, own);
+    const own = load<i32>(partAt(component(state, slot)), at.localStateSignatureOffset);
+    signatures = ask(at.querySignature, signatures, own);
   }
-  return ask(at.askRelabelling, signatures, 0);
+  return ask(at.queryRelabelling, signatures, 0);
 }
 
 /** Applies a relabelling and returns the address of the result. */
 function canonicalOf(state: usize, relabelling: i32): usize {
-  const record: usize = at.relabellingsAt + relabelling * at.relabellingBytes;
+  const record: usize = at.relabellingsAddress + relabelling * at.relabellingBytes;
   const bound = load<i32>(record);
   if (bound != 0) refuse(bound - 1);
   for (let slot = 0; slot < slots; slot += 1) {
-    const part = ask(at.askRelabelled, component(state, slot), relabelling);
-    setComponent(at.canonicalAt, component(record + 4, slot), part);
+    const part = ask(at.queryRelabelled, component(state, slot), relabelling);
+    setComponent(at.canonicalAddress, component(record + 4, slot), part);
   }
-  const shared = ask(at.askRelabelledShared, component(state, slots), relabelling);
-  setComponent(at.canonicalAt, slots, shared);
-  return at.canonicalAt;
+  const shared = ask(at.queryRelabelledShared, component(state, slots), relabelling);
+  setComponent(at.canonicalAddress, slots, shared);
+  return at.canonicalAddress;
 }
 
 // The visited set.
@@ -363,29 +363,29 @@ export function emit(state: usize, source: i32, label: i32, violated: i32): void
   if (relabelling == 0) return stage(state, source, label, violated);
   while (relabelling != 0) {
     stage(canonicalOf(state, relabelling), source, label, violated);
-    const record: usize = at.relabellingsAt + relabelling * at.relabellingBytes;
-    relabelling = load<i32>(record, at.relabellingOther);
+    const record: usize = at.relabellingsAddress + relabelling * at.relabellingBytes;
+    relabelling = load<i32>(record, at.relabellingOtherOffset);
   }
 }
 
 /** Adds a state to the batch. */
 function stage(state: usize, source: i32, label: i32, violated: i32): void {
-  if (emitted == at.emittedMax) unreachable();
+  if (emitted == at.maxEmitted) unreachable();
   emitted += 1;
-  const to: usize = at.batchAt + staged * 8 * WORDS;
+  const to: usize = at.batchAddress + staged * 8 * WORDS;
   pack(state, to);
   if ((violated & holding) != 0) violation(violated & holding, source, to);
   const hash = hashOf(to, WORDS);
   if (!keepsGraph) {
-    const recent: usize = at.recentAt + (hash >>> (32 - at.recentBits)) * 8 * WORDS;
+    const recent: usize = at.recentAddress + (hash >>> (32 - at.recentBits)) * 8 * WORDS;
     if (isSame(recent, to)) return;
     copyState(to, recent);
   }
-  store<i32>(at.originsAt + staged * 8, source);
-  store<i32>(at.originsAt + staged * 8, label, 4);
-  store<u32>(at.homesAt + staged * 4, hash);
+  store<i32>(at.originsAddress + staged * 8, source);
+  store<i32>(at.originsAddress + staged * 8, label, 4);
+  store<u32>(at.homesAddress + staged * 4, hash);
   staged += 1;
-  if (staged == at.batchMax) settle();
+  if (staged == at.maxBatch) settle();
 }
 
 /** Looks the batch up. All homes are read before any is compared, so that memory's latencies overlap. */
@@ -394,39 +394,39 @@ export function settle(): void {
   if (isFull) staged = 0;
   let sum: i64 = 0;
   for (let item = 0; item < staged; item += 1) {
-    const home = at.visitedAt + homeOf(load<u32>(at.homesAt + item * 4), visitedPlaces) * visitedBytes;
-    store<u32>(at.homesAt + item * 4, <u32>home);
+    const home = at.visitedAddress + homeOf(load<u32>(at.homesAddress + item * 4), visitedPlaces) * visitedBytes;
+    store<u32>(at.homesAddress + item * 4, <u32>home);
     sum ^= load<i64>(home);
   }
   touched = sum;
   const firstEdge = emitted - staged;
   for (let item = 0; item < staged; item += 1) {
-    const state: usize = at.batchAt + item * 8 * WORDS;
-    let to: usize = load<u32>(at.homesAt + item * 4);
+    const state: usize = at.batchAddress + item * 8 * WORDS;
+    let to: usize = load<u32>(at.homesAddress + item * 4);
     while (load<i64>(to) != 0 && !isSame(to, state)) to += visitedBytes;
-    if (load<i64>(to) == 0) add(state, to, load<i32>(at.originsAt + item * 8));
+    if (load<i64>(to) == 0) add(state, to, load<i32>(at.originsAddress + item * 8));
     if (!keepsGraph) continue;
-    const edge: usize = at.edgesAt + (firstEdge + item) * 8;
+    const edge: usize = at.edgesAddress + (firstEdge + item) * 8;
     store<i32>(edge, load<i32>(to + 8 * WORDS));
-    store<i32>(edge, load<i32>(at.originsAt + item * 8, 4), 4);
+    store<i32>(edge, load<i32>(at.originsAddress + item * 8, 4), 4);
   }
   staged = 0;
 }
 
 /** Empties the visited set, so that a kernel with another packing can take over the memory. */
 export function clearVisited(): void {
-  memory.fill(at.visitedAt, 0, (visitedPlaces + tail) * visitedBytes);
-  memory.fill(at.recentAt, 0, (8 * WORDS) << at.recentBits);
+  memory.fill(at.visitedAddress, 0, (visitedPlaces + tail) * visitedBytes);
+  memory.fill(at.recentAddress, 0, (8 * WORDS) << at.recentBits);
 }
 
 /** Adds an unpacked state that another kernel found and checked. Leaves its packed form at `foundAt`. */
 export function restore(state: usize): void {
-  pack(state, at.foundAt);
+  pack(state, at.foundAddress);
   if (!makeRoom()) isFull = true;
   if (isFull) return;
-  const home = at.visitedAt + homeOf(hashOf(at.foundAt, WORDS), visitedPlaces) * visitedBytes;
+  const home = at.visitedAddress + homeOf(hashOf(at.foundAddress, WORDS), visitedPlaces) * visitedBytes;
   const to = freePlace(home, visitedBytes);
-  copyState(at.foundAt, to);
+  copyState(at.foundAddress, to);
   if (keepsGraph) store<i32>(to + 8 * WORDS, states);
   states += 1;
 }
@@ -434,8 +434,8 @@ export function restore(state: usize): void {
 function add(state: usize, to: usize, source: i32): void {
   copyState(state, to);
   if (keepsGraph) store<i32>(to + 8 * WORDS, states);
-  copyState(state, at.foundAt + found * 8 * WORDS);
-  store<i32>(at.originsOfFoundAt + found * 4, source);
+  copyState(state, at.foundAddress + found * 8 * WORDS);
+  store<i32>(at.originsOfFoundAddress + found * 4, source);
   states += 1;
   found += 1;
   if (!hasProperties) return;
@@ -445,14 +445,14 @@ function add(state: usize, to: usize, source: i32): void {
 
 /** Returns the bit set of properties that a packed state violates. */
 function verdictOf(packed: usize): i32 {
-  const state: usize = at.canonicalAt;
+  const state: usize = at.canonicalAddress;
   unpack(packed, state);
   let seen = 0;
   for (let slot = 0; slot < slots; slot += 1) {
-    seen = ask(at.askSeen, seen, load<i32>(partAt(component(state, slot)), at.partSeen));
+    seen = ask(at.queryObservation, seen, load<i32>(partAt(component(state, slot)), at.localStateObservationOffset));
   }
   const shared = component(state, slots);
-  return ask(at.askVerdict, seen, load<i32>(at.sharedsAt + shared * at.sharedBytes, at.sharedSeen));
+  return ask(at.queryVerdict, seen, load<i32>(at.sharedStatesAddress + shared * at.sharedBytes, at.sharedObservationOffset));
 }
 
 function violation(properties: i32, source: i32, to: usize): void {
@@ -468,13 +468,13 @@ function makeRoom(): bool {
       visitedPlaces = old;
       return false;
     }
-    enlarge(at.visitedAt, visitedBytes, WORDS, old, visitedPlaces);
+    enlarge(at.visitedAddress, visitedBytes, WORDS, old, visitedPlaces);
   }
   return true;
 }
 
 function reserveVisited(): bool {
-  const end: u64 = <u64>at.visitedAt + <u64>(visitedPlaces + tail) * visitedBytes;
+  const end: u64 = <u64>at.visitedAddress + <u64>(visitedPlaces + tail) * visitedBytes;
   const pages = <i64>((end + 0xffff) >> 16) - memory.size();
   return end < 0xffff_0000 && (pages <= 0 || memory.grow(<i32>pages) >= 0);
 }
