@@ -170,7 +170,7 @@ function guardOutput(): void {
     if (error.code === "EPIPE" || isReported) return;
     isReported = true;
     process.stderr.write(
-      `quorate: standard output: cannot be written (${describeSystemError(error)}). Give it a place with room.\n`,
+      `quorate: standard output: cannot be written (${describeSystemError(error)}). Check the free disk space.\n`,
     );
     process.on("exit", () => (process.exitCode = 2));
   });

@@ -68,7 +68,7 @@ export function verifyTrace(trace: Trace, property: ClusterProperty | null): Ste
     return {
       ok: false,
       step: -1,
-      why: `it claims to violate "${name}", which is no known property. List them: quorate list properties`,
+      why: `it claims to violate "${name}", which is not a known property. List them: quorate list properties`,
     };
   }
   const { states } = found;
@@ -104,7 +104,7 @@ function findUnsupportedClaim(
 ): string | null {
   const { property: name, kind, loop = 0, loopIterations = 1, steps, reason } = trace;
   const property = findProgressProperty(name);
-  if (property === null) return `"${name}" is no known property of progress`;
+  if (property === null) return `"${name}" is not a known property of progress`;
   const taken = computeEdgeLabels(trace, cluster, states);
   if (trace.violatedAt !== undefined) return `a ${kind} has no single violating step (violatedAt)`;
   const { finding } = property;

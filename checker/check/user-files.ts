@@ -207,7 +207,7 @@ export function parseLink(text: string, names: readonly string[], where: string)
   const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
   if (arrow === "") {
     throw new UsageError(
-      `${where}: "${text}" is no link. Give one as ${example}, or with -> for one way.`,
+      `${where}: "${text}" is not a link. Give one as ${example}, or with -> for one way.`,
     );
   }
   const [one, other] = [from, to].map((name) => parseMember(name, names, where));
@@ -309,7 +309,7 @@ function refuseTaken(
 ): void {
   if (!known.some((one) => one.name === name)) return;
   throw new UsageError(
-    `${where}: name: "${name}" is a ${noun} of quorate's own; give another name.`,
+    `${where}: name: "${name}" is a ${noun} that is built in; give another name.`,
   );
 }
 
@@ -448,6 +448,6 @@ function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknow
     name === "liveness" ||
     (findInvariant(name) ?? findProgressProperty(name)) !== null;
   return isTaken || allProperties.some((property) => property.name === name)
-    ? `name: "${name}" is a property of quorate's own`
+    ? `name: "${name}" is a property that is built in`
     : null;
 }

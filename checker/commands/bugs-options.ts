@@ -10,8 +10,8 @@ export function addBugsCommand(program: Command, { out, setExitCode }: CommandCo
   addQuietOption(program.command("bugs"))
     .description("reproduce known Raft bugs and check their fixes")
     .argument("[name]", "its name; default: all")
-    .option("--variant <name>", "does this variant fail in the same way? a name or a .json file")
-    .option("--out <dir>", "folder for traces, and pages to step through")
+    .option("--variant <name>", "test this variant for the bugs: a name or a .json file")
+    .option("--out <dir>", "directory for traces and HTML reports")
     .addOption(createFormatOption("report", "text", "json"))
     .action(async (name: string | undefined, options: BugsOptions) => {
       const { runBugsCommand } = await import("./bugs.ts");

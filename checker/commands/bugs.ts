@@ -263,16 +263,13 @@ function textOf(
 ): string {
   const lines = own === null ? sideBySide(shown) : comparedWith(shown, own);
   const about = isWhole && shown[0] !== undefined ? [...labelOf(shown[0].knownBug), ""] : [];
-  const pages =
-    folder === undefined ? [] : ["", `As pages to step through: ${join(folder, "index.html")}`];
+  const pages = folder === undefined ? [] : ["", `HTML report: ${join(folder, "index.html")}`];
   const more = isWhole
     ? []
     : ["", `One of them, with its trace and source: ${formatCommandHint("bugs NAME")}`];
   const names = missing.map((exhibit) => exhibit.name).join(", ");
   const stopped =
-    missing.length === 0
-      ? []
-      : ["", ...wrapText(`Stopped early. Not looked at: ${names}.`, "", "")];
+    missing.length === 0 ? [] : ["", ...wrapText(`Stopped early. Not checked: ${names}.`, "", "")];
   return [...about, ...lines, ...stopped, ...pages, ...more].join("\n");
 }
 
@@ -335,7 +332,7 @@ function comparedWith(shown: readonly KnownBugResult[], { name }: Variant): read
       `${result.knownBug.name}: ${summarizeResult(result)}`,
       ...wrapText(`Fix there: ${result.knownBug.fixDescription}`, "  ", "  "),
     ]),
-    ...named("Proved not to fail", by("holds")),
+    ...named("Verified within the bounds", by("holds")),
     ...named("Vacuous (the scenario does not exercise the property)", by("vacuous")),
     ...named("Unknown (search incomplete)", by("unknown")),
   ];

@@ -24,10 +24,7 @@ export function addCompareCommand(program: Command, { out, setExitCode }: Comman
       "[variant...]",
       "names, .json files or modules; default: etcd-3.1.4 without and with PreVote, etcd-3.4, etcd-3.5",
     )
-    .option(
-      "--property <name>",
-      "LinearizableReads: only which way to read is safe in which network",
-    )
+    .option("--property <name>", "LinearizableReads: compare read modes across network models")
     .addHelpText(
       "after",
       "\n--scenario also takes a comma-separated list, and prints one table for each.",

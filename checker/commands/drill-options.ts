@@ -16,15 +16,15 @@ import { faultNames, drillFaults } from "../drill/faults.ts";
 const drillHelp = `
 A drill never touches a cluster that it did not start: it starts three servers, with data and sockets in
 a folder of its own, and ends them, even if it is interrupted or killed. Where Linux allows it, each server
-has a machine of its own (a network namespace, no root needed), whose interface goes down and which reboots.
-Otherwise relays on loopback ports cut servers off.
+runs in its own network namespace (root is not needed).
+Otherwise partitions use TCP proxies on loopback.
 
 Faults:
 ${Object.entries(drillFaults)
   .map(([name, { description }]) => `  ${name.padEnd(12)} ${description}`)
   .join("\n")}
-  late-acknowledgements: the leader hears late from the others, and stands still. On some releases a
-               linearizable read then returns old data (etcd#20418). Not in "all".
+  late-acknowledgements: messages to the leader are delayed, and it is paused. On some releases a
+               linearizable read then returns stale data (etcd#20418). Not in "all".
 
 What happens is compared with the model's answer to the same fault, and the logs with explain and validate.
 With 30 runs or more, the times of rejoins stand beside the model's odds:
@@ -41,7 +41,7 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
         .choices([...faultNames, "late-acknowledgements", "all"])
         .default("rejoin"),
     )
-    .option("--etcd <path>", "the server's program, 3.1 or newer", "etcd")
+    .option("--etcd <path>", "the etcd executable, 3.1 or newer", "etcd")
     .option(
       "--runs <n>",
       "runs of each setting; several clusters run side by side",
@@ -69,10 +69,10 @@ export function addDrillCommand(program: Command, { out, setExitCode }: CommandC
     )
     .option(
       "--clients",
-      "clients write and read meanwhile: who reads old data? (etcd 3.4 or newer)",
+      "run client reads and writes, and count stale reads (etcd 3.4 or newer)",
       false,
     )
-    .option("--out <dir>", "folder for the document, each run's logs, and what clients did")
+    .option("--out <dir>", "directory for the report, the logs and the client histories")
     .addOption(createFormatOption("table", "text", "json", "md"))
     .addHelpText("after", drillHelp)
     .action(async (options: DrillOptions) => {

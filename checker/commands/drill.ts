@@ -256,7 +256,7 @@ async function withClusterCleanup<Found>(
   const close = (): void => started.forEach((cluster) => cluster.close());
   const stop = (): void => {
     close();
-    process.stderr.write("quorate: drill stopped; its servers are ended, its folders are gone.\n");
+    process.stderr.write("quorate: drill stopped; its servers and temporary files were removed.\n");
     process.exit(3);
   };
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -306,7 +306,7 @@ export function validateDrillTiming(heartbeatMs: number, electionMs: number): vo
     throw new UsageError(`--election-ms ${electionMs}: ${why}`);
   };
   if (electionMs < 5 * heartbeatMs)
-    refuse(`etcd wants at least 5 times --heartbeat-ms (${heartbeatMs}).`);
+    refuse(`etcd requires at least 5 times --heartbeat-ms (${heartbeatMs}).`);
   if (electionMs > 50_000) refuse("etcd takes up to 50000.");
   if (electionMs > 20 * heartbeatMs) {
     refuse(
@@ -336,9 +336,7 @@ export function inspectEtcdBinary(path: string): EtcdBinary {
   }
   const version = /^etcd Version: (\d+\.\d+\.\d+\S*)/m.exec(stdout)?.[1];
   if (status !== 0 || version === undefined) {
-    throw new UsageError(
-      `--etcd ${path}: does not say that it is an etcd (--version). Give another.`,
-    );
+    throw new UsageError(`--etcd ${path}: is not an etcd executable (--version). Give another.`);
   }
   // Servers run in their own directory. A bare name is looked up in PATH.
   const absolute = path.includes("/") ? resolve(path) : path;

@@ -25,13 +25,13 @@ export const traceExporters: readonly TraceExporter[] = [
   },
   {
     name: "html",
-    description: "a page to look at and step through, in one file",
+    description: "a self-contained, interactive HTML report",
     write: async (trace) =>
       await (await import("../../traces/viewer/page.tsx")).renderTracePage(trace),
   },
   {
     name: "json",
-    description: "the trace itself, as other programs read it",
+    description: "the trace in JSON",
     write: async (trace) => (await import("../../traces/schema/write.ts")).serializeDocument(trace),
   },
 ];

@@ -11,7 +11,7 @@ import type { CommandContext } from "./options.ts";
 export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
   addQuietOption(program.command("incident"))
     .description("reproduce the etcd 3.1.4 incident, verify the fix")
-    .option("--out <dir>", "folder for traces and pages", join("traces-out", "incident"))
+    .option("--out <dir>", "directory for traces and HTML reports", join("traces-out", "incident"))
     .action(async (options: IncidentOptions) => {
       const { runIncidentCommand } = await import("./incident.ts");
       setExitCode(await runIncidentCommand(options, out));

@@ -24,7 +24,7 @@ export function addLinksCommand(program: Command, { out, setExitCode }: CommandC
     .option("--one-way", "also links that are broken one way; three members only", false)
     .option(
       "--max-states <n>",
-      "stop after so many states for each pattern (verdict unknown)",
+      "stop after this many states for each pattern (verdict unknown)",
       integerParser(1),
       200_000,
     )

@@ -248,7 +248,7 @@ function linesOf(table: LinksTable, isMarkdown: boolean): readonly string[] {
       ? [`Incomplete: interrupted after ${rows.length} of ${rows.length + skippedRows} searches.`]
       : []),
     `The links stay broken. Ticks of ${tickMs} ms until the last election, over all executions.`,
-    "∞: elections may fail again and again, which is ever less likely; ?: --max-states ended the search.",
+    "∞: elections can fail repeatedly, with decreasing probability; ?: --max-states ended the search.",
     ...(rows.some(({ isArgued }) => isArgued === true)
       ? [
           "In the end: elections may fail again and again too. That they succeed is argued, not searched: see Broken links",

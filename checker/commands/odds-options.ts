@@ -22,13 +22,13 @@ export function addOddsCommand(program: Command, { out, setExitCode }: CommandCo
     .argument("<variant>", "a name (quorate list variants), a .json file or a .ts/.mjs module")
     .option(
       "--at-least <time>",
-      "how likely it takes so long or longer; default: 13s, as the incident; may be repeated",
+      "print the probability of at least this duration; default: 13s; may be repeated",
       severalSeconds,
       [],
     )
     .option(
       "--max-states <n>",
-      "stop after so many states for each order of ticks",
+      "stop after this many states for each order of ticks",
       integerParser(1),
     );
   addInitialStateOptions(odds)

@@ -30,7 +30,7 @@ function changes(text: string): readonly ReplacementStep[] {
   const steps = text.split(",").flatMap((word) => replacementSteps.filter((step) => step === word));
   if (steps.length === text.split(",").length) return steps;
   throw new InvalidArgumentError(
-    `Give some of ${replacementSteps.join(", ")}, with commas between.`,
+    `Give some of ${replacementSteps.join(", ")}, separated by commas.`,
   );
 }
 

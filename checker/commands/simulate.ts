@@ -176,7 +176,7 @@ function resolveSimulatedProperties(names: readonly string[]): readonly ClusterP
     const why =
       findInvariant(name) === null
         ? `no safety property "${name}"`
-        : `"${name}" is a bound, which no walk keeps, as anything may fail`;
+        : `"${name}" is a bound, which cannot hold under unlimited faults`;
     throw new UsageError(`${why}. Known: ${known}.`);
   });
 }
@@ -191,7 +191,7 @@ function shrinkToTrace(setup: ModelSetup, property: ClusterProperty, found: Viol
     short.at(-2)?.after ?? machine.initial,
     short.at(-1)?.after ?? machine.initial,
   );
-  if (why === null) throw new Error(`what was left of a walk does not violate ${property.name}`);
+  if (why === null) throw new Error(`the shrunk walk does not violate ${property.name}`);
   const reason = substituteMemberNames(why, machine.members);
   const header = { ...setup, kind: "counterexample", property: property.name, reason } as const;
   return recordTrace(header, machine, short);

@@ -142,7 +142,7 @@ function remarksOn({ cells, run = {} }: SweepReport): readonly string[] {
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
   return [
     ...[...failures].map((why) => `failed: ${why}`),
-    `${cells.length} questions, ${run["asked"]} of them asked anew, ${seconds} s`,
+    `${cells.length} jobs, ${run["asked"]} not cached, ${seconds} s`,
   ];
 }
 

@@ -3,7 +3,7 @@
 import { check, replay } from "quorate";
 
 const found = await check(
-  { variant: "etcd-3.1.4", electionTick: 3, network: "sync" },
+  { variant: "etcd-3.1.4", scenario: "rejoin", electionTick: 3, network: "sync" },
   { properties: ["ElectionSafety", "StepDowns"], maxSeconds: 60 },
 );
 for (const { property, verdict, worst } of found.results)

@@ -197,7 +197,7 @@ export const voteOncePerTerm: ClusterProperty = {
 export const termMonotonic: ClusterProperty = {
   kind: "safety",
   name: "TermMonotonic",
-  description: "A member's term never falls.",
+  description: "A member's term never decreases.",
   source: "Raft §5.1, Figure 2 (currentTerm)",
   checkState: null,
   checkTransition: (before, after) =>
@@ -210,7 +210,7 @@ export const termMonotonic: ClusterProperty = {
 export const commitMonotonic: ClusterProperty = {
   kind: "safety",
   name: "CommitMonotonic",
-  description: "A member's commit index never falls.",
+  description: "A member's commit index never decreases.",
   source: "Raft Figure 2 (commitIndex); etcd keeps it over a restart (HardState)",
   checkState: null,
   checkTransition: (before, after) =>
@@ -223,7 +223,7 @@ export const commitMonotonic: ClusterProperty = {
 export const committedEntriesSurvive: ClusterProperty = {
   kind: "safety",
   name: "CommittedEntriesSurvive",
-  description: "What a member knows as committed stays in its log as it is.",
+  description: "A member never removes or changes an entry that it knows to be committed.",
   source: "Raft §5.3 (appends), §5.4",
   checkState: null,
   checkTransition: (before, after) => {

@@ -30,7 +30,7 @@ interface Bound {
 const bounds: readonly Bound[] = [
   {
     name: "ElectionRounds",
-    description: "The campaigns of an execution are at most k.",
+    description: "The number of election rounds is at most k.",
     source: "the incident, whose cluster campaigned nine times in 13 seconds",
     counter: "campaigns",
     reason: (count) =>
@@ -38,7 +38,7 @@ const bounds: readonly Bound[] = [
   },
   {
     name: "StepDowns",
-    description: "The step-downs of leaders in an execution are at most k.",
+    description: "The number of step-downs is at most k.",
     source: "the incident, events 2 to 9: each new leader was deposed by the rejoined member",
     counter: "stepDowns",
     reason: (count) => `leaders stepped down ${count} time${count === 1 ? "" : "s"}`,
@@ -144,23 +144,23 @@ const defineProgressProperty = (
 const progressProperties: readonly ProgressProperty[] = [
   defineProgressProperty(
     "ElectionRounds",
-    "The campaigns of an execution are bounded; the exact worst case.",
+    "The number of election rounds is bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "Elections",
-    "The elections of leaders are bounded; the exact worst case.",
+    "The elections of leaders are bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "StepDowns",
-    "The step-downs of leaders are bounded; the exact worst case.",
+    "The step-downs of leaders are bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "TimeToStableLeader",
-    "The ticks until the stable leader's election are bounded; the exact worst case.",
+    "The ticks until the stable leader's election are bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "Disruptions",
-    "Step-downs caused by a member with a stale log are bounded; the exact worst case.",
+    "Step-downs caused by a member with a stale log are bounded. Reports the exact worst case.",
   ),
   defineProgressProperty(
     "EventuallyStableLeader",
@@ -172,11 +172,11 @@ const progressProperties: readonly ProgressProperty[] = [
   ),
   defineProgressProperty(
     "EventuallyFollowed",
-    "Everyone who is up, and can reach the leader, follows it again and again.",
+    "Every running member that can reach the leader eventually follows it.",
   ),
   defineProgressProperty(
     "EventuallyCaughtUp",
-    "Everyone who is up, and can reach the leader, has its whole log again and again.",
+    "Every running member that can reach the leader eventually catches up with its log.",
   ),
   {
     name: "NoDisruption",

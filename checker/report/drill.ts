@@ -34,8 +34,8 @@ export function formatDrillReport(document: DrillReport): string {
   const few = rows.filter((row) => !many.includes(row));
   const network =
     relaysBecause === null
-      ? "Each member had a machine of its own (a network namespace), which was cut off and rebooted."
-      : `There are no network namespaces here (${relaysBecause}): relays cut members off, and no machine rebooted.`;
+      ? "Each member ran in its own network namespace."
+      : `There are no network namespaces here (${relaysBecause}): partitions used TCP proxies, and reboots kept TCP state.`;
   return [
     ...verdictOf(rows),
     `etcd ${etcd}, heartbeat ${heartbeatMs} ms, election timeout ${electionMs} ms.`,
@@ -45,7 +45,7 @@ export function formatDrillReport(document: DrillReport): string {
       ? []
       : [
           "",
-          "Means of the servers, and in brackets what the model says:",
+          "Measured means, with the model's predictions in parentheses:",
           formatTerminalTable(buildDrillTable(few)),
           "",
           ...few.flatMap(leftOut),

@@ -145,7 +145,7 @@ function leaderCell({
   ticks,
   tickMs,
 }: ComparisonRow): string {
-  if (stableLeaderReachable === "violated") return "may be lost for good";
+  if (stableLeaderReachable === "violated") return "may be lost permanently";
   if (eventuallyStableLeader === "violated") return "may be lost until the new member is up";
   if (eventuallyStableLeader === "unknown" || typeof ticks !== "number") return "unknown";
   return ticks === 0 ? "stays" : `is replaced within ${((ticks * tickMs) / 1000).toFixed(1)} s`;

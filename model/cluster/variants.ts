@@ -133,7 +133,7 @@ export const variants: readonly Variant[] = [
   ),
   variant(
     "etcd-3.4",
-    "Its defaults: check-quorum, no pre-vote. Reads as in 3.4.42 and later.",
+    "Default options: check-quorum, no pre-vote. Reads as in 3.4.42 and later.",
     etcd34Rules,
   ),
   variant("etcd-3.4+prevote", "With --pre-vote.", {
@@ -151,10 +151,14 @@ export const variants: readonly Variant[] = [
   ),
   ...withOptions(
     "etcd-3.5",
-    "Its defaults: check-quorum and pre-vote. Reads as in 3.5.28 and later.",
+    "Default options: check-quorum and pre-vote. Reads as in 3.5.28 and later.",
     etcd35Rules,
   ),
-  ...withOptions("etcd-3.6", "Its defaults, as in 3.5. Reads as in 3.6.9 and later.", etcd36Rules),
+  ...withOptions(
+    "etcd-3.6",
+    "Default options, as in 3.5. Reads as in 3.6.9 and later.",
+    etcd36Rules,
+  ),
   variant(
     "raft-basic",
     "The paper's Raft: no check-quorum, no pre-vote, no tick advance at a restart.",

@@ -21,18 +21,22 @@ const rule = <const Value extends string | boolean>(
 /** etcd's options, and the differences between 3.1 and 3.4. Every variant sets all of them. */
 export const requiredRuleDefinitions = {
   checkQuorum: rule(
-    "Does a leader step down without a quorum, and do voters that hear it refuse others?",
+    "CheckQuorum: a leader steps down without a quorum, and its followers ignore other candidates.",
     true,
     false,
   ),
-  preVote: rule("Does a member ask whether it could win before it raises its term?", true, false),
+  preVote: rule(
+    "PreVote: a member raises its term only after a quorum has granted a pre-vote.",
+    true,
+    false,
+  ),
   higherTermLead: rule(
     "Whom a member follows after a message of a higher term: any sender that asks for no vote, or only a leader.",
     "sender",
     "leadersOnly",
   ),
   answersOldLeader: rule(
-    "With which option a member answers a leader of a lower term, which so learns of the higher one.",
+    "The options under which a member reports its higher term to a stale leader.",
     "checkQuorum",
     "checkQuorumOrPreVote",
     "always",
@@ -49,12 +53,12 @@ export const requiredRuleDefinitions = {
     "requests",
   ),
   preCandidateKeeps: rule(
-    "What a member still knows when it asks for pre-votes.",
+    "Whether a new pre-candidate keeps its recorded votes and its known leader.",
     "votesAndLead",
     "neither",
   ),
   voteNeeds: rule(
-    "What a member must lack to vote at its own term: a vote, or also a leader.",
+    "Whether voting in the current term requires no earlier vote, or also no known leader.",
     "noVote",
     "noVoteAndNoLead",
   ),
@@ -80,7 +84,7 @@ export const requiredRuleDefinitions = {
     "electionTickLess2OncePeersConnect",
     "none",
   ),
-  wording: rule("Whose words its log lines have.", "3.1", "3.4", "3.5"),
+  wording: rule("The etcd version whose log messages are printed.", "3.1", "3.4", "3.5"),
 };
 
 /** What changed after 3.4. The first value of each rule is that of 3.4, and the default. */
@@ -96,7 +100,7 @@ export const post34RuleDefinitions = {
     "asTimeout",
   ),
   forwardsAs: rule(
-    "3.5: whose a forwarded request is; a transfer goes to the member that was asked for if it keeps its sender.",
+    "3.5: a forwarded request keeps its original sender, so a transfer reaches the intended member.",
     "itself",
     "sender",
   ),
@@ -111,7 +115,7 @@ export const post34RuleDefinitions = {
     "ifItMoves",
   ),
   fullWindow: rule(
-    "What an answer to a heartbeat does for a full window; 3.6: the member gets an empty append.",
+    "The effect of a heartbeat response on a full in-flight window; 3.6: the member gets an empty append.",
     "freesOne",
     "emptyAppend",
   ),
@@ -135,7 +139,7 @@ export const post34RuleDefinitions = {
 /** How reads are answered. The first value of each rule is that of the latest releases, and the default. */
 const readRuleDefinitions = {
   readOnly: rule(
-    "Why a leader may answer: a quorum confirms that it leads, or it believes so (before etcd 0.4 always).",
+    "Whether reads are confirmed by a quorum or rely on the leader lease (before etcd 0.4 always).",
     "safe",
     "leaseBased",
   ),
@@ -151,7 +155,7 @@ const readRuleDefinitions = {
     "number",
   ),
   repeatedRead: rule(
-    "With which id a server asks again. The same: up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418); none: up to 3.4.19.",
+    "The id of a retried ReadIndex request. The same id: up to 3.4.41, 3.5.27 and 3.6.8 (etcd#20418); none: up to 3.4.19.",
     "newId",
     "sameId",
     "none",
@@ -202,7 +206,7 @@ export const nonEtcdRuleDefinitions = {
     "answered",
   ),
   repeatedVote: rule(
-    "Does a candidate that has the vote already get it again whatever its log?",
+    "Whether a repeated vote request is granted without comparing logs.",
     "comparesLogs",
     "granted",
   ),
@@ -227,7 +231,7 @@ export const nonEtcdRuleDefinitions = {
     "once",
   ),
   idleFollower: rule(
-    "Does a follower's timer run? Or does it sleep until a leader, or anybody who asks for its vote, is heard again?",
+    "Whether an idle follower's timer runs, or hibernates until a leader's message or a vote request.",
     "ticks",
     "sleepsUntilLed",
     "sleepsUntilAsked",
@@ -237,16 +241,20 @@ export const nonEtcdRuleDefinitions = {
     "resetsTimer",
     "changesNothing",
   ),
-  changeCounts: rule("When a membership change counts.", "onceApplied", "onceInLog"),
+  changeCounts: rule("When a membership change takes effect.", "onceApplied", "onceInLog"),
   changeNeeds: rule(
     "When a leader accepts a membership change: once all from before its term is applied; always; or once it has committed.",
     "allApplied",
     "nothing",
     "ownTermCommitted",
   ),
-  learnerVotes: rule("Does a member vote that believes it is a learner?", "always", "never"),
+  learnerVotes: rule(
+    "Whether a member votes while it considers itself a learner.",
+    "always",
+    "never",
+  ),
   snapshotKeeps: rule(
-    "What stays of a log that conflicts with a snapshot.",
+    "Which entries survive when a log conflicts with a snapshot.",
     "nothing",
     "conflictingEntries",
   ),

@@ -105,7 +105,7 @@ export function findSortingPermutation(
 }
 
 function compare(a: MemberSortKey | undefined, b: MemberSortKey | undefined): number {
-  if (a === undefined || b === undefined) throw new Error("a slot without a sort key");
+  if (a === undefined || b === undefined) throw new Error("a process has no sort key");
   if (a.text !== b.text) return a.text < b.text ? -1 : 1;
   const differs = a.numbers.findIndex((number, i) => number !== b.numbers[i]);
   return (a.numbers[differs] ?? 0) - (b.numbers[differs] ?? 0);

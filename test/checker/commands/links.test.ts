@@ -112,10 +112,10 @@ test("members may have rules and timeouts of their own", async () => {
   assert.deepEqual(found["Elections"], 1);
 });
 
-test("what is no link is refused, with an example", async () => {
+test("what is not a link is refused, with an example", async () => {
   const ask = async (broken: string) =>
     await judged("etcd-3.4", { broken: [broken] }, ["ElectionRounds"]);
-  await assert.rejects(ask("mn-0"), /"mn-0" is no link. Give one as mn-0--mn-1/);
+  await assert.rejects(ask("mn-0"), /"mn-0" is not a link. Give one as mn-0--mn-1/);
   await assert.rejects(ask("mn-0--mn-7"), /no member "mn-7" is in this cluster/);
   await assert.rejects(ask("mn-0--1"), /links a member with itself/);
 });

@@ -21,9 +21,7 @@ for (const figure of figures) {
 /** Long searches may become smaller: their tables hold answers, and sizes as they were. */
 const answersIn = (rows: readonly object[]): readonly object[] =>
   rows.map((row) =>
-    Object.fromEntries(
-      Object.entries(row).filter(([name]) => ![...sizes, "members", "assumptions"].includes(name)),
-    ),
+    Object.fromEntries(Object.entries(row).filter(([name]) => !sizes.includes(name))),
   );
 const sizes = [
   "states",

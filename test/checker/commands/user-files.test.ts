@@ -208,12 +208,12 @@ test("a property's file is TypeScript or JavaScript, and what is wrong with it i
     [
       "l.ts",
       "export const property = { name: 'ElectionSafety', description: 's', checkState: () => null };",
-      /of quorate's own/,
+      /that is built in/,
     ],
     [
       "m.ts",
       "export const property = { name: 'TimeToStableLeader:7', description: 's', checkState: () => null };",
-      /of quorate's own/,
+      /that is built in/,
     ],
     [
       "n.ts",
@@ -291,7 +291,7 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
   });
   const cases: readonly (readonly [object, RegExp])[] = [
     [{ extends: "rejoins" }, /unknown scenario "rejoins"\. Did you mean rejoin\?/],
-    [{ name: "rejoin" }, /"rejoin" is a scenario of quorate's own/],
+    [{ name: "rejoin" }, /"rejoin" is a scenario that is built in/],
     [{ term: 7 }, /each member in "cluster" has its own/],
     [{ targets: ["mn-9"] }, /targets\[0\]: no member "mn-9"/],
     [{ budgets: { crash: 1 } }, /unknown field "crash"; did you mean "crashes"/],
@@ -344,7 +344,7 @@ test("a variant of one's own has a name of its own and extends a known one", asy
   assert.deepEqual([trace.variant, trace.rules.preVote], ["mine", true]);
   assert.equal(replay(trace).ok, true);
   const refused: readonly (readonly [object, RegExp])[] = [
-    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant of quorate's own/],
+    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a variant that is built in/],
     [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
     [{ extends: undefined }, /missing required field "extends"/],
     [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],

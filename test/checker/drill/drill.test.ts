@@ -371,7 +371,7 @@ test("rejects an executable that is missing, not etcd, or too old", (context) =>
     );
   };
   refused("/no/such/etcd", /no etcd: cannot run .*it is not there.*--etcd PATH/);
-  refused(program(context, "hello"), /does not say that it is an etcd/);
+  refused(program(context, "hello"), /is not an etcd executable/);
   refused(program(context, "etcd Version: 2.3.8"), /version 2\.3\.8; .* 3\.1 or newer/);
   const path = program(context, "etcd Version: 3.5.16");
   assert.deepEqual(inspectEtcdBinary(relative(".", path)), { path, version: "3.5.16" });
