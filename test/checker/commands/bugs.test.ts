@@ -79,7 +79,7 @@ test("rules of one's own are told where they fail; what has no fix is no fault o
   );
   assert.match(
     await told("canonical-142-prevote-refused", "etcd-3.6"),
-    /^0 [^]*not to fail: canonical-142-prevote-refused\.$/,
+    /^0 [^]*within the bounds: canonical-142-prevote-refused\.$/,
   );
   assert.match(
     await told("etcd-10355-stale-leader-lease", "etcd-3.1.4+prevote"),

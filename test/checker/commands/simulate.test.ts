@@ -195,7 +195,7 @@ test("what a walk cannot judge is refused with what it can", async () => {
   const refusal = async (property: string, why: RegExp): Promise<void> =>
     assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
   await refusal("Luck", /no safety property "Luck".*Known: safety, ElectionSafety/);
-  await refusal("ElectionRounds:3", /is a bound, which no walk keeps/);
+  await refusal("ElectionRounds:3", /is a bound, which cannot hold/);
 });
 
 test("stops at the first violation", async () => {
