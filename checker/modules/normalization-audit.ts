@@ -45,6 +45,8 @@ function chooseProbes(seed: number) {
     { termOffset: 0, gap: 3 },
     { termOffset: 1 + (seed % 11), gap: 4 + (seed % 29) },
     { termOffset: 2 ** 33 + 1 + 2 * (seed % 1009), gap: 2 ** 33 },
+    // Equal gaps would hide a rule about their ratio, such as "has 90% of the log".
+    { termOffset: 0, gap: 3, firstIndexGap: 2 ** 33 },
   ];
 }
 
@@ -86,9 +88,12 @@ export function auditNormalization(
   const terms = collectFields([node, input], termFields);
   const oldTerms = terms.filter((value) => value < minLiveTerm);
   const liveTerms = terms.filter((value) => value >= minLiveTerm);
-  for (const [i, { termOffset, gap }] of chooseProbes(seed).entries()) {
+  for (const [i, { termOffset, gap, firstIndexGap = gap }] of chooseProbes(seed).entries()) {
     const resize = (length: number) => (length < minLongGap ? length : gap);
-    const mapIndex = mapByNearest(indexes, resizeGaps(indexes, 0, resize));
+    let longGaps = 0;
+    const resizeIndexGap = (length: number) =>
+      length >= minLongGap && longGaps++ === 0 ? firstIndexGap : resize(length);
+    const mapIndex = mapByNearest(indexes, resizeGaps(indexes, 0, resizeIndexGap));
     // Old terms get even numbers, which leaves room to split each. Term 0 is never renumbered.
     const firstLive =
       minLiveTerm === 0 ? 0 : Math.max(initialTerm, 2 * oldTerms.length - 1) + termOffset;
@@ -111,7 +116,9 @@ export function auditNormalization(
       node: split.node(renumbered.node),
       sent: renumbered.sent.map(split.message),
     };
-    if (resultKey(actual) === resultKey({ ...expected, events: result.events })) continue;
+    const isSame = resultKey(actual) === resultKey({ ...expected, events: result.events });
+    // A draw that only the probe reads has values that the search never tries.
+    if (isSame && actual.drawn <= result.drawn) continue;
     const difference = describeDifference({ ...actual, events: [] }, expected);
     const reason = `the module depends on the values of terms or indexes (at term ${probe.node.term}, ${difference})`;
     throw new NormalizationError(file, reason, { ...probe, rules, result: actual });

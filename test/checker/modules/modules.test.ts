@@ -158,6 +158,10 @@ const valueDependencies = {
   "a term in its own state": "return set({ own: { term: node.term } })",
   "the length of the log": "if (node.commit < 10) return { ...r, sent: [] }",
   "the number of terms in the log": "return set({ own: { terms: node.log.runs.length } })",
+  "a ratio of indexes":
+    "const { last } = node.log.base; if (last < node.commit - 2 && last > 0.9 * node.commit) return set({ own: { near: true } })",
+  "a draw that is read only at high terms":
+    "if (node.term > 20 && node.role === 'leader' && input.draws[0] === 3) return { ...r, sent: [] }",
   "a term that decreases": "if (input.kind === 'tick') return set({ term: 1 })",
 };
 
