@@ -83,7 +83,8 @@ export function findUnusableBudgets({
     flappingLinks = [],
     unlimitedFaults = false,
   } = scenario;
-  const rules = { ...variant.rules, ...clusterSettingsOf(scenario) };
+  // A module does not affect which members are up, and its restart is checked when it is searched.
+  const { module, ...rules } = { ...variant.rules, ...clusterSettingsOf(scenario) };
   const members = createInitialState(rules, scenario, searchConfig).localStates;
   const targets = members.filter(({ node }) => scenario.targets.includes(node.id));
   // A member that is about to be added starts without spending a restart.

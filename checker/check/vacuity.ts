@@ -1,5 +1,8 @@
 /** Recognizes searches that found no violation only because the model could not have shown one. */
 
+import { edgeLabelBits } from "../../model/cluster/edge-labels.ts";
+import { checkAlwaysReachable } from "../analysis/liveness.ts";
+import { flagStatesWithEdge } from "../analysis/scc.ts";
 import type {
   ClusterSearchResult,
   ProgressFindings,
@@ -80,7 +83,23 @@ function findObstacle(
         "time stops when --solo-campaigns is spent and the partition cannot heal; raise --heals",
     };
   }
+  if (setup.variant.rules.module !== undefined && hasTimelock(explored)) {
+    return {
+      verdict: "unknown",
+      reason: "time can stop forever, for example because members exchange messages without end",
+    };
+  }
   return null;
+}
+
+/**
+ * Tests whether a state is reachable after which no tick can complete. No timeout expires there, so
+ * any leader would appear to be stable.
+ */
+function hasTimelock({ graph }: ClusterSearchResult): boolean {
+  if (graph === null) return false;
+  const canTick = flagStatesWithEdge(graph, 0, (labels) => (labels & edgeLabelBits.time) !== 0);
+  return checkAlwaysReachable(graph, canTick, { without: 0 }).kind === "violated";
 }
 
 /** Returns the notes that qualify a verdict where timeouts are budgeted instead of timed. */

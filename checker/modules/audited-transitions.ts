@@ -7,6 +7,7 @@ import type { ModuleTransitions, TimeoutBranch } from "../../model/cluster/modul
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { Step } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { UsageError } from "../usage-error.ts";
 import { auditNormalization } from "./normalization-audit.ts";
 import { isPrintableEvent } from "./result-schema.ts";
@@ -98,11 +99,20 @@ export function createAuditedTransitions(
     restart(node, advance, rules) {
       const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
       const [only, ...others] = branches(node, { kind: "restart", advance }, rules, options);
-      if (only?.step.panic === null && only.step.sent.length === 0 && others.length === 0)
+      // No invariant sees this step, so it must not lose persistent state.
+      const keepsState = (["term", "vote", "commit", "log"] as const).every((field) =>
+        isJsonEqual(node[field], only?.step.node[field]),
+      );
+      if (
+        keepsState &&
+        only?.step.panic === null &&
+        only.step.sent.length === 0 &&
+        others.length === 0
+      )
         return only.step.node;
       throw new UsageError(
         `${file}: the scenario begins just after a restart, so a restart must lead to one state with ` +
-          "one range of timeouts, and send nothing. Use --scenario partition, in which the restart is a step.",
+          "one range of timeouts, keep its term, vote, commit index and log, and send nothing. Use --scenario partition, in which the restart is a step.",
       );
     },
   };

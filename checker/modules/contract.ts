@@ -48,6 +48,10 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
       },
     });
 
+    // Repeating a call would miss a rare effect of these functions.
+    const { random } = Math;
+    const { now } = Date;
+    Math.random = Date.now = rejectNondeterminism;
     let returned: unknown;
     try {
       returned = moduleStep(node, Object.freeze({ ...input, draws }), freeze(rules, true), base);
@@ -57,6 +61,9 @@ export function enforceContract(file: string, variant: VariantModule<unknown>): 
         throw new ModuleError(file, problem, call);
       }
       throw new ModuleError(file, `step() threw ${String(error)}`, call);
+    } finally {
+      Math.random = random;
+      Date.now = now;
     }
     // A rejection that nobody handles would end the process before the error below is reported.
     if (returned instanceof Promise) returned.catch(() => undefined);
@@ -102,4 +109,8 @@ function equalExcept<T extends object>(ignored: keyof T, a: T, b: T): boolean {
 
 function sortKeys(own: OwnState): OwnState {
   return Object.fromEntries(Object.entries(own).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
+function rejectNondeterminism(): never {
+  throw new Error("Math.random() and Date.now() are nondeterministic; use input.draws and ticks");
 }

@@ -210,7 +210,11 @@ function findModuleProblem(module: Partial<Record<keyof VariantModule, unknown>>
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
     return `${unknown}: unknown field; expected extends, step, own, name or description`;
-  if (typeof base !== "string" || isCodeVariantName(base) || base.endsWith(".json")) {
+  if (
+    typeof base !== "string" ||
+    isCodeVariantName(base) ||
+    /\.(json|[cm]?[jt]s)(\+|$)/.test(base)
+  ) {
     return 'extends: expected the name of a built-in variant, such as "etcd-3.4"';
   }
   if (typeof step !== "function") return "step: expected a function (node, input, rules, base)";

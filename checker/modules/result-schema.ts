@@ -23,6 +23,7 @@ import type {
 import type { Rules } from "../../model/raft/rules.ts";
 import { formatRaftEvent, raftLineTemplates } from "../../traces/logs/etcd/raft-lines.ts";
 import { describeSchemaError } from "../../traces/schema/read.ts";
+import { lastIndex } from "../../model/raft/log.ts";
 
 /** Builds the schema of a closed object. A new field of `T` does not compile until it is listed. */
 function object<T>(properties: Record<keyof T, object>, ...optional: (keyof T)[]): object {
@@ -163,6 +164,9 @@ export function findResultProblem(result: unknown, before: NodeState, rules: Rul
   if (node.id !== before.id) return `node.id: expected ${before.id}, got ${node.id}`;
   if (!ascends(node.log.base.last, node.log.runs))
     return "node.log.runs: expected ascending indexes";
+  if (node.commit > Math.max(before.commit, lastIndex(node.log))) {
+    return `node.commit: expected at most the last index ${lastIndex(node.log)}, got ${node.commit}`;
+  }
   if ((node.applied === undefined) !== (before.applied === undefined)) {
     return "node.applied: expected it exactly if the given node has it";
   }

@@ -53,6 +53,9 @@ const contractViolations: readonly (readonly [string, string, RegExp])[] = [
     "if (++calls > 200) return set({ own: { late: true } })",
     /nondeterministic/,
   ],
+  ["is rarely random", "if (Math.random() < 1e-12) return", /nondeterministic/],
+  ["reads the clock", "if (Date.now() < 0) return", /nondeterministic/],
+  ["commits beyond its log", "return set({ commit: 1e9 })", /malformed.*node\.commit/],
   ["returns nothing", "return", /malformed.*got undefined/],
   ["returns a promise", "return Promise.reject(new Error())", /malformed.*promise/],
   ["returns NaN", "return set({ term: NaN })", /malformed.*node\.term/],
@@ -299,4 +302,27 @@ slowTest("simulate finds the bug of a module", async () => {
     "NoPanic",
   );
   assert.equal(code, 1, out);
+});
+
+test("liveness is unknown if an endless exchange of messages stops time", async () => {
+  const variant = writeModule(`if (input.kind === "deliver") {
+      const { from, to } = input.message;
+      return { node, events: [], sent: [{ ...input.message, from: to, to: from }] };
+    }`);
+  const { results } = await check(
+    { variant, scenario: "rejoin" },
+    { properties: ["EventuallyStableLeader", "ElectionRounds"] },
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["unknown", "unknown"],
+  );
+  assert.match(JSON.stringify(results), /time can stop forever/);
+});
+
+test("a restart that loses the vote never passes", async () => {
+  const variant = writeModule('if (input.kind === "restart") return set({ vote: 0 })');
+  await assert.rejects(check({ variant, scenario: "rejoin" }), /keep its term, vote/);
+  const { results } = await check({ variant, maxEntries: 1 }, { properties: ["VoteOncePerTerm"] });
+  assert.equal(results[0]?.verdict, "violated");
 });
