@@ -12,16 +12,16 @@ export interface LogRecord {
   readonly text: string;
   readonly parsed: ParsedRaftLine | null;
   readonly event: ServerEvent | null;
-  /** null: the line is etcd's. */
+  /** Null for a line of etcd. */
   readonly hashicorp: HashicorpLine | null;
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
   readonly origin: string | null;
   /** The member that the line names as its writer. */
   readonly owner: string | null;
-  /** Some databases run many raft groups in one process. */
+  /** The Raft group, for databases that run several in one process. */
   readonly group: string | null;
-  /** Which stage of a start the line belongs to; null: none. */
+  /** The start-up stage of the line, or null. */
   readonly stage: number | null;
   /** The versions that log in this format, if it shows that. */
   readonly family: string | null;
@@ -32,7 +32,7 @@ export interface LogRecord {
 export interface ParsedLogFile {
   readonly records: readonly LogRecord[];
   readonly report: FileParseReport;
-  /** Lines in etcd's own format, whatever they say. */
+  /** The number of lines in etcd's own format. */
   readonly etcds: number;
   /** Other programs that may have written these lines, with how many lines there are. */
   readonly foreign: ReadonlyMap<string, number>;

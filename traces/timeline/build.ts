@@ -3,7 +3,7 @@
 import { parseRaftLine } from "../logs/etcd/raft-lines.ts";
 import type { Trace, TraceStep } from "../schema/documents.ts";
 import type { TraceMessage } from "../schema/model-schema.ts";
-import { named, interpretRaftLine } from "../logs/history/raft-events.ts";
+import { substituteNames, interpretRaftLine } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import type { LoggedRun } from "./from-logs.ts";
 import { describeAction, summarizeEvents } from "./narrate.ts";
@@ -206,7 +206,7 @@ function deriveEvents(
     default: {
       const nameOf = (id: string): string =>
         members.find((identity) => identity.id === id)?.name ?? id;
-      const lines = named(
+      const lines = substituteNames(
         log.flatMap((line) => parseRaftLine(line) ?? []),
         nameOf,
       );

@@ -6,7 +6,7 @@ import { isRaftEvent } from "../logs/history/causal-order.ts";
 import type { HistoryEvent } from "../logs/history/causal-order.ts";
 import { formatTimestamp } from "../logs/history/timestamps.ts";
 import type { LogAnalysis } from "../logs/history/analysis.ts";
-import { named } from "../logs/history/raft-events.ts";
+import { substituteNames } from "../logs/history/raft-events.ts";
 import type { PartialMemberState } from "../logs/history/raft-events.ts";
 import { orderSteps } from "./logged-messages.ts";
 import type { LineGroup, ReceivedMessage } from "./logged-messages.ts";
@@ -51,7 +51,7 @@ export function buildLoggedRun(
   const ends = findProcessEnds(historyEvents);
   const known = inferInitialStates(historyEvents, analysis);
   const initial = Object.fromEntries(
-    [...known].map(([id, fields]) => [nameOf(id), named(fields, nameOf)]),
+    [...known].map(([id, fields]) => [nameOf(id), substituteNames(fields, nameOf)]),
   );
   let atMs: number | null = null;
   const steps = ordered.map(({ group, received }): LoggedStep => {
@@ -76,9 +76,9 @@ export function buildLoggedRun(
       member: nameOf(id),
       atMs,
       received: received && { ...received, from: nameOf(received.from) },
-      events: named(events, nameOf),
+      events: substituteNames(events, nameOf),
       fields: Object.fromEntries(
-        stateDeltas.map(([memberId, fields]) => [nameOf(memberId), named(fields, nameOf)]),
+        stateDeltas.map(([memberId, fields]) => [nameOf(memberId), substituteNames(fields, nameOf)]),
       ),
       lines: group.map(({ line: { text, place, timestamp } }) => ({
         text,

@@ -1,4 +1,4 @@
-/** How a report for people names lines and members: short, and each file once. */
+/** Formats short references to log lines and members. */
 
 import type { Explanation } from "../../schema/explanation.ts";
 
@@ -11,9 +11,9 @@ interface Cited {
 export interface Citation {
   /** "mn-0:12" if all of that member's lines are in one file, otherwise "etcd.log.1:12". */
   readonly place: (cited: Cited) => string;
-  /** A line as it is in the log, but with members' names for their ids. */
+  /** Replaces the member ids in a log line with names. */
   readonly named: (text: string) => string;
-  /** The members whose lines are in a file. */
+  /** Returns the members whose lines are in a file. */
   readonly membersIn: (file: string) => readonly string[];
 }
 
@@ -42,7 +42,7 @@ export function createCitationFormatter(explanation: Explanation): Citation {
   };
 }
 
-/** The end of each path that no other path has. */
+/** Returns the shortest unique suffix of each path. */
 function shortNames(paths: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
     paths.map((path) => {

@@ -22,7 +22,7 @@ export const etcdErrorCatalog: ErrorCatalog = [
       ],
     }),
   ],
-  // k3s says so of any end.
+  // k3s logs this on every exit.
   [
     /if this node was removed from the cluster/,
     (who) => ({

@@ -1,4 +1,6 @@
-/** Errors of Consul, Nomad and Vault outside of elections: what each means, and what helps. */
+/**
+ * Descriptions and advice for errors of Consul, Nomad and Vault that are unrelated to elections.
+ */
 
 import type { ErrorCatalog, ErrorMeaning } from "./advice.ts";
 
@@ -206,7 +208,7 @@ function describeJoinFailure(who: string, { input }: RegExpExecArray): ErrorMean
   };
 }
 
-/** The innermost of Go's wrapped errors. */
+/** Returns the innermost of Go's wrapped errors. */
 function formatInnermostError(error: string): string {
   const last = /: (?:error="?)?([a-z][^:="]+?(?:: \W[^:]*?)?)\.?"?$/i.exec(error)?.[1];
   return last === undefined ? "" : `: ${last}`;

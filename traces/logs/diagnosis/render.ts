@@ -1,4 +1,4 @@
-/** An explanation for people: text for a terminal, Markdown for a post-mortem. */
+/** Renders an explanation as terminal text or Markdown. */
 
 import { createCitationFormatter } from "./citation.ts";
 import type { Citation } from "./citation.ts";
@@ -13,14 +13,14 @@ import type {
 import { defaultLineWidth, wrapText, formatMarkdownTable } from "../../util/format.ts";
 
 export interface Sentence {
-  /** "": none. */
+  /** An empty string means no label. */
   readonly label: string;
   readonly text: string;
 }
 
 /**
- * The short answer: who leads, why, what to do and what that gains, whether data were lost, and whether a
- * read may have returned old data.
+ * Lists the summary's paragraphs: status, cause, action, expected effect, data safety and stale
+ * reads.
  */
 export function listAnswerParagraphs({
   answer,
@@ -43,7 +43,7 @@ export function listAnswerParagraphs({
 
 const more = "More: --full (timeline, evidence)  --format html > page.html  --format md";
 
-/** The answer alone. */
+/** Renders the summary only. */
 export const renderAnswer = (
   explanation: Explanation,
   columns: number,
@@ -61,13 +61,13 @@ const renderParagraphs = (
     return [strong(label) + first.slice(label.length), ...rest];
   });
 
-/** The answer with timeline, evidence and a summary of the logs, for a terminal. */
+/** Renders the summary, the timeline, the evidence and an overview of the logs. */
 export const renderFullReport = (explanation: Explanation): readonly string[] => [
   ...renderParagraphs(explanation, defaultLineWidth, (text) => text),
   ...buildReportParts(explanation).flatMap((part) => ["", ...renderTextPart(part)]),
 ];
 
-/** The same as Markdown. */
+/** Renders the full report as Markdown. */
 export function renderExplanationMarkdown(explanation: Explanation): string {
   const items = explanation.answer.actions.map(({ message }) => [message] as const);
   const answer: readonly ReportPart[] = [
@@ -164,7 +164,7 @@ function buildReportParts(explanation: Explanation): readonly ReportPart[] {
   ];
 }
 
-/** For each check; the JSON has all. */
+/** The limit per invariant. JSON output is not limited. */
 const maxViolationsShown = 10;
 
 const cited =
@@ -232,7 +232,7 @@ function buildTimelineRows(timeline: readonly TimelineEntry[], { place }: Citati
     : [...rows.slice(0, half), ["…", "", `${left} more lines, in the JSON`], ...rows.slice(-half)];
 }
 
-/** The episode in which most went wrong comes first. */
+/** Orders episodes from most to least severe. */
 export const compareEpisodesBySeverity = (one: ExplainedEpisode, other: ExplainedEpisode): number =>
   weightOf(other) - weightOf(one);
 
@@ -291,7 +291,7 @@ function renderMarkdownPart(part: ReportPart): readonly string[] {
   return [formatMarkdownTable(part, escapeMarkdown)];
 }
 
-/** Text from a file must add no markup, table cell or line. */
+/** Escapes untrusted text so that it cannot add markup, cells or lines. */
 const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ")

@@ -5,8 +5,8 @@ import type { History, HistoryLine, MemberHistory, RaftLine } from "../history/h
 import { formatTimeOfDay } from "../history/timestamps.ts";
 
 /**
- * The first and the first fixed patch of each version in which a server asks its leader again for a read
- * with the same id (etcd#20418). A late answer may then let a deposed leader answer a later read.
+ * The first affected and first fixed patch of each version that retries ReadIndex with the same id
+ * (etcd#20418). A delayed response can then let a deposed leader serve a read.
  */
 const affected: Readonly<Record<string, readonly [first: number, fixed: number]>> = {
   "3.4": [20, 42],
@@ -14,7 +14,7 @@ const affected: Readonly<Record<string, readonly [first: number, fixed: number]>
   "3.6": [0, 9],
 };
 
-/** The patch that fixes this version; null: it is not affected, or not known to the patch. */
+/** Returns the release with the fix, or null if the version is unaffected or not known exactly. */
 function findFixedRelease({ version, versionFrom }: MemberHistory): string | null {
   const [, minor = "", patch] = /^v?(3\.\d+)\.(\d+)$/.exec(version ?? "") ?? [];
   const [first, fixed] = affected[minor] ?? [0, 0];
@@ -22,12 +22,12 @@ function findFixedRelease({ version, versionFrom }: MemberHistory): string | nul
   return isAffected ? `${minor}.${fixed}` : null;
 }
 
-/** A server gives up a read after that time (`ReqTimeout`). */
+/** A server abandons a read after this time (`ReqTimeout`). */
 const requestTimeoutMs = 7000;
 
 /**
- * The fingerprint: a follower asks its leader again for a read, and soon another member leads. It proves
- * nothing: most such reads are answered well, or fail. null: no log has it.
+ * Finds a ReadIndex retry shortly before a leader change, or returns null. This indicates a risk
+ * only: most such reads are correct or fail.
  */
 export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
   const found = members.flatMap((member) => {
@@ -58,7 +58,7 @@ export function findStaleReadRisk({ members }: History): StaleReadRisk | null {
 
 interface RepeatedRead {
   readonly repeated: HistoryLine;
-  /** Then another member leads. */
+  /** The line that shows the new leader. */
   readonly changed: HistoryLine;
 }
 

@@ -1,4 +1,4 @@
-/** Errors with which a member ends, does not start, or refuses a change, in etcd's own words. */
+/** Classifies the errors with which a member exits, fails to start or rejects a change. */
 
 import type { FatalErrorKind } from "../history/history.ts";
 
@@ -39,7 +39,7 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
       "registered with discovery",
       "member with duplicated name",
       "forgot to set --initial-cluster",
-      // Of k3s.
+      // Logged by k3s.
       "not a member of the etcd cluster",
     ],
   ],
@@ -78,7 +78,7 @@ const failures: readonly (readonly [FatalErrorKind, readonly string[]])[] = [
       "(?:found|due to) hash mismatch",
       "max entry size limit exceeded",
       "checksum (?:mismatch|error)",
-      // Consul and Nomad, of their log of raft.
+      // Logged by Consul and Nomad about their Raft log.
       "^log not found$",
       "invalid (?:database|freelist page|page (?:type|allocation))",
       String.raw`bbolt\.\(\*DB\)\.page\(|\bwal\.\(\*decoder\)\.`,
@@ -145,7 +145,7 @@ const failurePatterns = failures.map(
 );
 const anyFailure = new RegExp(failures.flatMap(([, phrases]) => phrases).join("|"));
 
-/** null: the text is about something else. */
+/** Returns the kind of error in the text, or null if there is none. */
 export const classifyFatalError = (text: string): FatalErrorKind | null =>
   anyFailure.test(text)
     ? (failurePatterns.find(([, pattern]) => pattern.test(text))?.[0] ?? null)

@@ -20,11 +20,11 @@ const kind = <Printed, Read>(
   read: (text: string) => Read,
 ): FieldKind<Printed, Read> => ({ pattern, print, read });
 
-/** One of a few words, each for one value. */
+/** Creates a field kind that maps a fixed set of words to values. */
 function oneOf<Value extends string | boolean>(
   words: readonly (readonly [Value, string])[],
 ): FieldKind<Value, Value> {
-  const escaped = words.map(([, word]) => literally(word)).toSorted((a, b) => b.length - a.length);
+  const escaped = words.map(([, word]) => escapeRegExp(word)).toSorted((a, b) => b.length - a.length);
   return kind(
     escaped.join("|"),
     (value) => words.find(([known]) => known === value)?.[1] ?? "",
@@ -44,8 +44,8 @@ const value = (hex: string): bigint => BigInt(`0x${hex}`);
 const sortedIds = (nodes: readonly NodeId[], idOf: NodeIdFormatter): readonly string[] =>
   nodes.map((node) => hexOf(node, idOf)).toSorted((a, b) => (value(a) < value(b) ? -1 : 1));
 
-/** Hexadecimal from 3.7 on: a letter shows it, and every id of etcd has some. */
-const idsIn = (text: string): readonly string[] =>
+/** Parses a list of ids. From 3.7 on they are hexadecimal, which a letter reveals. */
+const parseIds = (text: string): readonly string[] =>
   text === ""
     ? []
     : text.split(" ").map((id) => (/[a-f]/.test(text) ? id : BigInt(id).toString(16)));
@@ -58,7 +58,7 @@ const changeNames: { readonly [Kind in ConfChange["kind"]]: string } = {
 
 const kinds = {
   hex: kind("[0-9a-f]{1,16}", hexOf, (text) => text),
-  /** No counter of etcd is so large; more digits would not be exact, or not a number. */
+  /** Fifteen digits always fit a safe integer, and exceed any real counter. */
   dec: kind("\\d{1,15}", (count: number) => String(count), Number),
   hexList: kind(
     "[0-9a-f,]*",
@@ -68,16 +68,16 @@ const kinds = {
   decIds: kind(
     "[\\da-f ]*",
     (nodes: readonly NodeId[], idOf) => sortedIds(nodes, idOf).map(value).join(" "),
-    (text): readonly string[] => idsIn(text),
+    (text): readonly string[] => parseIds(text),
   ),
-  /** After the voters; nothing where there are none. */
+  /** The learners follow the voters, and are omitted if there are none. */
   orLearners: kind(
     "(?: learners=\\([\\da-f ]*\\))?",
     (nodes: readonly NodeId[], idOf) =>
       nodes.length === 0 ? "" : ` learners=(${sortedIds(nodes, idOf).map(value).join(" ")})`,
-    (text): readonly string[] => idsIn(text.slice(" learners=(".length, -1)),
+    (text): readonly string[] => parseIds(text.slice(" learners=(".length, -1)),
   ),
-  /** As Go prints it: kind and member, and what the server keeps with it. */
+  /** A ConfChange in Go's default formatting. */
   change: kind(
     "\\{ConfChange[^}]*\\}",
     ({ kind: name, member }: ConfChange, idOf) =>
@@ -86,7 +86,7 @@ const kinds = {
   ),
   /** 3.5: " 2"; left out from 3.6 on. */
   orCount: kind("(?: \\d+)?", (count: number) => ` ${count}`, Number),
-  /** The first index that is not on disk; nothing waits for it. Later versions print more. */
+  /** The first index that is not persisted. Later versions print further fields. */
   offset: kind(
     "[^\\]]*",
     (at: number) => `unstable.offset=${at}, len(unstable.Entries)=0`,
@@ -174,7 +174,7 @@ export interface LineTemplate<Text extends string> {
   readonly level: LogLevel;
   readonly text: Text;
   readonly print: (fields: TemplateArguments<Text>, idOf: NodeIdFormatter) => string;
-  /** null: the line does not match. */
+  /** Parses a line, or returns null if it does not match. */
   readonly read: (line: string) => ParsedTemplateFields<Text> | null;
 }
 
@@ -230,17 +230,17 @@ function partsOf(text: string): readonly Part[] {
 function patternOf(parts: readonly Part[]): RegExp {
   const seen = new Set<string>();
   const sources = parts.map(({ literal, field }) => {
-    if (field === null) return literally(literal);
+    if (field === null) return escapeRegExp(literal);
     const isRepeat = seen.has(field.name);
     seen.add(field.name);
     const group = isRepeat ? `\\k<${field.name}>` : `(?<${field.name}>${field.kind.pattern})`;
-    return literally(literal) + group;
+    return escapeRegExp(literal) + group;
   });
   return new RegExp(`^${sources.join("")}$`);
 }
 
-/** A pattern that matches only this text. */
-function literally(text: string): string {
+/** Escapes text for use in a regular expression. */
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&");
 }
 

@@ -1,4 +1,4 @@
-/** Every log line of etcd's raft, written once: printed from an event, and parsed from its text. */
+/** Templates that both print and parse the log lines of etcd's Raft library. */
 
 import type { RaftEvent, RaftEventKind } from "../../../model/raft/events.ts";
 import { compileLineTemplate } from "./line-template.ts";
@@ -9,10 +9,7 @@ import type {
   LineTemplate,
 } from "./line-template.ts";
 
-/**
- * Versions with different wordings; where a line does not name one, it has the wording of the version
- * before.
- */
+/** The versions that changed some wording. A line inherits the wording of the previous version. */
 export type LogWordingVersion = "3.1" | "3.4" | "3.5";
 
 export interface LogLine {
@@ -291,11 +288,11 @@ type ReadOf<One> =
       : ParsedTemplateFields<Text>
     : never;
 
-/** What a line says. Members are their ids, in hex. */
+/** A parsed line. Members are identified by hexadecimal id. */
 export type ParsedRaftLine = {
   readonly [Kind in keyof Templates]: {
     readonly kind: Kind;
-    /** The versions that print this line; none: a version before 3.1. */
+    /** The versions that print this line. The list is empty for versions before 3.1. */
     readonly wordings: readonly LogWordingVersion[];
     readonly level: LogLevel;
     readonly source: LogLine["source"];
@@ -337,7 +334,7 @@ const knownIn = (table: object): readonly Known[] =>
 const printed = knownIn(raftLineTemplates);
 const parsedOnly = knownIn(onlyRead);
 
-/** The line that an event prints in a version; null: none. */
+/** Formats an event as a version would log it. Returns null if that version logs nothing. */
 export function formatRaftEvent(
   event: RaftEvent,
   wording: LogWordingVersion,
@@ -351,7 +348,7 @@ export function formatRaftEvent(
   return { level: words.level, text: words.print(event, idOf), source };
 }
 
-/** Every template that matches a line; at most one of them is also printed. */
+/** Returns every template that matches a line; at most one of them is also printed. */
 export function matchLineTemplates(
   text: string,
   among: readonly Known[] = printed,
@@ -364,8 +361,8 @@ export function matchLineTemplates(
 }
 
 /**
- * Parses a line of etcd's raft without its logger's prefix, in the wording of any version from 2.0 to 3.6;
- * null: it is none.
+ * Parses a Raft message of etcd 2.0 to 3.6, without the logger's prefix. Returns null for other
+ * text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!mayBeRaft.test(text)) return null;
@@ -376,7 +373,7 @@ export function parseRaftLine(text: string): ParsedRaftLine | null {
   return parsed === undefined ? null : { ...parsed, wordings: [] };
 }
 
-/** Cheap, and never wrong if it says no: most lines of a log are about other things. */
+/** A fast prefilter without false negatives. */
 const mayBeRaft = new RegExp(
   String.raw`^(?:[0-9a-f]{1,16} |raft\.node: |newRaft |found c|replace t|truncate t|tocommit|` +
     "initiating a|propose c|A tick |log \\[c)",
@@ -398,13 +395,13 @@ const olderWords: readonly (readonly [RegExp, string])[] = [
   [/^([0-9a-f]+ \[[^\]]*\]) (rejected|ignored) vote from /, "$1 $2 MsgVote from "],
 ];
 
-/** Does a candidate's log end before its voter's (Raft §5.4.1: the later term wins, then the longer log)? */
+/** Tests whether a candidate's log is less up to date than the voter's (Raft §5.4.1). */
 export const isCandidateLogStale = (
   line: Readonly<Record<"logTerm" | "index" | "messageLogTerm" | "messageIndex", number>>,
 ): boolean =>
   line.messageLogTerm < line.logTerm ||
   (line.messageLogTerm === line.logTerm && line.messageIndex < line.index);
 
-/** The member that prints a line; null: the line does not name it. */
+/** Returns the id of the member that logged a line, or null if the line omits it. */
 export const authorIdOf = ({ fields }: ParsedRaftLine): string | null =>
   "node" in fields ? fields.node : null;

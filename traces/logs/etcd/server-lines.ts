@@ -1,4 +1,4 @@
-/** Lines of the server, outside raft, about its life, its peers, its disk and its heartbeats. */
+/** Parses etcd server lines about the process, its peers, its disk and its heartbeats. */
 
 import { classifyFatalError } from "./fatal-errors.ts";
 import type {
@@ -9,13 +9,13 @@ import type {
 } from "../history/history.ts";
 import { parseGoDurationMs } from "../../util/duration.ts";
 
-/** Errors that clients get while there is no leader, or none that answers. */
+/** Errors that clients receive while there is no responsive leader. */
 const requestFailures = new RegExp(
   "etcdserver: (?:request timed out|leader changed|no leader)|RAFT NO LEADER|" +
     "read index response|ReadIndex response took too long",
 );
 
-/** A second process ends at once; the first one, which holds the port, goes on. */
+/** Only the second process exits with this error. The one that holds the port keeps running. */
 const isPortTaken = (text: string): boolean => text.includes("bind: address already in use");
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -55,11 +55,11 @@ const fieldsOf = {
   prefix: ["prefix"],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
-/** All that systemd says of some ends. */
+/** Placeholder reasons for exits that systemd reports without details. */
 export const unitFailedMessage = "the unit failed";
 export const execFailedMessage = "systemd cannot run the program";
 
-/** All that kubelet says of them. */
+/** The placeholder reason for a crash loop that kubelet reports. */
 export const crashLoopMessage = "the container ends again and again";
 
 /** etcd tells systemd that it is ready once there is a leader. */
@@ -74,14 +74,14 @@ const ofPeer =
 const lostPeer =
   (kind: "peerInactive" | "streamLost" | "peerUnhealthy"): EventOf =>
   ({ peer, error = null }) => {
-    // The peer was reached, and these are its answers.
+    // These errors are responses, so the peer is reachable.
     if (error?.includes("permanently removed")) return failure("removed")({ why: error });
     if (error?.includes("cluster ID mismatch"))
       return otherCluster(peer === undefined ? {} : { peer });
     return { kind, peer: peer ?? dialled(error ?? ""), error: error === "<nil>" ? null : error };
   };
 
-/** The end of the line is missing. */
+/** The placeholder for a peer whose id is cut off. */
 const unnamed = "a peer";
 const dialled = (error: string): string =>
   (/ lookup (\S+) on /.exec(error) ?? /dial tcp (\d[\d.]+):\d+: /.exec(error))?.[1] ?? unnamed;
@@ -123,7 +123,7 @@ const applied: EventOf = (values) => {
   const { error = "" } = values;
   const ms = tookMs(values);
   if (classifyFatalError(error) === "noSpace") return failure("noSpace")({ why: values.why ?? "" });
-  // A client that has waited so long gives up; others only change their mind.
+  // Only a cancellation after a long wait indicates a timeout.
   const isGivenUp =
     /^context (?:canceled|deadline exceeded)/.test(error) && (ms ?? 0) >= patienceMs;
   if (isGivenUp || requestFailures.test(error)) return { kind: "requestFailed" };
@@ -132,7 +132,7 @@ const applied: EventOf = (values) => {
 
 const patienceMs = 2000;
 
-/** Without scheme, port and path. */
+/** Returns a URL without its scheme, port and path. */
 const hostOf = (url = ""): string => url.replace(/^https?:\/\/|(?::\d+)?(?:\/.*)?$/g, "");
 
 const id = "(?<peer>[0-9a-f]{1,16})";
@@ -176,7 +176,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     pattern`^health check for peer ${id} (?:could not connect|failed)(?:: (?<error>.*?)(?: \(prober .*)?$)?`,
     pattern`^failed to reach the peerURL\(.*?\) of member ${id} \((?<error>.*)\)$`,
     pattern`^cannot get the version of member ${id} \((?<error>.*)\)$`,
-    // Of etcdctl.
+    // Logged by etcdctl.
     /^client: etcd cluster is unavailable or misconfigured; error #0: (?<error>.*)/,
     pattern`^failed to check the health of member ${id} on \S+: (?<error>.*)`,
     pattern`^member ${id} is un(?:healthy|reachable)\b`,
@@ -187,10 +187,10 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     "failed to get cluster response",
     /^could not get cluster response from (?<host>\S+): (?<error>.*)/,
     /^roundtripping error: error roundtripping to (?<host>\S+): (?<error>.*)/,
-    // A proxy's line.
+    // Logged by a proxy.
     /^failed to direct request to (?<host>\S+): (?<error>.*)/,
     /^failed resolving host (?<host>\S+) \((?<error>.*)\)/,
-    // Of kube-apiserver.
+    // Logged by kube-apiserver.
     /grpc: addrConn\.\w+ failed [^{]*\{(?:Addr: ")?(?!0\.0\.0\.0)(?<host>[^\s",]+).*Err ?: ?(?<error>.*)(?<!canceled")$/,
   ],
   [
@@ -275,7 +275,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     "rejected Raft message to mismatch member",
     /^(?<why>(?:streaming request ignored \(ID mismatch |rejected message to mismatch member ).*)/,
   ],
-  // Nobody knows which of the two is right.
+  // The line does not show which of the two hashes is correct.
   [
     ({ why = "" }) => failure("hashMismatch")({ why }),
     "found different hash values from remote peer",
@@ -344,7 +344,7 @@ const table: readonly (readonly [EventOf, ...(readonly (string | RegExp)[])])[] 
     "leadership transfer finished",
     /^(?<from>\w+) finished leadership transfer from \w+ to (?<to>\w+)/,
   ],
-  // A member serves its clients as soon as a leader has taken its first request.
+  // A member starts serving clients once a leader has accepted its first request.
   [
     () => ({ kind: "healthy" }),
     "ready to serve client requests",
@@ -428,8 +428,10 @@ export const mayContainServerEvent = (line: string): boolean =>
   mayMatter.test(line) || line.includes("failed to ") || classifyFatalError(line) !== null;
 
 /**
- * The events in a message; the start of a process has several. `fields`: zap's; null: none. `isFatal`: the
- * process ends with it.
+ * Parses the events in a message. A start-up message can have several.
+ *
+ * @param fields - The structured fields of a zap line, or null.
+ * @param isFatal - Whether the line's level makes the process exit.
  */
 export function parseServerEvents(
   text: string,
@@ -454,14 +456,14 @@ const ofLeaders =
 
 function eventOfText(text: string): ServerEvent | null {
   if (mayMatter.test(text)) {
-    // Somebody has kept zap's messages without their fields.
+    // Some logs keep zap's messages without their fields.
     const whole = messages.get(text);
     if (whole !== undefined && whole !== alarm) return whole({});
     for (const [words, event] of patterns) {
       const found = words.exec(text);
       if (found !== null) return event(found.groups ?? {});
     }
-    // What people write above logs: `mn-0: 4bc7141c11bf71da`.
+    // Users often put a legend above pasted logs, such as `mn-0: 4bc7141c11bf71da`.
     const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
     if (name !== undefined && hex !== undefined)
       return { kind: "memberMap", names: [{ name, id: hex }] };
@@ -474,7 +476,7 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
   const error = textOf(fields["error"]);
   const why = error === null || message.includes(error) ? message : `${message}: ${error}`;
   const event = messages.get(message);
-  if (event !== undefined) return event(valuesIn(fields, why));
+  if (event !== undefined) return event(extractValues(fields, why));
   const { level } = fields;
   if (isPortTaken(why)) return { kind: "failure", of: "stopped", why, member: null };
   const isCrash = level === "panic" || message.startsWith("panic: ");
@@ -492,7 +494,7 @@ function eventOfFields(message: string, fields: Fields): ServerEvent | null {
 
 const textOf = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
-/** Ids as raft prints them; a name in such a field does not count. */
+/** Tests whether text is a member id in Raft's hexadecimal format. */
 export const isMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
 
 /** For each zap field, the value that it provides. Of several fields, the one with the lowest rank wins. */
@@ -502,7 +504,7 @@ const valueByField = new Map<string, { value: Value; rank: number }>(
   ),
 );
 
-function valuesIn(fields: Fields, why: string): Values {
+function extractValues(fields: Fields, why: string): Values {
   const values: Partial<Record<Value, string>> = { why };
   const ranks: Partial<Record<Value, number>> = {};
   for (const name in fields) {
@@ -518,21 +520,21 @@ function valuesIn(fields: Fields, why: string): Values {
   return values;
 }
 
-/** Members in `--initial-cluster`: which name has which peer URL. */
+/** Parses the names and peer URLs of `--initial-cluster`. */
 const listedMembers = (list: string): readonly MemberAlias[] =>
   list.split(",").flatMap((one) => {
     const [, name, url] = /^([^=\s]+)=(https?:.+)$/.exec(one.trim()) ?? [];
     return name === undefined || url === undefined ? [] : [{ id: url, name }];
   });
 
-/** Events from the lines that begin a process; `get` finds an option by its name. */
+/** Parses the events of a start-up line. */
 function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
   const own = /\{Name:([^\s{]+) /.exec(textOf(fields["local-member-attributes"]) ?? "")?.[1];
   if (own !== undefined) return [{ kind: "name", name: own }];
   const isRunning = message === "Running:" && Array.isArray(fields["args"]);
   if (!isRunning && message !== "starting an etcd server") return [];
   const get = isRunning
-    ? argumentIn((fields["args"] as readonly unknown[]).map(formatField))
+    ? createArgumentLookup((fields["args"] as readonly unknown[]).map(formatField))
     : (option: string): string | null =>
         fields[option] === undefined ? null : formatField(fields[option]);
   const version = get("etcd-version");
@@ -542,11 +544,11 @@ function startEvents(message: string, fields: Fields): readonly ServerEvent[] {
     ...(version === null ? [] : [{ kind: "version", version } as const]),
     ...(name === null ? [] : [{ kind: "name", name } as const]),
     ...(names.length === 0 ? [] : [{ kind: "memberMap", names } as const]),
-    { kind: "setting", settings: settingsIn(get) },
+    { kind: "setting", settings: parseSettings(get) },
   ];
 }
 
-function settingsIn(get: (option: string) => string | null): LoggedSettings {
+function parseSettings(get: (option: string) => string | null): LoggedSettings {
   const flag = (option: string): boolean | null => {
     const given = get(option);
     return given === null ? null : given !== "false";
@@ -564,8 +566,8 @@ function settingsIn(get: (option: string) => string | null): LoggedSettings {
   };
 }
 
-/** `--name=mn-0` and `--name mn-0`; "" if an option stands alone. */
-const argumentIn =
+/** Creates a lookup for `--name=value` and `--name value`. A bare flag has the value "". */
+const createArgumentLookup =
   (words: readonly string[]) =>
   (option: string): string | null => {
     const at = words.findIndex((word) => word.replace(/^--?/, "").split("=")[0] === option);
@@ -574,7 +576,7 @@ const argumentIn =
     return at === -1 ? null : (given ?? (next.startsWith("-") ? "" : next));
   };
 
-/** The member that the line names as its writer, if any. */
+/** Returns the member that the line names as its writer, if any. */
 export function parseLocalMemberId(text: string, fields: Fields | null): string | null {
   const local = fields?.["local-member-id"];
   if (typeof local === "string" && isMemberId(local)) return local;

@@ -1,4 +1,4 @@
-/** Errors in etcd's own lines that no table knows: told in its words where nothing better is known. */
+/** Recognizes etcd errors that have no known meaning, so that they can be quoted. */
 
 import type { StructuredLogFields } from "../record.ts";
 
@@ -26,7 +26,7 @@ const bad = new RegExp(
   "i",
 );
 
-/** Said of sound members, or of single clients. */
+/** These errors occur on healthy members or concern a single client. */
 const harmless = new RegExp(
   '^(?:read-only range )?request "|' +
     "token|ignor|deprecated|recommended|unrecogni[sz]ed|found invalid|unsupported|shadowed|default|avoid queries|" +
@@ -41,7 +41,7 @@ interface Complaint {
   readonly message: string;
 }
 
-/** `fields`: zap's; null: none. null: the line is no error, or not etcd's. */
+/** Returns the error in a line, or null if it is not an etcd error. `fields` are zap's, if any. */
 export function parseUnclassifiedError(
   text: string,
   fields: StructuredLogFields | null,

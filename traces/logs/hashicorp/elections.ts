@@ -1,20 +1,20 @@
-/** What the logs of all servers together tell: terms, elections, and when a leader missed whom. */
+/** Infers terms, elections and contact failures from the logs of all servers. */
 
 import { parseGoDurationMs } from "../../util/duration.ts";
 import { groupToMap } from "../../util/group.ts";
 import type { LogRecord } from "../record.ts";
 import type { HashicorpLine, HashicorpLineKind } from "./lines.ts";
 
-/** A draft of a line of hashicorp/raft. */
+/** A record of a hashicorp/raft line. */
 export type HashicorpRecord = LogRecord & { readonly hashicorp: HashicorpLine };
 
-/** A line, and whom its ids, addresses and names mean. */
+/** A line, with a resolver for the ids, addresses and names in it. */
 export interface MemberLine {
   readonly record: HashicorpRecord;
   readonly idOf: (text: string) => string;
 }
 
-/** The term that a line names. Only lines of campaigns do. Before 1.0 none does: there terms are counted. */
+/** The terms of campaign lines. Before 1.0 no line has a term, so campaigns are counted instead. */
 export type TermsByRecord = ReadonlyMap<LogRecord, number>;
 
 export function inferTerms(records: readonly HashicorpRecord[]): TermsByRecord {
@@ -38,7 +38,7 @@ export interface Election {
   readonly term: number;
   readonly record: HashicorpRecord;
   readonly ms: number;
-  /** When its log shows that it led no more; Infinity: never. */
+  /** When the leadership ended, or Infinity if the log does not show an end. */
   readonly endMs: number;
 }
 
@@ -60,7 +60,7 @@ export function findWonElections(
   });
 }
 
-/** The first line of these kinds after line `at`. */
+/** Returns the first line of these kinds after line `at`. */
 export function findNextLine(
   kinds: ReadonlySet<HashicorpLineKind>,
   lines: readonly MemberLine[],
@@ -87,15 +87,15 @@ export const lineKindsWithOwnTerm: ReadonlySet<HashicorpLineKind> = new Set([
   "granted",
 ]);
 
-/** When leaders had no answer from a peer, and for how long they do without. */
+/** The times at which leaders failed to contact peers, and the timeouts that they imply. */
 export interface ContactFailures {
-  /** 0: no line shows it. */
+  /** The leader lease, or 0 if it is unknown. */
   readonly leaseMs: number;
   /** The election timeout, if the lease or the pace of campaigns shows it. */
   readonly electionMs: number | null;
-  /** By the peer, as the lines name it; in order. */
+  /** The failures of each peer, in order. */
   readonly of: ReadonlyMap<string, readonly ContactFailure[]>;
-  /** Of each line, in its peer's list. */
+  /** The index of each line in its peer's list. */
   readonly places: ReadonlyMap<HashicorpRecord, number>;
 }
 
@@ -104,7 +104,7 @@ export interface ContactFailure {
   readonly ms: number;
 }
 
-/** The lease is half a second, times a whole number. */
+/** The lease is a multiple of half a second. */
 const leaseStepMs = 500;
 const multiplierMax = 10;
 

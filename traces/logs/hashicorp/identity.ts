@@ -1,7 +1,4 @@
-/**
- * Which server do lines mean? One server has an id, an address that may change, and a name in serf. This
- * joins them, as far as lines show that they belong together.
- */
+/** Resolves the ids, addresses and Serf names in log lines to servers. An address can change. */
 
 import { groupToMap } from "../../util/group.ts";
 import { parseServerList } from "./lines.ts";
@@ -11,13 +8,13 @@ import type { ConfiguredServer, HashicorpLine } from "./lines.ts";
 export type ServerLogLines = readonly HashicorpLine[];
 
 export interface ServerIdentities {
-  /** The id of the server that writes a stream; null: no line shows it. */
+  /** Returns the id of the server that wrote a log, or null if it is unknown. */
   readonly writerOf: (stream: ServerLogLines) => string | null;
   /** Returns the server that has a host name or file name as its ID or gossip name, or null. */
   readonly findByName: (name: string | null) => string | null;
-  /** The id for an id, address or name in the line `at` of a stream. */
+  /** Returns the id for an id, address or name in the line `at` of a stream. */
   readonly idOf: (stream: ServerLogLines, at: number, text: string) => string;
-  /** By id: the name in serf, or for a peer with a long id only its address. */
+  /** Display names by id: the Serf name, or the address of a peer known only by UUID. */
   readonly names: ReadonlyMap<string, string>;
 }
 
@@ -29,13 +26,13 @@ interface Binding {
 }
 
 export function resolveServerIdentities(streams: readonly ServerLogLines[]): ServerIdentities {
-  const groups = joining();
-  const bindings = new Map(streams.map((stream) => [stream, bindingsIn(stream)]));
-  const names = new Set(streams.flatMap((stream) => [...namesIn(stream)]));
-  const writers = new Map(streams.map((stream) => [stream, writerIn(stream)]));
+  const groups = createAliasSets();
+  const bindings = new Map(streams.map((stream) => [stream, findBindings(stream)]));
+  const names = new Set(streams.flatMap((stream) => [...findServerNames(stream)]));
+  const writers = new Map(streams.map((stream) => [stream, findWriterAliases(stream)]));
   for (const own of writers.values()) groups.join(own);
   for (const [stream, own] of bindings) {
-    for (const { id, address } of settledIn(stream)) {
+    for (const { id, address } of findCurrentServers(stream)) {
       const name = own.findLast((one) => one.address === address && names.has(one.who))?.who;
       if (name !== undefined) groups.join([id, name]);
     }
@@ -59,7 +56,7 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
       groups.join([...ids, name]);
     }
   }
-  /** Its latest id, then its name, then its address. */
+  /** Prefers a server's latest id, then its name, then its address. */
   const idFor = (who: string): string => {
     const all = groups.of(who);
     const id = all.find((one) => !names.has(one) && !isAddress(one));
@@ -70,7 +67,7 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
     const [own] = writers.get(stream) ?? [];
     if (own === undefined) return null;
     const who = idFor(own);
-    // Another log may tell whose address that is.
+    // Another log may identify the owner of the address.
     return isAddress(who)
       ? idFor(everywhere.findLast(({ address }) => address === who)?.who ?? who)
       : who;
@@ -101,13 +98,13 @@ export function resolveServerIdentities(streams: readonly ServerLogLines[]): Ser
   };
 }
 
-/** A UUID: nobody knows such an id by heart. */
+/** Tests for a UUID, which is not useful as a display name. */
 const isLongId = (id: string): boolean => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/.test(id);
 
 export const isAddress = (text: string): boolean => /:\d+$/.test(text);
 
-/** Sets of words for the same thing. */
-function joining() {
+/** Creates a disjoint-set structure for aliases. */
+function createAliasSets() {
   const sets = new Map<string, string[]>();
   const of = (who: string): string[] => sets.get(who) ?? [who];
   return {
@@ -119,7 +116,7 @@ function joining() {
   };
 }
 
-/** The name and address in `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or in two keys. */
+/** Parses `server-1 (Addr: tcp/192.0.2.1:8300) (DC: dc1)`, or the equivalent two fields. */
 export function parseServerNameAndAddress({
   values: { name = "", address },
 }: HashicorpLine): Omit<ConfiguredServer, "isVoter"> | null {
@@ -128,7 +125,7 @@ export function parseServerNameAndAddress({
   return first === "" || found === undefined ? null : { id: first, address: found };
 }
 
-function bindingsIn(stream: ServerLogLines): readonly Binding[] {
+function findBindings(stream: ServerLogLines): readonly Binding[] {
   const shown = stream.flatMap((line, at): readonly Binding[] => {
     const {
       kind,
@@ -152,7 +149,7 @@ function bindingsIn(stream: ServerLogLines): readonly Binding[] {
   return stateDelta.length > 0 ? stateDelta : onlyMissed(stream);
 }
 
-/** A leader misses a peer by its id, and fails to reach it by its address. One of each are the same. */
+/** If exactly one id and one address are unreachable, they belong to the same peer. */
 function onlyMissed(stream: ServerLogLines): readonly Binding[] {
   const peersOf = (wanted: HashicorpLine["kind"]): readonly string[] => [
     ...new Set(stream.flatMap(({ kind, values }) => (kind === wanted ? (values.peer ?? []) : []))),
@@ -167,8 +164,8 @@ const announcedName = (stream: ServerLogLines): string | undefined =>
   stream.find(({ kind }, at) => kind === "follows" && stream[at - 1]?.kind === "acquired")?.values
     .name;
 
-/** Names of servers, not of other agents. */
-function namesIn(stream: ServerLogLines): ReadonlySet<string> {
+/** Lists the names of servers, excluding client agents. */
+function findServerNames(stream: ServerLogLines): ReadonlySet<string> {
   const named = stream.map((line) =>
     line.kind === "ownName"
       ? line.values.name
@@ -180,10 +177,10 @@ function namesIn(stream: ServerLogLines): ReadonlySet<string> {
 }
 
 /**
- * Servers at the addresses that they have now. A configuration may have older ones, which by now may be
- * others': then the writer's own is not in it either.
+ * Lists the servers at their current addresses. A configuration that lacks the writer's own address
+ * is outdated, and is ignored.
  */
-function settledIn(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isVoter">[] {
+function findCurrentServers(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isVoter">[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
   const isSettled = stream
     .filter(({ kind }) => kind === "configuration")
@@ -198,10 +195,10 @@ function settledIn(stream: ServerLogLines): readonly Omit<ConfiguredServer, "isV
   ]);
 }
 
-/** All that a stream calls its writer, the latest id first. */
-function writerIn(stream: ServerLogLines): readonly string[] {
+/** Lists the aliases of a log's writer, with its latest id first. */
+function findWriterAliases(stream: ServerLogLines): readonly string[] {
   const own = new Set(stream.flatMap(({ values }) => values.own ?? []));
-  const peers = peersIn(stream);
+  const peers = findPeers(stream);
   const ids = stream.flatMap(({ kind, values: { id, peer, servers = "" } }, i) => [
     // A leader that removes itself says so right after the configuration change.
     ...(kind === "changed" &&
@@ -213,7 +210,7 @@ function writerIn(stream: ServerLogLines): readonly string[] {
     ...((kind === "ownId" || kind === "timeouts" || kind === "votedForItself") && id !== undefined
       ? [id]
       : []),
-    // Its address may have been another's before.
+    // The address may have belonged to another server earlier.
     ...parseServerList(servers).flatMap((one) =>
       (own.has(one.address) || own.has(one.id)) && !peers.has(one.id) ? [one.id] : [],
     ),
@@ -226,7 +223,7 @@ function writerIn(stream: ServerLogLines): readonly string[] {
   return [...new Set([...known.toReversed(), ...(name === undefined ? [] : [name]), ...own])];
 }
 
-const peersIn = (stream: ServerLogLines): ReadonlySet<string> =>
+const findPeers = (stream: ServerLogLines): ReadonlySet<string> =>
   new Set(
     stream.flatMap(({ values: { peer = "" } }) => [
       peer,
@@ -234,7 +231,7 @@ const peersIn = (stream: ServerLogLines): ReadonlySet<string> =>
     ]),
   );
 
-/** A server writes to all others of its configuration, but not to itself. */
+/** Identifies the writer as the configured server that it never contacts. */
 function neverNamed(stream: ServerLogLines, peers: ReadonlySet<string>): readonly string[] {
   const lists = stream.flatMap(({ kind, values }) =>
     kind === "configuration" ? [parseServerList(values.servers ?? "")] : [],
@@ -244,7 +241,7 @@ function neverNamed(stream: ServerLogLines, peers: ReadonlySet<string>): readonl
   return left.length === 1 ? left.map(({ id }) => id) : [];
 }
 
-/** Serf begins with its own name. */
+/** Returns the first member that Serf reports, which is the writer itself. */
 function firstJoined(stream: ServerLogLines, own: ReadonlySet<string>): string | null {
   const named = stream.flatMap((line) =>
     line.kind === "server" ? (parseServerNameAndAddress(line) ?? []) : [],

@@ -5,13 +5,13 @@ import type { Product } from "../products.ts";
 export interface HashicorpLine {
   readonly kind: HashicorpLineKind;
   readonly values: HashicorpLineFields;
-  /** Is it a line of hashicorp/raft itself? */
+  /** Whether the line comes from the library rather than the product. */
   readonly isOfRaft: boolean;
-  /** null: any of them may have written it. */
+  /** Null if the line does not identify the product. */
   readonly product: Product | null;
 }
 
-/** What a line tells, as text. */
+/** The fields of a line, as strings. */
 export type HashicorpLineFields = Readonly<Partial<Record<keyof typeof keysOf, string>>>;
 
 /** The keys under which lines have each value, from 1.1.2 on. Older lines have it in their text. */
@@ -219,7 +219,7 @@ const repeated: ReadonlySet<HashicorpLineKind> = new Set([
   "error",
   "other",
 ]);
-/** A server that misses a peer says so again and again. */
+/** Tests whether a line recurs for as long as a peer is unreachable. */
 export const isRepetitiveLine = ({ kind }: HashicorpLine): boolean => repeated.has(kind);
 
 const ofProducts = Object.keys(table).slice(Object.keys(table).indexOf("booted"));
@@ -243,25 +243,27 @@ export interface HashicorpLineMatch {
   readonly line: HashicorpLine;
 }
 
-/** Most lines of other programs have none of this. */
-const mayTell = new RegExp(
+/** A prefilter that rejects most lines of other programs. */
+const prefilter = new RegExp(
   String.raw`\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] |==> |: '?(?:Vault |OpenBao )?v?\d+\.|` +
     "github.com/hashicorp|failed to get conn|Node (?:ID|name)|bootstrap_expect|(?:raft|serf|consul|nomad|agent|core): ",
 );
 const level = /\[(?:TRACE|DEBUG|INFO|WARN|ERR|ERROR) *\] +/;
-/** As syslog has it, without a level. */
+/** The syslog format has no level. */
 const module =
   /(?:^|\s)(?===> Error starting agent: |(?:agent|nomad|storage|consul|core|raft|serf|worker)[\w.-]*: )/;
-/** Some logs have the place in the source first. */
+/** Some logs start with a source location. */
 const modules = /^(?:[\w./-]+\.go:\d+: +)?((?:[a-z][\w.-]*: +){0,2})(.*)$/s;
 const wordsMax = 8000;
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** null: no such line. `fields`: the object whose message the text is; null: none. */
+/**
+ * Parses a message, or returns null if it is not recognized. `fields` is its JSON object, if any.
+ */
 export function parseHashicorpLine(text: string, fields: Fields | null): HashicorpLineMatch | null {
   const isObject = typeof fields?.["@module"] === "string";
-  if (!isObject && (text.length > wordsMax || !mayTell.test(text))) return null;
+  if (!isObject && (text.length > wordsMax || !prefilter.test(text))) return null;
   const begin = isObject ? null : (level.exec(text) ?? module.exec(text));
   const at = begin === null ? 0 : begin.index;
   const whole = text.slice(at + (begin?.[0].length ?? 0)).trimEnd();
@@ -276,10 +278,10 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   if (found === null) return null;
   // Any server may listen on all addresses of its host.
   const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(words)?.[1];
-  const told = isObject ? valuesIn((key) => asText(fields[key])) : valuesIn(pairsIn(words));
+  const told = isObject ? extractValues((key) => asText(fields[key])) : extractValues(parsePairs(words));
   const message = isObject && told.error !== undefined ? `${words}: ${told.error}` : words;
   const values = { ...told, ...found.values, message, ...(own === undefined ? {} : { own }) };
-  // A part of the list would pass for a smaller cluster.
+  // A truncated list would look like a smaller cluster.
   if (/^\[(?!\]|.*\}\])/.test(values.servers ?? "")) delete values.servers;
   const product = productOf(`${asText(fields?.["@module"]) ?? ""}: ${named}${words.slice(0, 40)}`);
   const isOfRaft = !ofProducts.includes(found.kind);
@@ -319,14 +321,14 @@ function productOf(words: string): Product | null {
 
 const pairs = /(?:^|[ :])([\w-]+)=(?:"((?:[^"\\]|\\.)*)"?|(\S*))/g;
 
-function pairsIn(words: string): (key: string) => string | null {
+function parsePairs(words: string): (key: string) => string | null {
   const found = new Map<string, string>();
   for (const [, key = "", quoted, bare = ""] of words.matchAll(pairs))
     found.set(key, quoted?.replaceAll(/\\(.)/g, "$1") ?? bare);
   return (key) => found.get(key) ?? null;
 }
 
-function valuesIn(get: (key: string) => string | null): HashicorpLineFields {
+function extractValues(get: (key: string) => string | null): HashicorpLineFields {
   const values: Record<string, string> = {};
   for (const [name, keys] of keyEntries) {
     for (const key of keys) {
@@ -339,7 +341,7 @@ function valuesIn(get: (key: string) => string | null): HashicorpLineFields {
 
 const keyEntries = Object.entries(keysOf);
 
-/** Servers are objects in JSON, and lose their words. */
+/** Converts a JSON field to the text that the plain format would have. */
 function asText(value: unknown): string | null {
   if (value === undefined || value === null) return null;
   if (Array.isArray(value)) return value.map(asText).join(" ");
@@ -358,7 +360,7 @@ export interface ConfiguredServer {
   readonly isVoter: boolean;
 }
 
-/** `{Voter ID ADDRESS}` and `{Suffrage:Voter ID:ID Address:ADDRESS}`, any number of them. */
+/** Parses a list of `{Voter ID ADDRESS}` or `{Suffrage:Voter ID:ID Address:ADDRESS}`. */
 export const parseServerList = (text: string): readonly ConfiguredServer[] =>
   [...text.matchAll(/\{(?:Suffrage:)?(\w+) (?:ID:)?(\S*) (?:Address:)?([^\s}]*)\}/g)].map(
     ([, suffrage = "", id = "", address = ""]) => ({ id, address, isVoter: suffrage === "Voter" }),

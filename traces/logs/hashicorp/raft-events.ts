@@ -1,4 +1,4 @@
-/** One server's lines of hashicorp/raft in the words of etcd's lines. */
+/** Translates one server's hashicorp/raft lines into the equivalent etcd Raft lines. */
 
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import type { ServerEvent } from "../history/history.ts";
@@ -76,16 +76,16 @@ const serversAmong = (lines: readonly MemberLine[]): ReadonlySet<string> =>
     }),
   );
 
-/** That of newRaft. */
+/** The start-up stage of etcd's newRaft line. */
 const startStage = 3;
 
-/** Vault makes a new raft whenever it is unsealed, in the same process. */
+/** Vault creates a new Raft instance in the same process each time it is unsealed. */
 const beginsProcess = (lines: readonly MemberLine[]): boolean =>
   !lines.some(
     ({ record: { hashicorp } }) => hashicorp.kind === "booted" && hashicorp.product === "Vault",
   );
 
-/** A new Vault makes its first raft long after its start. */
+/** A new Vault server creates its first Raft instance long after it starts. */
 const isVaultJoin = ({ product, values }: HashicorpLine): boolean =>
   product === "Vault" && values.index === "1";
 
@@ -121,7 +121,7 @@ function leadAlready(
   const peerIn = ({ values: { peer = "" } }: HashicorpLine): string =>
     idOf(parseServerList(peer)[0]?.id ?? peer);
   const peer = peerIn(hashicorp);
-  // One that has just stepped down may still fail once with entries, and once with a heartbeat.
+  // A former leader can still log one failed append and one failed heartbeat.
   if (hashicorp.kind === "unreached") tries.set(peer, (tries.get(peer) ?? 0) + 1);
   if (!ofLeaders.has(hashicorp.kind) && (tries.get(peer) ?? 0) < 3) return [];
   Object.assign(walk, { role: "leader", lead: node, hasRun: true });
@@ -166,7 +166,7 @@ function meaningsOf(line: MemberLine, at: number, walk: TranslationState): reado
     case "lostQuorum":
       return [raftLine("quorumNotActive", { node })];
     case "newerTerm":
-      // It follows from this that it steps down, even if the log ends here.
+      // This line implies a step-down, even if the log ends here.
       return [
         higherTerm(line, walk),
         ...(at === walk.lines.length - 1 ? becameFollower(line, walk) : []),
@@ -212,7 +212,7 @@ function changed(line: MemberLine, node: string): readonly Meaning[] {
   ];
 }
 
-/** How many voters there are: often no other line of a log tells. */
+/** Translates the quorum size, which is often the only evidence of the cluster size. */
 function tally(
   { record: { hashicorp } }: MemberLine,
   { id: node }: TranslationState,
@@ -281,7 +281,7 @@ function becameFollower(line: MemberLine, walk: TranslationState): readonly Mean
   ];
 }
 
-/** News only where the log lacks raft's own lines about roles. */
+/** Translates a product's lost-leadership line if the log has no Raft role lines. */
 function lostLead(line: MemberLine, walk: TranslationState): readonly Meaning[] {
   if (walk.lines.some(({ record }) => ofRoles.has(record.hashicorp.kind))) return [];
   Object.assign(walk, { role: "leader", lead: walk.id, before: "follower" });
@@ -304,7 +304,7 @@ function becameCandidate({ idOf, record }: MemberLine, walk: TranslationState): 
   ];
 }
 
-/** With pre-vote a candidate asks for the same term again and again. */
+/** Detects PreVote from repeated campaigns for the same term. */
 function hasPreVote(lines: readonly MemberLine[], terms: TermsByRecord): boolean {
   const asked = lines.flatMap(({ record }) =>
     record.hashicorp.kind === "candidate" ? [terms.get(record)] : [],
@@ -388,7 +388,7 @@ function followedAfter(
   const { values = {}, kind } = next?.record.hashicorp ?? {};
   const named = kind === "timedOut" ? (values.leaderId ?? values.leader ?? "") : null;
   const lost = named === null || named === "" ? named : (next?.idOf(named) ?? null);
-  // Whoever is elected from then on, or led already when it started or gave up.
+  // Selects the leaders that were in office at any time in the interval.
   const isThen = ({ ms, endMs, lead }: Election): boolean =>
     ms < to && (ms >= from - apartMs || (endMs >= from && lead !== walk.missed && isSettled));
   return walk.elections
@@ -405,7 +405,7 @@ function followedAfter(
     });
 }
 
-/** So far two hosts' clocks, and the log lines of one event, may be apart. */
+/** The tolerance for clock offsets and logging delays between hosts. */
 const apartMs = 1000;
 
 /** Returns the last line, from index `from` on, that was written by `timeMs`. */

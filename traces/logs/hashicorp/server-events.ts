@@ -71,7 +71,7 @@ function ofOtherLines(
   } = record.hashicorp;
   switch (kind) {
     case "unknownPeer":
-      // Autopilot removes whom the leader misses: then that came first.
+      // If the leader lost contact, autopilot's removal is a consequence and not the cause.
       return walk.misses.of.size > 0
         ? []
         : [{ kind: "failure", of: "unknownPeer", why: message, member: idOf(from) }];
@@ -101,19 +101,19 @@ function ofOtherLines(
     case "notVoter":
       return [{ kind: "unclassifiedError", message }];
     case "isNew":
-      // Every new Vault says so, until it has data.
+      // Every new Vault server logs this until it has data.
       return at === walk.lines.length - 1 && walk.before === null
         ? [{ kind: "unclassifiedError", message }]
         : [];
     case "other":
-      // A log with nothing else is still that of a server.
+      // This line identifies the log as a server's, even if it has no other event.
       return at === walk.lines.length - 1 ? [{ kind: "running" }] : [];
     default:
       return [];
   }
 }
 
-/** A peer that is known at an address of this very host: it advertises the wrong one. */
+/** Detects a peer that wrongly advertises an address of this host. */
 function misnamedPeer(
   { hashicorp: { kind, values } }: HashicorpRecord,
   { address: own }: TranslationState,
@@ -131,7 +131,7 @@ function peerIn({ hashicorp: { kind, values } }: HashicorpRecord): string {
   return parseServerList(named)[0]?.id ?? /^\S+ (\S+) /.exec(named)?.[1] ?? "a peer";
 }
 
-/** It has no data yet: it is about to be initialized, or to join. */
+/** Tests whether Vault has no data yet, and is about to be initialized or to join. */
 function isNewVault(later: readonly MemberLine[]): boolean {
   const next = later.find(
     ({
@@ -150,7 +150,7 @@ const hasLeft = ({ text }: LogRecord, member: string | null): ServerEvent => ({
   member,
 });
 
-/** A server says so once; it may be only too early. */
+/** A server logs this only once, so check that no election followed. */
 const isNeverElected = (
   { timestamp }: LogRecord,
   { elections, lines, hasRun }: TranslationState,
@@ -164,8 +164,9 @@ const isNeverElected = (
   );
 
 /**
- * A leader misses a peer as soon as the lease has run out. If it notices later, and misses others too, it
- * stood still itself. A peer that stays away is missed again within a lease; one that is back is not.
+ * Interprets a contact failure. A leader normally logs one as soon as its lease expires. If it logs
+ * later, and for several peers, it was paused itself. The line repeats within one lease while the
+ * peer is unreachable.
  */
 function uncontacted(
   record: HashicorpRecord,
@@ -205,6 +206,6 @@ function uncontacted(
 
 const maxLinesToStepDown = 10;
 
-/** Was the peer there before? */
+/** Tests whether a failure starts a new series. */
 const isNew = (all: readonly ContactFailure[], at: number, leaseMs: number): boolean =>
   (all[at]?.ms ?? 0) - (all[at - 1]?.ms ?? -Infinity) >= 3 * leaseMs;

@@ -1,6 +1,6 @@
 /**
- * Says what lines of hashicorp/raft mean in the words of etcd's lines, so that all that reads a history reads
- * both. Both are Raft; but hashicorp/raft names few terms, and a follower seldom names its leader.
+ * Normalizes hashicorp/raft logs to etcd's events, so that one analysis handles both. Terms and
+ * leaders often have to be inferred, because hashicorp/raft rarely logs them.
  */
 
 import type { MemberAlias } from "../history/history.ts";
@@ -16,7 +16,7 @@ import { translateMemberLog } from "./raft-events.ts";
 
 const isOwn = (record: LogRecord): record is HashicorpRecord => record.hashicorp !== null;
 
-/** The program that wrote most lines; null: etcd did. */
+/** Returns the product that wrote most lines, or null for etcd. */
 export function detectProduct(logs: readonly ParsedLogFile[]): Product | null {
   const own = logs.flatMap((log) => log.records).filter(isOwn);
   const named = groupToMap(
@@ -31,7 +31,7 @@ export function detectProduct(logs: readonly ParsedLogFile[]): Product | null {
   return byPort[0] ?? "hashicorp/raft";
 }
 
-/** Where their servers usually listen for each other. */
+/** The default Raft port of each product. */
 const ports: ReadonlyMap<string, Product> = new Map([
   ["8300", "Consul"],
   ["4647", "Nomad"],
@@ -41,7 +41,7 @@ const ports: ReadonlyMap<string, Product> = new Map([
 export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const records = logs.flatMap((log) => withStamps(oldestFirst(log).filter(isOwn)));
   if (records.length === 0) return logs;
-  const { members, names } = membersIn(records);
+  const { members, names } = groupByMember(records);
   const terms = inferTerms(records);
   const elections = members.flatMap(({ id, lines }) => findWonElections(id, lines, terms));
   const context = { terms, elections, misses: findContactFailures(records) };
@@ -52,7 +52,7 @@ export function normalizeHashicorpLogs(logs: readonly ParsedLogFile[]): readonly
 const oldestFirst = ({ records }: ParsedLogFile): readonly LogRecord[] =>
   isNewestFirst(records) ? records.toReversed() : records;
 
-/** The first lines of a process have no time: they are as old as the next one that has. */
+/** Gives start-up lines without a timestamp that of the next line that has one. */
 function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpRecord[] {
   let next: LogRecord["timestamp"] = null;
   const stamped = records.toReversed().map((record) => {
@@ -64,11 +64,11 @@ function withStamps(records: readonly HashicorpRecord[]): readonly HashicorpReco
 
 interface MemberLines {
   readonly id: string;
-  /** From all its files, in order. */
+  /** The lines from all of the member's files, in order. */
   readonly lines: readonly MemberLine[];
 }
 
-function membersIn(records: readonly HashicorpRecord[]): {
+function groupByMember(records: readonly HashicorpRecord[]): {
   readonly members: readonly MemberLines[];
   readonly names: readonly MemberAlias[];
 } {
@@ -105,7 +105,7 @@ function membersIn(records: readonly HashicorpRecord[]): {
 
 const startOf = ([first]: readonly LogRecord[]): number => first?.timestamp?.ms ?? 0;
 
-/** Logs of several servers in one file: time goes back where the next one begins. */
+/** Splits concatenated logs of several servers where time goes backwards. */
 function splitAtOthers(
   records: readonly HashicorpRecord[],
 ): readonly (readonly HashicorpRecord[])[] {
@@ -122,10 +122,7 @@ function splitAtOthers(
 }
 const backMs = 5000;
 
-/**
- * What else such a file may tell in etcd's words: how a process ended. All other lines there only look like
- * etcd's.
- */
+/** The events that apply to any product. Other etcd-like lines in such a file are false matches. */
 const anyPrograms: ReadonlySet<string> = new Set(["rebooted", "outOfMemory", "panic"]);
 
 function withDrafts(

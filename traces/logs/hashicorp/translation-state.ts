@@ -3,10 +3,9 @@
 import type { ContactFailures, Election, MemberLine, TermsByRecord } from "./elections.ts";
 import type { HashicorpLineKind } from "./lines.ts";
 
-/** What all logs tell. */
+/** Facts derived from the logs of all servers. */
 export interface TranslationContext {
   readonly terms: TermsByRecord;
-  /** Of all servers. */
   readonly elections: readonly Election[];
   readonly misses: ContactFailures;
 }
@@ -15,21 +14,21 @@ export interface TranslationContext {
 export interface TranslationState extends TranslationContext {
   readonly id: string;
   readonly lines: readonly MemberLine[];
-  /** Serf's other members are no servers. */
+  /** The Serf members that are servers. */
   readonly servers: ReadonlySet<string>;
   readonly hasPreVote: boolean;
-  /** The first that it gives as its own. */
+  /** The first address that the server logged as its own. */
   readonly address: string | undefined;
-  /** The leader that its last timeout names; "": none. */
+  /** The leader named by the last heartbeat timeout, or "". */
   unheard: string;
   /** How often it has failed to reach each peer, before its first line about a role. */
   readonly tries: Map<string, number>;
   term: number;
   role: "follower" | "candidate" | "leader";
   lead: string | null;
-  /** The leader that it no longer heard. */
+  /** The leader whose heartbeats stopped, or null. */
   missed: string | null;
   before: HashicorpLineKind | null;
-  /** Has it ever had data? */
+  /** Whether the server has ever had data. */
   hasRun: boolean;
 }

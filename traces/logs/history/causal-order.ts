@@ -1,6 +1,6 @@
 /**
- * Puts all members' lines into one order, which fits every message and each member's own order. For that it
- * finds the line that sent each message, and how far the members' clocks are apart.
+ * Merges all members' lines into one order that respects happened-before, using message edges and
+ * estimated clock offsets.
  */
 
 import { estimateClockSkew } from "./clock-skew.ts";
@@ -12,7 +12,7 @@ import type { MessageEdge } from "./message-edges.ts";
 export interface HistoryEvent {
   readonly member: MemberHistory;
   readonly line: RaftLine | ServerLine;
-  /** On the reference's clock; null: no timestamp shows it. */
+  /** The time on the reference clock, or null if it is unknown. */
   readonly ms: number | null;
   /** Its position in the order. */
   readonly position: number;
@@ -47,14 +47,13 @@ export interface CausalOrder {
 }
 
 /**
- * Where messages leave the order open, the earlier timestamp comes first; without timestamps, lines of one file
- * keep their order. Stamps never overrule a message.
+ * Orders all lines. Message edges take precedence, then timestamps, then the order within a file.
  */
 export function computeCausalOrder(history: History): CausalOrder {
   const causes = findMessageEdges(history);
   const clocks = estimateClockSkew(history, causes);
   const sentBy = new Map(causes.flatMap((cause) => senderOf(cause, clocks)));
-  const all = merged(
+  const all = mergeQueues(
     history.members.map((member) => queueOf(member, clocks)),
     sentBy,
   );
@@ -63,7 +62,9 @@ export function computeCausalOrder(history: History): CausalOrder {
   return { all, own, clocks, sentBy };
 }
 
-/** The latest line that may have sent a message and is not clearly later than its receipt. */
+/**
+ * Returns the latest line that may have sent a message and is not clearly later than its receipt.
+ */
 function senderOf(
   { from, to, sent, received }: MessageEdge,
   clocks: ClockSkewEstimate,
@@ -95,7 +96,7 @@ function queueOf(member: MemberHistory, clocks: ClockSkewEstimate): readonly Que
 }
 
 /** Merges queues. If the head of one waits for a line in another queue, that queue goes first. */
-function merged(
+function mergeQueues(
   queues: readonly (readonly Queued[])[],
   sentBy: CausalOrder["sentBy"],
 ): readonly HistoryEvent[] {
@@ -131,7 +132,7 @@ interface Candidate {
   readonly isFree: boolean;
 }
 
-/** A head that must wait is taken only if all must: their lines contradict each other. */
+/** Prefers a line whose sender is already placed. If there is none, the logs are contradictory. */
 function isBefore(one: Candidate, other: Candidate): boolean {
   if (one.isFree !== other.isFree) return one.isFree;
   if (one.head.rank !== other.head.rank) return one.head.rank < other.head.rank;

@@ -10,17 +10,17 @@ export interface ClockOffset {
   readonly reference: string;
   /** To be added to the member's timestamps; null: unknown, and the timestamps are of two kinds. */
   readonly aheadMs: number | null;
-  /** Half the width of the possible range; null: unbounded. */
+  /** Half the width of the possible range, or null if it is unbounded. */
   readonly uncertaintyMs: number | null;
-  /** Does no single difference fit all messages? Then a clock was set, or timestamps are wrong. */
+  /** Whether no constant offset fits all messages, as after a clock adjustment. */
   readonly isContradictory: boolean;
-  /** Do messages rule out a difference of 0? */
+  /** Whether messages rule out an offset of 0. */
   readonly shown: "apart" | "none shown" | "unknown";
 }
 
 export interface ClockSkewEstimate {
   readonly differences: readonly ClockOffset[];
-  /** When a timestamp was written, on the reference's clock: the middle of its uncertainty. */
+  /** Converts a timestamp to the reference clock, using the middle of its range. */
   readonly msOf: (member: string, timestamp: Timestamp | null) => number | null;
 }
 
@@ -58,7 +58,10 @@ export function estimateClockSkew(
   };
 }
 
-/** The kind of timestamp that most of a member's raft lines have; others cannot be compared with it. */
+/**
+ * Returns the kind of timestamp that most of a member's raft lines have; others cannot be compared
+ * with it.
+ */
 function basisOf({ raft, server }: MemberHistory): TimestampBasis | null {
   const counts = new Map<TimestampBasis, number>();
   for (const { timestamp } of raft.length > 0 ? raft : server) {
@@ -67,7 +70,7 @@ function basisOf({ raft, server }: MemberHistory): TimestampBasis | null {
   return [...counts].toSorted(([, one], [, other]) => other - one)[0]?.[0] ?? null;
 }
 
-/** By its timestamps a message took less than this; in truth it took some time. */
+/** An upper bound on a message's apparent delay. Its real delay is positive. */
 interface Delay {
   readonly from: string;
   readonly to: string;
@@ -84,7 +87,10 @@ function delayOf(
   return [{ from, to, ms: arrived.ms + arrived.resolutionMs - sent.ms }];
 }
 
-/** How far each member's clock can be behind the reference's at most, over any chain of messages. */
+/**
+ * Returns how far each member's clock can be behind the reference's at most, over any chain of
+ * messages.
+ */
 function boundsOf(reference: string, delays: readonly Delay[]): ReadonlyMap<string, number> {
   const shortest = new Map<string, Delay>();
   for (const delay of delays) {

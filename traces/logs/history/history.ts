@@ -8,13 +8,13 @@ import type { Product } from "../products.ts";
 export interface History {
   /** The program that wrote the logs. */
   readonly product: Product;
-  /** By name. Only members that have lines; others are in `absent`. */
+  /** The members that have log lines, sorted by name. The others are in `absent`. */
   readonly members: readonly MemberHistory[];
   /** Ids that lines name (peers, candidates, leaders) but that have no lines. */
   readonly absent: readonly MemberWithoutLog[];
   /** Members or programs whose logs were given too, but which belong to other clusters. */
   readonly ofOtherClusters?: readonly string[];
-  /** The number of voters, from newRaft, a configuration or vote requests; null: unknown. */
+  /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
   readonly sources: readonly FileParseReport[];
 }
@@ -42,7 +42,7 @@ export interface MemberWithoutLog {
   readonly id: string;
 }
 
-/** null: no line has it. */
+/** A member's settings. Each is null unless the log states it. */
 export interface LoggedSettings {
   readonly heartbeatMs: number | null;
   readonly electionMs: number | null;
@@ -52,22 +52,22 @@ export interface LoggedSettings {
 
 /** One run of the program. */
 export interface ProcessLifetime {
-  /** From 0 on; the `process` of a line refers to it. */
+  /** The zero-based number that a line's `process` refers to. */
   readonly number: number;
-  /** Where the log gives it: journald's `etcd[846]`. */
+  /** The process id if the log has it, as in journald's `etcd[846]`. */
   readonly pid: number | null;
   /** The first kept line of this process. */
   readonly first: SourceLocation;
-  /** Does the log show its start? If not, its state before the first line is unknown. */
+  /** Whether the log includes the start. If not, the initial state is unknown. */
   readonly begins: boolean;
   /** How it ended, if the log shows it. */
   readonly end: "signal" | "panic" | "reboot" | "memory" | null;
 }
 
 export interface SourceLocation {
-  /** As the user gave it; "-" is standard input. */
+  /** The path as given, or "-" for standard input. */
   readonly file: string;
-  /** From 1. */
+  /** The one-based line number. */
   readonly line: number;
 }
 
@@ -100,15 +100,15 @@ export interface ServerLine extends HistoryLine {
  * member and have the same `basis`.
  */
 export interface Timestamp {
-  /** Since 1970, if the basis has a date. An unknown year counts as 1972, which is a leap year. */
+  /** Unix milliseconds, if there is a date. A missing year is taken as 1972, a leap year. */
   readonly ms: number;
   readonly resolutionMs: number;
-  /** The zone in which the line has it: so far ahead of UTC. */
+  /** The UTC offset of the logged time zone. */
   readonly aheadMs: number;
   readonly basis: TimestampBasis;
 }
 
-/** What the timestamp leaves open: nothing, the zone, also the year, or also the date. */
+/** How complete a timestamp is. It may lack the zone, the year or the date. */
 export type TimestampBasis = "instant" | "local" | "localWithoutYear" | "timeOfDay" | "uptime";
 
 /** Lines outside raft about peers, disk, heartbeats, or the process itself. */
@@ -123,26 +123,26 @@ export type ServerEvent =
       readonly kind: "peerActive" | "peerRemoved" | "streamUp" | "clockDrift";
       readonly peer: string;
     }
-  /** `error`: the reason in the line, in the words of Go's network library. */
+  /** `error` is the message of Go's network library. */
   | { readonly kind: "peerInactive"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "streamLost"; readonly peer: string; readonly error: string | null }
   | { readonly kind: "peerUnhealthy"; readonly peer: string; readonly error: string | null }
   /** A leader of hashicorp/raft has had no answer from a follower for `silenceMs`. */
   | { readonly kind: "heartbeatUnanswered"; readonly peer: string; readonly silenceMs: number }
-  /** To a peer that takes nothing any more. */
+  /** A message was dropped because the peer is not accepting any. */
   | { readonly kind: "messageDropped"; readonly peer: string }
   /** `from`: the address of whoever connected. */
   | { readonly kind: "connectionRejected"; readonly from: string; readonly error: string }
   | { readonly kind: "diskSlow"; readonly tookMs: number | null }
-  /** `isOwn`: the member's own work, unlike a read that waits for the leader. */
+  /** `isOwn` distinguishes local work from a read that waits for the leader. */
   | { readonly kind: "applySlow"; readonly tookMs: number | null; readonly isOwn: boolean }
   | { readonly kind: "heartbeatLate"; readonly byMs: number | null; readonly to: string | null }
   | { readonly kind: "overloaded" }
-  /** It does what only leaders do. */
+  /** The member did something that only a leader does. */
   | { readonly kind: "leading" }
   /** A line that shows only that its writer runs. */
   | { readonly kind: "running" }
-  /** Any other error, in etcd's words. */
+  /** Any other error, quoted from the log. */
   | { readonly kind: "unclassifiedError"; readonly message: string }
   /** A request failed as it does without a leader. */
   | { readonly kind: "requestFailed" }
@@ -158,14 +158,14 @@ export type ServerEvent =
   | { readonly kind: "transferStarted"; readonly from: string; readonly to: string | null }
   | { readonly kind: "transferFinished"; readonly from: string; readonly to: string | null }
   | { readonly kind: "transferFailed" }
-  /** It knows a leader, and reads with a quorum. */
+  /** The member has a leader and can serve quorum reads. */
   | { readonly kind: "healthy" }
   | { readonly kind: "stopping" }
-  /** Of Consul, Nomad and Vault: it waits for more servers, or for its keys. */
+  /** A Consul, Nomad or Vault server is waiting for peers or for its unseal keys. */
   | { readonly kind: "notBootstrapped" | "sealed" | "unsealed" }
   /** A Vault leader has taken the HA lock. Until then it serves no requests. */
   | { readonly kind: "active" }
-  /** The servers that hashicorp/raft knows at its start, and its own address; null: unknown. */
+  /** The configuration and the local address with which hashicorp/raft started. */
   | {
       readonly kind: "configured";
       /** The log index of the configuration entry. */
@@ -176,23 +176,27 @@ export type ServerEvent =
     }
   /** The journal's mark between two boots of the host. */
   | { readonly kind: "rebooted" }
-  /** The host's kernel killed it, as memory had run out. */
+  /** The kernel's OOM killer terminated the process. */
   | { readonly kind: "outOfMemory" }
-  /** `member`: whom it is about, if not the member that wrote it. */
+  /** `member` is the affected member, if that is not the writer. */
   | {
       readonly kind: "failure";
       readonly of: FatalErrorKind;
       readonly why: string;
       readonly member: string | null;
     }
-  /** The process ends with it. */
+  /** An error that terminates the process. */
   | { readonly kind: "panic"; readonly of: FatalErrorKind; readonly why: string };
 
 /**
- * `logLost`: entries or a data directory are gone that others know of. `replaced`: peers know its address
- * under another id. `unknownPeer`: it calls, and is no member. `changeRefused`: no member is added or removed,
- * as others are down. `stopped`: the process ends for a reason outside its code. `crash`: in its own code.
- * `exited`: a supervisor reports the exit without its reason.
+ * The class of a fatal error. The less obvious ones are:
+ *
+ * - `logLost`: entries or a data directory that peers know of are missing.
+ * - `replaced`: peers know the member's address under another id.
+ * - `unknownPeer`: the caller is not a member.
+ * - `changeRefused`: a membership change was rejected because members are down.
+ * - `stopped` and `crash`: the process ended for an external or an internal reason.
+ * - `exited`: a supervisor reported an exit without a reason.
  */
 export type FatalErrorKind =
   | "corrupt"
@@ -216,13 +220,13 @@ export interface MemberAlias {
   readonly name: string;
 }
 
-/** What became of a source's lines; every line is counted once. */
+/** Parsing statistics for one source. Every line is counted once. */
 export interface FileParseReport {
   readonly file: string;
   readonly lines: number;
   readonly raft: number;
   readonly server: number;
-  /** Lines about other things, with empty ones and those of other programs. */
+  /** The number of irrelevant lines, including blank ones and those of other programs. */
   readonly noise: number;
   /** Lines about raft that no template matches: the first few, and how many there are. */
   readonly unknown: readonly UnparsedLine[];
@@ -233,7 +237,7 @@ export interface FileParseReport {
   readonly isPartial: boolean;
   /** The formats found, with how often: "journald", "capnslog", "zap", "raft logger"… */
   readonly formats: Readonly<Record<string, number>>;
-  /** What a reader should know: truncated, binary, unordered or broken lines, and gaps. */
+  /** Warnings about truncated, binary, unordered or wrapped lines, and gaps. */
   readonly warnings: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** What a history must never show in any version, checked on the lines alone. */
+/** Checks Raft's invariants directly on log lines, independently of the version. */
 
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
 import type { History, MemberHistory, RaftLine } from "./history.ts";
@@ -37,16 +37,16 @@ export const historyInvariantDescriptions: Readonly<Record<HistoryInvariantName,
 };
 
 /** A member's line, and what it shows for a check. */
-interface Told<Value> {
+interface LineValue<Value> {
   readonly member: MemberHistory;
   readonly line: RaftLine;
   readonly value: Value;
 }
 
-const breach = (
+const createViolation = (
   check: HistoryInvariantName,
   message: string,
-  ...lines: readonly Pick<Told<unknown>, "member" | "line">[]
+  ...lines: readonly Pick<LineValue<unknown>, "member" | "line">[]
 ): HistoryViolation => ({
   check,
   message,
@@ -58,15 +58,15 @@ const breach = (
   })),
 });
 
-/** All violations; a correct Raft has none. */
+/** Returns all violations; a correct Raft has none. */
 export function findHistoryViolations(history: History): readonly HistoryViolation[] {
   const { members } = history;
   const nameOf = (id: string): string => members.find((member) => member.id === id)?.name ?? id;
-  const leaders = members.flatMap((member) => toldIn(member, member.raft, leadIn));
+  const leaders = members.flatMap((member) => collectValues(member, member.raft, leadIn));
   return [
     ...conflicts(leaders).map(([one, other]) => {
       const who = `${one.member.name} and ${other.member.name}`;
-      return breach(
+      return createViolation(
         "ElectionSafety",
         `${who} both became leader at term ${other.value.term}`,
         one,
@@ -75,29 +75,29 @@ export function findHistoryViolations(history: History): readonly HistoryViolati
     }),
     // hashicorp/raft logs too few terms and indexes for the other invariants.
     ...(history.product === "etcd" ? members : []).flatMap((member) => {
-      const unsaved = unsavedIn(member, history);
+      const unsaved = findUnpersistedLines(member, history);
       const saved = member.raft.filter((line) => !unsaved.has(line));
       return [
         ...twoVotes(member, saved, nameOf),
-        ...goesBack(toldIn(member, saved, ownTermOf)).map(([one, other]) => {
+        ...goesBack(collectValues(member, saved, ownTermOf)).map(([one, other]) => {
           const message = `${member.name} went from term ${one.value} back to ${other.value}`;
-          return breach("TermMonotonic", message, one, other);
+          return createViolation("TermMonotonic", message, one, other);
         }),
-        ...goesBack(toldIn(member, member.raft, commitIn)).map(([one, other]) => {
+        ...goesBack(collectValues(member, member.raft, commitIn)).map(([one, other]) => {
           const message = `${member.name} had committed ${one.value} entries and started again with ${other.value}`;
-          return breach("CommitMonotonic", message, one, other);
+          return createViolation("CommitMonotonic", message, one, other);
         }),
-        ...member.raft.flatMap((line) => ofOneLine(member, line, nameOf)),
+        ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
       ];
     }),
   ];
 }
 
-const toldIn = <Value>(
+const collectValues = <Value>(
   member: MemberHistory,
   lines: readonly RaftLine[],
   valueOf: (line: RaftLine) => Value | null,
-): readonly Told<Value>[] =>
+): readonly LineValue<Value>[] =>
   lines.flatMap((line) => {
     const value = valueOf(line);
     return value === null ? [] : [{ member, line, value }];
@@ -109,11 +109,11 @@ interface Choice {
   readonly who: string;
 }
 
-/** The first line of each term, with every other line that contradicts it. */
+/** Returns the first line of each term, with every other line that contradicts it. */
 function conflicts(
-  choices: readonly Told<Choice>[],
-): readonly (readonly [Told<Choice>, Told<Choice>])[] {
-  const first = new Map<number, Told<Choice>>();
+  choices: readonly LineValue<Choice>[],
+): readonly (readonly [LineValue<Choice>, LineValue<Choice>])[] {
+  const first = new Map<number, LineValue<Choice>>();
   return choices.flatMap((one) => {
     const before = first.get(one.value.term);
     if (before === undefined) first.set(one.value.term, one);
@@ -121,10 +121,10 @@ function conflicts(
   });
 }
 
-/** Neighbours of which the second is lower; a decrease is reported once. */
+/** Returns each pair of consecutive lines in which the value decreases. */
 const goesBack = (
-  counts: readonly Told<number>[],
-): readonly (readonly [Told<number>, Told<number>])[] =>
+  counts: readonly LineValue<number>[],
+): readonly (readonly [LineValue<number>, LineValue<number>])[] =>
   counts.flatMap((one, at) => {
     const before = counts[at - 1];
     return before === undefined || one.value >= before.value ? [] : [[before, one]];
@@ -138,7 +138,7 @@ const leadIn = ({ parsed }: RaftLine): Choice | null =>
 const commitIn = ({ parsed }: RaftLine): number | null =>
   parsed.kind === "newRaft" ? parsed.fields.commit : null;
 
-/** The member's term from this line on, if the line has it. */
+/** Returns the member's term from this line on, if the line has it. */
 function ownTermOf({ parsed }: RaftLine): number | null {
   switch (parsed.kind) {
     case "becameFollower":
@@ -158,9 +158,9 @@ const twoVotes = (
   lines: readonly RaftLine[],
   nameOf: NameOf,
 ): readonly HistoryViolation[] =>
-  conflicts(toldIn(member, lines, voteIn)).map(([one, other]) => {
+  conflicts(collectValues(member, lines, voteIn)).map(([one, other]) => {
     const whom = `${nameOf(one.value.who)} and for ${nameOf(other.value.who)}`;
-    return breach(
+    return createViolation(
       "VoteOncePerTerm",
       `${member.name} voted for ${whom} at term ${one.value.term}`,
       one,
@@ -168,7 +168,7 @@ const twoVotes = (
     );
   });
 
-/** A candidate votes for itself. */
+/** Returns the vote that a line records. A candidate votes for itself. */
 function voteIn({ parsed }: RaftLine): Choice | null {
   if (parsed.kind === "becameCandidate")
     return { term: parsed.fields.term, who: parsed.fields.node };
@@ -176,8 +176,8 @@ function voteIn({ parsed }: RaftLine): Choice | null {
   return { term: parsed.fields.term, who: parsed.fields.from };
 }
 
-/** What a single line shows. */
-function ofOneLine(
+/** Returns the violations that a single line proves. */
+function checkLine(
   member: MemberHistory,
   line: RaftLine,
   nameOf: NameOf,
@@ -186,13 +186,13 @@ function ofOneLine(
   const { name } = member;
   if (parsed.kind === "commitOutOfRange") {
     const message = `${name} was told of committed entries that its log has lost`;
-    return [breach("LogLost", message, { member, line })];
+    return [createViolation("LogLost", message, { member, line })];
   }
   if (parsed.kind !== "castVote") return [];
   const { from, term } = parsed.fields;
   const message = `${name} voted at term ${term} for ${nameOf(from)}, whose log is behind its own`;
   return isCandidateLogStale(parsed.fields)
-    ? [breach("VoteForStaleLog", message, { member, line })]
+    ? [createViolation("VoteForStaleLog", message, { member, line })]
     : [];
 }
 
@@ -203,12 +203,12 @@ function ofOneLine(
  * of term 3. So this must have been the last thing that the process did: one change of the term, then no
  * line with an answer, no orderly end, and no message at another member that is not from a later time.
  */
-function unsavedIn(member: MemberHistory, { members }: History): ReadonlySet<RaftLine> {
+function findUnpersistedLines(member: MemberHistory, { members }: History): ReadonlySet<RaftLine> {
   const unsaved = new Set<RaftLine>();
   const heard = heardFrom(member, members);
   const byProcess = new Map<number, RaftLine[]>(member.processes.map(({ number }) => [number, []]));
   for (const line of member.raft) byProcess.get(line.process)?.push(line);
-  /** The highest term of all later processes. */
+  /** Returns the highest term of all later processes. */
   let reached = 0;
   for (const [at, next] of [...member.processes.entries()].reverse()) {
     const terms = (byProcess.get(next.number) ?? []).flatMap((line) => ownTermOf(line) ?? []);
@@ -225,7 +225,7 @@ function unsavedIn(member: MemberHistory, { members }: History): ReadonlySet<Raf
   return unsaved;
 }
 
-/** The highest term of the member's messages to others; 0: none was seen. */
+/** Returns the highest term that others received from the member, or 0. */
 function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): number {
   let highest = 0;
   for (const { parsed } of members.flatMap((other) => (other === member ? [] : other.raft))) {
@@ -236,7 +236,7 @@ function heardFrom(member: MemberHistory, members: readonly MemberHistory[]): nu
   return highest;
 }
 
-/** Lines that a step prints before anything of it is saved. */
+/** Tests whether the lines belong to one step and precede its write to disk. */
 function isOneUnsavedStep([first, ...rest]: readonly RaftLine[]): boolean {
   if (first?.parsed.kind !== "becameCandidate" && first?.parsed.kind !== "becameFollower")
     return false;

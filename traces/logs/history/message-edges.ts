@@ -5,7 +5,7 @@ import type { History, MemberHistory, RaftLine } from "./history.ts";
 /** A message from one member's line to another's. */
 export interface MessageEdge {
   readonly from: string;
-  /** Lines that may have sent it, in order: a member may send the same again. */
+  /** The lines that may have sent the message, in order. Identical messages can be repeated. */
   readonly sent: readonly RaftLine[];
   readonly to: string;
   readonly received: RaftLine;
@@ -28,7 +28,7 @@ export function findMessageEdges({ members, product }: History): readonly Messag
   );
 }
 
-/** What a member has sent, or is, as its lines show, by keys that receipts also have. */
+/** Indexes a member's lines by the keys of the messages that they may have sent. */
 function sendingsOf({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLine[]> {
   const found = new Map<string, RaftLine[]>();
   const add = (line: RaftLine, ...keys: readonly string[]): void => {
@@ -71,7 +71,7 @@ interface Receipt {
   readonly key: string;
 }
 
-/** The message that a line is about: its sender and key; null: none. */
+/** Returns the sender and key of the message that a line received, or null. */
 function receiptOf(own: string, { parsed }: RaftLine): Receipt | null {
   switch (parsed.kind) {
     case "higherTerm":

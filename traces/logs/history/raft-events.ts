@@ -1,16 +1,16 @@
-/** What a member's lines of raft mean, in a log or in a trace: its state, and the events of elections. */
+/** Interprets Raft log lines as state changes and election events. */
 
 import type { MemberFields } from "../../schema/model-schema.ts";
 import { isCandidateLogStale } from "../etcd/raft-lines.ts";
 import type { ParsedRaftLine } from "../etcd/raft-lines.ts";
 import { isLeaderMessageType } from "./message-edges.ts";
 
-/** A member's state. Of a member in a log, only what its lines show. */
+/** A member's state, as far as it is known. */
 export type PartialMemberState = Partial<MemberFields>;
 
-/** What a line of raft means for an election. Members stand by id, unless `named`. */
+/** An event of an election. Members are ids until they are replaced with names. */
 export type ElectionEvent = { readonly member: string } &
-  /** `term`: the one it campaigns for. A pre-campaign does not change its own term. */
+  /** `term` is the term campaigned for, which a pre-candidate has not entered. */
   (
     | {
         readonly kind: "campaign" | "preCampaign";
@@ -23,16 +23,16 @@ export type ElectionEvent = { readonly member: string } &
     | {
         readonly kind: "deposed";
         readonly term: number;
-        /** null: no line shows the message. */
+        /** The deposing message, or null if it was not logged. */
         readonly by: { readonly from: string; readonly type: string } | null;
         readonly newTerm: number;
       }
     | {
         readonly kind: "granted" | "rejected" | "heldLease" | "wasAhead";
         readonly candidate: string;
-        /** null: not in the line. */
+        /** Null if the line omits the term. */
         readonly term: number | null;
-        /** For a rejection: does the candidate's log end before the voter's? */
+        /** For a rejection, whether the candidate's log is stale. */
         readonly isBehind: boolean;
         readonly isPreVote: boolean;
       }
@@ -40,18 +40,18 @@ export type ElectionEvent = { readonly member: string } &
     /** Before 3.3: follows a member that nobody elected. */
     | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
     | { readonly kind: "asked"; readonly to: string }
-    /** A change of membership that it applies. */
+    /** An applied membership change. */
     | {
         readonly kind: "reconfigured";
         readonly voters: readonly string[];
         readonly learners: readonly string[];
       }
-    /** `says` continues after the member's name. */
+    /** `text` completes a sentence that starts with the member's name. */
     | { readonly kind: "note"; readonly text: string }
   );
 
 export interface LineInterpretation {
-  /** null: nothing that matters for an election. */
+  /** Null if the line is irrelevant to elections. */
   readonly fact: ElectionEvent | null;
   /** What it changes in the member's state. */
   readonly stateDelta: PartialMemberState;
@@ -63,17 +63,17 @@ export interface LineContext {
   readonly lines: readonly ParsedRaftLine[];
   readonly at: number;
   readonly was: PartialMemberState;
-  /** Who has led, like "152 mn-0" for a term. */
+  /** The known leaders, as "TERM MEMBER". */
   readonly led: ReadonlySet<string>;
 }
 
-/** Names for the ids in lines, facts and states, wherever they stand. */
-export const named = <Value>(value: Value, nameOf: (id: string) => string): Value =>
+/** Replaces member ids with names throughout a value. */
+export const substituteNames = <Value>(value: Value, nameOf: (id: string) => string): Value =>
   JSON.parse(JSON.stringify(value), (_, part: unknown) =>
     typeof part === "string" ? nameOf(part) : part,
   ) as Value;
 
-/** Of line `at`. */
+/** Interprets the line at `context.at`. */
 export function interpretRaftLine(context: LineContext): LineInterpretation {
   const line = context.lines[context.at];
   if (line === undefined) return { fact: null, stateDelta: {} };
@@ -139,14 +139,14 @@ const withoutLeader: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   "forgotLeader",
 ]);
 
-/** What a line shows of its member's state before it. */
+/** Returns what a line shows of its member's state before it. */
 export function inferStateBeforeLine(
   { kind, fields }: ParsedRaftLine,
   member: string,
 ): PartialMemberState {
   switch (kind) {
     case "higherTerm": {
-      // Only a leader sends what these answer.
+      // These are responses to messages that only a leader sends.
       const isLeader = fields.type === "MsgAppResp" || fields.type === "MsgHeartbeatResp";
       return { term: fields.term, ...(isLeader ? { role: "leader", lead: member } : {}) };
     }
@@ -202,7 +202,7 @@ function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | nul
       return leadFact(line.fields, context);
     case "lostLeader":
     case "forgotLeader":
-      // What it did before says as much, unless it forgets a leader on demand.
+      // The lost leader is already implied, unless the member was told to forget it.
       if (line.kind === "lostLeader" && (was.lead === null || line.fields.lead === member))
         return null;
       return { kind: "follows", member, lead: null, term: line.fields.term };
@@ -218,7 +218,7 @@ function factOf(line: ParsedRaftLine, context: LineContext): ElectionEvent | nul
   }
 }
 
-/** The other members that voted for it; null: no line shows a vote. */
+/** Returns the other members that voted for this one, or null if no vote was logged. */
 function votersOf(member: string, { votes = [] }: PartialMemberState): readonly string[] | null {
   const voters = votes.flatMap(({ from, granted }) => (granted ? [from] : []));
   return voters.length === 0 ? null : [...new Set(voters)].filter((voter) => voter !== member);
@@ -229,13 +229,13 @@ type FieldsOf<Kind extends ParsedRaftLine["kind"]> = Extract<
   { readonly kind: Kind }
 >["fields"];
 
-/** The message with a higher term that made the member a follower. */
+/** Returns the message with a higher term that made the member a follower. */
 function causeOf(lines: readonly ParsedRaftLine[], at: number): FieldsOf<"higherTerm"> | null {
   const before = lines[at - 1];
   return before?.kind === "higherTerm" ? before.fields : null;
 }
 
-/** A leader that becomes a follower was deposed. If it stepped down by itself, it is none any more. */
+/** Interprets a change to follower. A member that is still leader at this point was deposed. */
 function followerFact(
   newTerm: number,
   { member, lines, at, was: { role, term: known = newTerm } }: LineContext,
@@ -247,7 +247,10 @@ function followerFact(
   return { kind: "deposed", member, term: cause?.term ?? known, by, newTerm };
 }
 
-/** raft.node tells of a leader. That it leads itself is news only if the line of raft is missing. */
+/**
+ * Interprets a raft.node leader line. A member's own election counts only if it was not logged
+ * before.
+ */
 function leadFact(
   { lead, term }: FieldsOf<"electedLeader">,
   context: LineContext,
@@ -278,7 +281,7 @@ const changesLead: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
 ]);
 const nearMax = 20;
 
-/** The answer to a vote request, and what befalls a log; null: the line is about something else. */
+/** Interprets a vote response or a change to the log. Returns null for other lines. */
 function answerOf(line: ParsedRaftLine, member: string): ElectionEvent | null {
   const isPreVote = "type" in line.fields && line.fields.type === "MsgPreVote";
   switch (line.kind) {

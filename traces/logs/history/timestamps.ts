@@ -8,7 +8,7 @@ const anyYear = 1972;
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
 const zone = String.raw`(?<zone>Z\b| ?[+-]\d\d:?\d\d\b| UTC\b| GMT\b)?`;
 
-/** In this order, as a later pattern also matches part of an earlier one. */
+/** Order matters, because a later pattern can match part of an earlier one. */
 const layouts: readonly RegExp[] = [
   String.raw`(?<year>\d{4})(?<mark>[-/])(?<month>\d\d)\k<mark>(?<day>\d\d)(?:T|,? )${time}${zone}`,
   String.raw`(?<day>\d\d)/(?<monthName>\w{3})/(?<year>\d{4}):${time}${zone}`,
@@ -22,7 +22,7 @@ const layouts: readonly RegExp[] = [
   String.raw`(?<![\w.-])(?<epoch>1\d{9}(?:\.\d+|\d{3}|\d{6}|\d{9})?)(?![\w.-])`,
 ].map((source) => new RegExp(source, "iu"));
 
-/** The timestamps in the text before a message, in order, and the text without them. */
+/** Returns the timestamps in the text before a message, in order, and the text without them. */
 export function extractTimestamps(text: string): {
   readonly stamps: readonly Timestamp[];
   readonly rest: string;
@@ -48,7 +48,7 @@ export function extractTimestamps(text: string): {
 /** No line has more timestamps than this. */
 const stampsMax = 3;
 
-/** The time in an object's field: text in any layout, or a number since 1970; null: neither. */
+/** Parses a field that holds a formatted or Unix time. Returns null for anything else. */
 export function parseTimestampField(value: unknown): Timestamp | null {
   const isCount =
     typeof value === "number" || (typeof value === "string" && /^\d{10,19}$/.test(value));
@@ -85,7 +85,7 @@ function stampOf(groups: Readonly<Record<string, string | undefined>>): Timestam
   return { ms: ms - aheadMs, resolutionMs: resolutionOf(fraction), aheadMs, basis };
 }
 
-/** Seconds, milliseconds, microseconds or nanoseconds, by the number of digits. */
+/** Parses a Unix time, inferring its unit from the number of digits. */
 function epochStamp(digits: string): Timestamp {
   const [whole = "", part = ""] = digits.split(".");
   const power = Math.max(0, whole.length - 10);
@@ -112,14 +112,14 @@ function zoneMs(text: string): number {
   return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
 }
 
-/** Languages in which machines run; if two disagree, the first one counts. */
+/** Locales for month names. If two conflict, the earlier one wins. */
 const languages =
   "en de fr es pt it ru uk pl nl cs sv da nb tr fi hu ro sk hr sl bg el et lv lt vi id ca".split(
     " ",
   );
 let monthNames: Map<string, number> | null = null;
 
-/** journalctl and others write months in the system's language; null: not a month. */
+/** Parses a localized month name, as journalctl writes it. Returns null if it is not one. */
 function monthOf(name: string): number | null {
   const number = /^\d+/.exec(name);
   if (number !== null) return Number(number[0]);
@@ -150,16 +150,16 @@ function namesOfMonths(): Map<string, number> {
   return names;
 }
 
-/** The years that four digits can have; no log has others, and dates may not support them. */
+/** Tests whether a timestamp has a four-digit year. */
 const isTime = ({ ms }: Timestamp): boolean => ms > -62e12 && ms < 253e12;
 
-/** The time of day where the line was written, in whole seconds; null: it has none. */
+/** Formats the local time of day in whole seconds, or returns null if there is none. */
 export const formatTimeOfDay = (timestamp: Timestamp | null): string | null =>
   timestamp === null || timestamp.basis === "uptime"
     ? null
     : new Date(timestamp.ms + timestamp.aheadMs).toISOString().slice(11, 19);
 
-/** As precisely as the log has it. */
+/** Formats a timestamp at its original precision. */
 export function formatTimestamp(timestamp: Timestamp | null): string | null {
   if (timestamp === null) return null;
   const { ms, basis, resolutionMs } = timestamp;

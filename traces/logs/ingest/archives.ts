@@ -1,14 +1,14 @@
-/** The files in a file, and their lines: opens archives, even nested ones; writes nothing. */
+/** Streams the lines of files and of nested archives, without writing to disk. */
 
 import { Gunzip, Unzip, UnzipInflate } from "fflate";
 
-/** Gets the files that are found, and the problems with them. */
+/** Receives each extracted file and each extraction error. */
 export interface ArchiveVisitor {
   readonly open: (name: string) => ByteSink;
   readonly broken: (name: string, why: string) => void;
 }
 
-/** Bytes read and bytes unpacked: a real log is never packed as tightly as a zip bomb. */
+/** Compressed and decompressed byte counts, used to detect a zip bomb. */
 interface Budget {
   packed: number;
   unpacked: number;
@@ -18,10 +18,10 @@ const unpackedFree = 64 << 20;
 const ratioMax = 250;
 const nestingMax = 6;
 
-/** The bytes of one file of any kind. Byte 257 shows whether it is a tar. */
+/** Creates a sink that detects a file's format and extracts it. A tar's magic is at byte 257. */
 export function createArchiveExtractor(name: string, found: ArchiveVisitor): ByteSink {
   const budget: Budget = { packed: 0, unpacked: 0 };
-  const inner = sniffing(name, found, budget, 0);
+  const inner = createFormatDetector(name, found, budget, 0);
   return {
     write: (piece) => {
       budget.packed += piece.length;
@@ -33,18 +33,18 @@ export function createArchiveExtractor(name: string, found: ArchiveVisitor): Byt
 
 const headLength = 512;
 
-function sniffing(name: string, found: ArchiveVisitor, budget: Budget, depth: number): ByteSink {
+function createFormatDetector(name: string, found: ArchiveVisitor, budget: Budget, depth: number): ByteSink {
   let head = new Uint8Array(0);
   let inner: ByteSink | null = null;
   const begin = (): boolean => {
-    inner = guarded(name, found, readerOf(head, name, found, budget, depth));
+    inner = withErrorReport(name, found, readerOf(head, name, found, budget, depth));
     return inner.write(head);
   };
   return {
     write: (piece) => {
       if (inner !== null) return inner.write(piece);
       head = concatBytes(head, piece);
-      // A log may grow slowly, and its first line is news; the head of an archive has no line's end.
+      // Do not delay the first line of a live log. An archive header contains no newline.
       return (head.length < headLength && !head.includes(newline)) || begin();
     },
     end: () => {
@@ -54,8 +54,8 @@ function sniffing(name: string, found: ArchiveVisitor, budget: Budget, depth: nu
   };
 }
 
-/** Reports what is broken once, and keeps what came before it. */
-function guarded(name: string, { broken }: ArchiveVisitor, inner: ByteSink): ByteSink {
+/** Reports a sink's first error and keeps the data before it. */
+function withErrorReport(name: string, { broken }: ArchiveVisitor, inner: ByteSink): ByteSink {
   let isBroken = false;
   const attempt = (act: () => boolean | void): boolean => {
     if (isBroken) return false;
@@ -85,14 +85,14 @@ function readerOf(
   const isTar = String.fromCharCode(...head.subarray(257, 262)) === "ustar";
   if (depth >= nestingMax && (starts(0x1f, 0x8b) || starts(0x50, 0x4b, 3, 4) || isTar))
     throw new Error(`more than ${nestingMax} archives one inside another`);
-  const open = (file: string): ByteSink => sniffing(file, found, budget, depth + 1);
-  if (starts(0x1f, 0x8b)) return gunzipping(open(name), budget);
-  if (starts(0x50, 0x4b, 3, 4)) return unzipping((file) => open(`${name}/${file}`), budget);
-  if (isTar) return untarring((file) => open(`${name}/${file}`));
+  const open = (file: string): ByteSink => createFormatDetector(file, found, budget, depth + 1);
+  if (starts(0x1f, 0x8b)) return createGunzipSink(open(name), budget);
+  if (starts(0x50, 0x4b, 3, 4)) return createUnzipSink((file) => open(`${name}/${file}`), budget);
+  if (isTar) return createUntarSink((file) => open(`${name}/${file}`));
   return found.open(name);
 }
 
-/** Small, as a piece may become a thousand times longer at once. */
+/** Chunks are small because decompression can expand them a thousandfold. */
 const pieceMax = 1 << 16;
 
 function inPieces(piece: Uint8Array, push: (part: Uint8Array) => void): void {
@@ -105,8 +105,8 @@ function spend(budget: Budget, length: number): void {
     throw new Error(`it unpacks to over ${ratioMax} times its size, as no log does`);
 }
 
-/** The last four bytes have the length of the text; the unpacker itself may not notice a missing end. */
-function gunzipping(inner: ByteSink, budget: Budget): ByteSink {
+/** Decompresses gzip. It checks the length in the trailer, because fflate may miss a truncation. */
+function createGunzipSink(inner: ByteSink, budget: Budget): ByteSink {
   let isWanted = true;
   let length = 0;
   let tail = new Uint8Array(0);
@@ -134,7 +134,7 @@ function gunzipping(inner: ByteSink, budget: Budget): ByteSink {
   };
 }
 
-function unzipping(open: (name: string) => ByteSink, budget: Budget): ByteSink {
+function createUnzipSink(open: (name: string) => ByteSink, budget: Budget): ByteSink {
   const unzip = new Unzip((file) => {
     if (file.name.endsWith("/")) return;
     const inner = open(file.name);
@@ -159,8 +159,8 @@ function unzipping(open: (name: string) => ByteSink, budget: Budget): ByteSink {
 const block = 512;
 const ascii = new TextDecoder();
 
-/** Headers of 512 bytes, each followed by its file, padded to whole blocks (POSIX ustar, GNU). */
-function untarring(open: (name: string) => ByteSink): ByteSink {
+/** Extracts a tar stream (POSIX ustar or GNU) of 512-byte blocks. */
+function createUntarSink(open: (name: string) => ByteSink): ByteSink {
   let rest = new Uint8Array(0);
   let file: ByteSink | null = null;
   let left = 0;
@@ -175,7 +175,7 @@ function untarring(open: (name: string) => ByteSink): ByteSink {
     const folder = field(257, 5) === "ustar" && field(263, 2) === "00" ? field(345, 155) : "";
     const name = longName ?? (folder === "" ? field(0, 100) : `${folder}/${field(0, 100)}`);
     longName = null;
-    if (type === "L" || type === "x") file = named(type, (long) => (longName = long));
+    if (type === "L" || type === "x") file = createLongNameSink(type, (long) => (longName = long));
     else file = left > 0 && (type === "" || type === "0") ? open(name) : null;
   };
   return {
@@ -209,8 +209,8 @@ function untarring(open: (name: string) => ByteSink): ByteSink {
   };
 }
 
-/** GNU tar and pax put a name that is too long for a header into a file of its own before it. */
-function named(type: string, tell: (name: string) => void): ByteSink {
+/** Reads a long file name, which GNU tar and pax store in a preceding entry. */
+function createLongNameSink(type: string, tell: (name: string) => void): ByteSink {
   let text = "";
   return {
     write: (piece) => {
@@ -224,18 +224,18 @@ function named(type: string, tell: (name: string) => void): ByteSink {
   };
 }
 
-/* Bytes as lines of text, in UTF-8 or UTF-16, however long the file is. */
+/* Splitting UTF-8 or UTF-16 bytes into lines. */
 
-/** Takes a file's bytes, piece by piece. */
+/** Consumes a file in chunks. */
 export interface ByteSink {
-  /** False: the rest of the file is useless and need not be read. */
+  /** Returns false if the rest of the file can be skipped. */
   readonly write: (piece: Uint8Array) => boolean;
   readonly end: () => void;
 }
 
 export interface LineSink {
   readonly take: (line: string, number: number) => void;
-  /** `odd`: a remark on the bytes for the reader. */
+  /** Ends the file, with any warnings about its encoding. */
   readonly end: (odd: readonly string[]) => void;
 }
 
@@ -244,8 +244,8 @@ const longestLine = 4 << 20;
 const newline = 10;
 
 /**
- * Each line is decoded alone, so that a kept line holds no more memory than its text. A database or a
- * program is skipped after its first piece.
+ * Creates a sink that splits text into lines and skips binary files. Lines are decoded separately,
+ * so a retained line does not pin its chunk in memory.
  */
 export function createLineSplitter({ take, end }: LineSink): ByteSink {
   const decoder = new TextDecoder();
@@ -297,7 +297,7 @@ export function createLineSplitter({ take, end }: LineSink): ByteSink {
   };
 }
 
-/** Compressions that cannot be read; null: none of them. */
+/** Names an unsupported compression format, or returns null. */
 function packedWith(piece: Uint8Array): string | null {
   const magic = [...piece.subarray(0, 4)]
     .map((byte) => byte.toString(16).padStart(2, "0"))
@@ -319,7 +319,7 @@ function looksLikeText(piece: Uint8Array): boolean {
   return odd * 3 <= head.length;
 }
 
-/** Without carriage returns and the colours of a terminal. */
+/** Strips carriage returns and terminal colours. */
 function plain(text: string): string {
   const ended = text.endsWith("\r") ? text.slice(0, -1) : text;
   // eslint-disable-next-line no-control-regex

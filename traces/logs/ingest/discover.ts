@@ -7,23 +7,22 @@ import { join } from "node:path";
 import type { LogSource } from "./read-files.ts";
 
 export interface LocalLogs {
-  /** Where they are, in words. */
+  /** A description of the location. */
   readonly place: string;
   readonly sources: readonly LogSource[];
 }
 
-/** An older incident needs the user's own times. */
+/** For an older incident, the user must export the journal. */
 const journalHours = 24;
 
 /**
- * The likeliest place comes first. A later one may repeat the lines of an earlier one, or hold those of
- * etcd's clients, so it is worth reading only if the earlier ones have no line of etcd.
- * `root`: the folder that stands for `/`.
+ * Yields log locations under `root`, most likely first. Later ones may hold duplicates or client
+ * logs, so read them only if the earlier ones have no etcd lines.
  */
 export function* discoverLocalLogs(root = "/"): Generator<LocalLogs> {
   for (const folder of ["var/log/pods", "var/log/containers"].map((path) => join(root, path)))
     yield* together(
-      entriesIn(folder)
+      listFolder(folder)
         .filter(runsEtcd)
         .map((name) => join(folder, name)),
     );
@@ -48,14 +47,14 @@ const together = (paths: readonly string[]): readonly LocalLogs[] =>
 
 /** The file beside a container's log has its name and image. */
 const dockersFiles = (folder: string): readonly string[] =>
-  entriesIn(folder).flatMap((id) => {
+  listFolder(folder).flatMap((id) => {
     const names =
       textOf(join(folder, id, "config.v2.json")).match(/"(?:Name|Image)":"[^"]*"/g) ?? [];
-    const files = entriesIn(join(folder, id)).filter((name) => name.includes("-json.log"));
+    const files = listFolder(join(folder, id)).filter((name) => name.includes("-json.log"));
     return names.some(runsEtcd) ? files.map((name) => join(folder, id, name)) : [];
   });
 
-/** All values of a field in the journal; none if there is no journal. */
+/** Returns all values of a field in the journal; none if there is no journal. */
 function valuesOf(field: string): readonly string[] {
   const { stdout } = spawnSync("journalctl", ["--field", field], {
     encoding: "utf8",
@@ -82,14 +81,14 @@ function journalOf(matches: readonly string[]): readonly LocalLogs[] {
     : [{ place: `the journal of ${names} (last ${journalHours} hours)`, sources }];
 }
 
-/** The program starts when its output is wanted. */
+/** Runs a program lazily and streams its output. */
 async function* outputOf(program: string, args: readonly string[]): AsyncGenerator<Uint8Array> {
   yield* spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] })
     .stdout as AsyncIterable<Uint8Array>;
 }
 
-/** None, if the folder is missing or closed to this user. */
-function entriesIn(folder: string): readonly string[] {
+/** Lists a folder. The result is empty if it is missing or unreadable. */
+function listFolder(folder: string): readonly string[] {
   try {
     return readdirSync(folder).toSorted();
   } catch {

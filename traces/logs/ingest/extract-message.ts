@@ -15,33 +15,33 @@ import type { StructuredLogFields } from "../record.ts";
 /** The surroundings of a message, from outside in: objects, and text before it. */
 export type MessageWrappers = readonly (string | StructuredLogFields)[];
 
-/** What etcd, or a program with hashicorp/raft, says in a line. */
+/** A message of etcd or of a product that uses hashicorp/raft. */
 export interface ExtractedMessage {
-  /** Only for names and times. */
+  /** The wrappers, which supply names and timestamps. */
   readonly around: MessageWrappers;
   /** The message alone. */
   readonly text: string;
-  /** null: not a line of raft, or in an unknown form. */
+  /** Null unless the message is a recognized Raft line. */
   readonly parsed: ParsedRaftLine | null;
   /** The server's events. Without these and `parsed`, it is a line of raft in an unknown form. */
   readonly events: readonly ServerEvent[];
   /** Fields that some databases add after it: `channel=system node=1`. */
   readonly after: string;
-  /** null: the line is etcd's. */
+  /** Null for a line of etcd. */
   readonly hashicorp: HashicorpLine | null;
 }
 
-/** Was it understood? If not, it is a line of raft in an unknown form. */
+/** Tests whether a message was parsed. If not, it is a Raft line in an unknown format. */
 export const isRecognizedMessage = ({ parsed, events, hashicorp }: ExtractedMessage): boolean =>
   parsed !== null || events.length > 0 || hashicorp !== null;
-/** An error in unknown words may be the first half of a known line. */
+/** Excludes unclassified errors, which may be the first half of a wrapped line. */
 export const isClassifiedMessage = (message: ExtractedMessage): boolean =>
   isRecognizedMessage(message) && message.events[0]?.kind !== "unclassifiedError";
 
-/** Objects in strings in objects: no shipper nests more deeply. */
+/** The maximum nesting of objects within strings. */
 const depthMax = 12;
 
-/** The messages of a line, in order: several if objects stand side by side. */
+/** Returns the messages of a line, in order: several if objects stand side by side. */
 export function extractMessages(line: string): readonly ExtractedMessage[] {
   const found: ExtractedMessage[] = [];
   searchText(line, [], found, 0);
@@ -76,7 +76,7 @@ function searchText(
     if (words !== "") searchWords(words, [...around, object.value], found);
   }
   if (found.length > count) return true;
-  // The whole line was an object, about other things.
+  // The entire line was an unrelated object.
   if (from === text.length && findJsonObjectStart(text, 0) === 0) return false;
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
@@ -124,7 +124,7 @@ function searchWords(text: string, around: MessageWrappers, found: ExtractedMess
   const fields =
     around.findLast((one): one is StructuredLogFields => typeof one !== "string") ?? null;
   const own = parseHashicorpLine(text, fields);
-  const raft = raftIn(text);
+  const raft = findRaftMessage(text);
   if (own !== null && raft === null) {
     const words = { text: own.text, parsed: null, events: [], after: "", hashicorp: own.line };
     found.push({ ...words, around: [...around, text.slice(0, own.at)] });
@@ -138,14 +138,14 @@ function searchWords(text: string, around: MessageWrappers, found: ExtractedMess
   };
   if (raft?.parsed != null) return raftMessage();
   return (
-    eventsIn(text, around, fields, found) ||
+    extractServerEvents(text, around, fields, found) ||
     raftMessage() ||
     complaining(text, around, fields, found)
   );
 }
 
-/** Lines of the server. */
-function eventsIn(
+/** Extracts the server events of a message. */
+function extractServerEvents(
   text: string,
   around: MessageWrappers,
   fields: StructuredLogFields | null,
@@ -195,11 +195,11 @@ function complaining(
   return true;
 }
 
-/** A failure that is known by some words alone: where the message really begins, there may be more to it. */
+/** Tests for an error matched only by keywords. Another start position may match more precisely. */
 const isVague = ({ text, events: [event] }: ExtractedMessage): boolean =>
   event?.kind === "failure" && event.member === null && event.why === text;
 
-/** Lines of the server are shorter; a longer one is from another program, and slow to search. */
+/** Server messages are shorter than this. Longer lines are skipped for speed. */
 const wordsMax = 4000;
 
 /** How raft's lines begin, in any version; an id is hexadecimal and not padded. */
@@ -215,8 +215,8 @@ const raftWords = new RegExp(
 
 type RaftFound = Pick<ExtractedMessage, "text" | "parsed" | "after"> & { readonly prefix: string };
 
-/** null: not a line of raft. */
-function raftIn(text: string): RaftFound | null {
+/** Finds a Raft message in text, or returns null. */
+function findRaftMessage(text: string): RaftFound | null {
   const at = text.search(raftWords);
   if (at === -1) return null;
   const prefix = text.slice(0, at);
@@ -238,7 +238,7 @@ const isForeign = (text: string, [event]: readonly ServerEvent[]): boolean =>
   foreignProgram.test(text) &&
   !ownWords.test(text);
 
-/** Its unit, its container, or its old logger. */
+/** Matches etcd's systemd unit, container or old logger. */
 const ownWords = /(?:etcd|k3s|rke2)\S*\.service\b|"etcd\\*" with CrashLoop|\d [\d:]{8} etcd\w*: /;
 
 /** A process with another name in the journal, or Kubernetes' own logger. */
@@ -271,10 +271,10 @@ function beginnings(text: string): readonly number[] {
   return [...gaps].slice(0, gapsMax).map(({ index, 0: mark }) => from + index + mark.length);
 }
 
-/** A brace and a quote, in any of the spellings that `unquoted` knows. */
+/** Matches a brace and a quote in any supported escaping. */
 const opening = /\{\s*(?:\\*"|&quot;|&#34;|“)/g;
 
-/** -1: there is none. */
+/** Returns the position of the next JSON object, or -1. */
 function findJsonObjectStart(text: string, from: number): number {
   if (!text.includes("{", from)) return -1;
   opening.lastIndex = from;
@@ -283,15 +283,15 @@ function findJsonObjectStart(text: string, from: number): number {
 
 interface Found {
   readonly value: StructuredLogFields;
-  /** Where the text goes on. */
+  /** The position after the object. */
   readonly end: number;
 }
 
-/** null: the object is incomplete. */
+/** Parses the object at a position. Returns null if it is incomplete. */
 function parseJsonObjectAt(text: string, at: number): Found | null {
   const spelled = /^\{\s*(\\+"|""|&quot;|&#34;|“)/.exec(text.slice(at, at + 40))?.[1];
   if (spelled !== undefined) {
-    const value = parseJsonObjectAt(unquoted(text.slice(at), spelled), 0)?.value;
+    const value = parseJsonObjectAt(unescapeQuotes(text.slice(at), spelled), 0)?.value;
     return value === undefined ? null : { value, end: text.length };
   }
   const whole = text.endsWith("}") ? parseJsonObject(text.slice(at)) : null;
@@ -301,8 +301,8 @@ function parseJsonObjectAt(text: string, at: number): Found | null {
   return value === null ? null : { value, end };
 }
 
-/** Once: an object in a string in an object is unquoted again further inside. */
-function unquoted(text: string, spelled: string): string {
+/** Removes one level of quote escaping. */
+function unescapeQuotes(text: string, spelled: string): string {
   switch (spelled) {
     case '""':
       return text.replaceAll('""', '"');
@@ -331,7 +331,7 @@ export interface BraceScanState {
   isEscaped: boolean;
 }
 
-/** The position after the object's last brace; -1: it continues. */
+/** Returns the position after the closing brace, or -1 if the object continues. */
 export function scanToClosingBrace(state: BraceScanState, text: string, from: number): number {
   for (let at = from; at < text.length; at += 1) {
     const letter = text.charCodeAt(at);
@@ -353,15 +353,14 @@ const pairs =
 const bracketed = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
 
 export interface KeyValueLine {
-  /** Where they begin. */
+  /** The position of the first pair. */
   readonly at: number;
   readonly message: string;
   readonly fields: StructuredLogFields;
 }
 
 /**
- * Keys and values as logrus, logfmt and TiDB's programs write them, or as a truncated object still shows
- * them; null: there is no message among them.
+ * Parses key-value pairs of logrus, logfmt, TiDB or truncated JSON. Returns null without a message.
  */
 function parseKeyValueLine(text: string): KeyValueLine | null {
   if (!["msg", "message", '] ["'].some((mark) => text.includes(mark))) return null;

@@ -1,4 +1,4 @@
-/** Reads a file line by line, and sorts the lines: raft, the server, unknown, or other things. */
+/** Reads a file line by line and classifies each line as Raft, server, unparsed or irrelevant. */
 
 import { authorIdOf } from "../etcd/raft-lines.ts";
 import {
@@ -25,8 +25,8 @@ export interface RecordBudget {
 
 const unknownShown = 20;
 
-/** Grows while a file is read. */
-interface Growing {
+/** The parser's state for one file. */
+interface ParserState {
   readonly file: string;
   readonly records: LogRecord[];
   readonly unknown: UnparsedLine[];
@@ -46,7 +46,7 @@ export interface LogFileParser extends LineSink {
 
 export function createLogFileParser(file: string, room: RecordBudget): LogFileParser {
   let decodingWarnings: readonly string[] = [];
-  const log: Growing = {
+  const log: ParserState = {
     file,
     records: [],
     unknown: [],
@@ -55,7 +55,7 @@ export function createLogFileParser(file: string, room: RecordBudget): LogFilePa
     formats: { JSON: 0, text: 0 },
     count: { lines: 0, raft: 0, server: 0, noise: 0, unknown: 0, cut: 0, etcds: 0, tooMany: 0 },
   };
-  const sample = sampling((record) => {
+  const sample = createSampler((record) => {
     if (room.left === 0) forgetOldest(log, room);
     if (room.left === 0) {
       log.count.tooMany += 1;
@@ -100,12 +100,12 @@ export function createLogFileParser(file: string, room: RecordBudget): LogFilePa
   };
 }
 
-/** What a member says once, at its start, and what holds until its end. */
+/** Events that are logged once at start-up and stay relevant. */
 const lasting: ReadonlySet<string> = new Set(["version", "name", "setting", "memberMap"]);
 const lastingMax = 1000;
 
-/** The latest lines matter most: a log may be read while it is written, for weeks. */
-function forgetOldest({ records, count }: Growing, room: RecordBudget): void {
+/** Drops the oldest records, so that a live log can be followed indefinitely. */
+function forgetOldest({ records, count }: ParserState, room: RecordBudget): void {
   const oldest = records.splice(0, Math.ceil(records.length / 2));
   const kept = oldest
     .filter(({ event }) => event !== null && lasting.has(event.kind))
@@ -117,7 +117,7 @@ function forgetOldest({ records, count }: Growing, room: RecordBudget): void {
 }
 
 function takeLine(
-  log: Growing,
+  log: ParserState,
   sample: Sampling,
   text: string,
   place: SourceLocation,
@@ -132,7 +132,7 @@ function takeLine(
     if (isRecognizedMessage(message)) {
       const isOfRaft = message.parsed !== null || (message.hashicorp?.isOfRaft ?? false);
       count[isOfRaft ? "raft" : "server"] += 1;
-      sample.take(message, () => draftsOf(message, place, log.heading));
+      sample.take(message, () => createRecords(message, place, log.heading));
       continue;
     }
     count.unknown += 1;
@@ -142,7 +142,7 @@ function takeLine(
   }
 }
 
-/** Clients repeat some of etcd's errors, and other programs fail in the same words, but not in these. */
+/** Tests whether a message can only come from etcd, not from a client or another program. */
 const isOfEtcd = ({ parsed, events }: ExtractedMessage): boolean =>
   parsed !== null ||
   events.some((event) =>
@@ -175,21 +175,21 @@ const ofEtcd: ReadonlySet<string> = new Set([
   "changeRefused",
 ]);
 
-/** So many lines are proof enough. */
+/** Counting stops after this many lines have identified the log as etcd's. */
 const etcdsMax = 100;
 
-function takeOther(log: Growing, text: string): void {
+function takeOther(log: ParserState, text: string): void {
   log.count.noise += 1;
   if (text.length > otherMax) return;
-  log.heading = headingIn(text) ?? log.heading;
+  log.heading = parseHeading(text) ?? log.heading;
   const name = foreignProgram(text);
   if (name !== null) log.foreign.set(name, (log.foreign.get(name) ?? 0) + 1);
 }
 
 const otherMax = 4000;
 
-/** Names that people and `tail` put above parts of a file. */
-function headingIn(text: string): string | null {
+/** Parses a section heading that a user or `tail` has added. */
+function parseHeading(text: string): string | null {
   const found = headings
     .map((pattern) => pattern.exec(text)?.[1])
     .find((name) => name !== undefined);
@@ -214,7 +214,7 @@ const etcds = new RegExp(
 );
 const isEtcds = (text: string): boolean => etcds.test(text) && !ofFirst.test(text);
 
-/** etcd 0.4 had another raft. */
+/** etcd 0.4 used a different Raft library. */
 const ofFirst = /\[etcd\] \w{3} +\d+ [\d:.]+ [A-Z]+ +\| /;
 
 /** systemctl and less mark the end of a line that is wider than the terminal. */
@@ -230,8 +230,8 @@ const stages: readonly RegExp[] = [
   /^(?:re)?starting (?:local )?member\b|^forcing restart member$/,
 ];
 
-/** A line of the server may show several events; each becomes a line of its own. */
-function draftsOf(
+/** Creates one record per event of a message. */
+function createRecords(
   message: ExtractedMessage,
   place: SourceLocation,
   heading: string | null,
@@ -293,13 +293,13 @@ const foreign: readonly Foreign[] = [
   { pattern: /\[raft\.rs:\d+\]|\[raft_id=\d+\]/, name: "raft-rs (TiKV)" },
 ];
 
-/** The program that wrote this line; null: none that is known. */
+/** Identifies another program that wrote the line, or returns null. */
 function foreignProgram(line: string): string | null {
   if (!line.includes("raft") && !line.includes("[etcd] ")) return null;
   return foreign.find(({ pattern }) => pattern.test(line))?.name ?? null;
 }
 
-/** Events in a member's life are rare, and always kept. */
+/** Lifecycle events are rare, so they are never sampled. */
 const rare: ReadonlySet<string> = new Set([
   "version",
   "name",
@@ -313,7 +313,7 @@ const rare: ReadonlySet<string> = new Set([
   "transferFailed",
 ]);
 
-/** Of each kind of line, so many at the beginning of a run and so many at its end. */
+/** The number of lines kept at each end of a run of repeated lines. */
 const nearMax = 40;
 /** Lines are sampled separately for each kind and peer, in at most this many groups. */
 const maxRuns = 200;
@@ -332,8 +332,8 @@ interface Sampling {
   readonly end: () => void;
 }
 
-/** Memory stays bounded, however long such lines go on. */
-function sampling(keep: (record: LogRecord) => void): Sampling {
+/** Samples repeated lines to bound memory. */
+function createSampler(keep: (record: LogRecord) => void): Sampling {
   const runs = new Map<string, Held[]>();
   let order = 0;
   const pending = (): LogRecord[] =>
@@ -346,7 +346,7 @@ function sampling(keep: (record: LogRecord) => void): Sampling {
     runs.clear();
   };
   const take: Sampling["take"] = (message, make) => {
-    const kind = repeatedIn(message);
+    const kind = samplingKeyOf(message);
     if (kind === null) {
       if (runs.size > 0) end();
       for (const record of make()) keep(record);
@@ -363,15 +363,15 @@ function sampling(keep: (record: LogRecord) => void): Sampling {
   return { take, pending, end };
 }
 
-/** The kind of a line that may be repeated without end; null: it is rare. */
-function repeatedIn({ parsed, events: [event], hashicorp }: ExtractedMessage): string | null {
+/** Returns the sampling key of a repetitive line, or null for a rare one. */
+function samplingKeyOf({ parsed, events: [event], hashicorp }: ExtractedMessage): string | null {
   if (hashicorp !== null)
     return isRepetitiveLine(hashicorp) ? `${hashicorp.kind} ${hashicorp.values.peer}` : null;
   if (parsed !== null || event === undefined || rare.has(event.kind)) return null;
   return "peer" in event ? `${event.kind} ${event.peer}` : event.kind;
 }
 
-/** The worst line stands for those left out. */
+/** Returns the line with the longest duration, which represents the omitted ones. */
 function longest(run: readonly Held[]): Held {
   const tookMs = ({ message }: Held): number => {
     const [event] = message.events;

@@ -1,4 +1,4 @@
-/** Which member wrote a line, and what is it called? */
+/** Attributes log lines to members and names the members. */
 
 import { err } from "../../util/result.ts";
 import type { Result } from "../../util/result.ts";
@@ -27,15 +27,15 @@ export interface MemberLogs {
 export function splitByMember(
   logs: readonly Pick<ParsedLogFile, "records" | "etcds">[],
 ): MemberLogs {
-  const shares = new Map<string, MemberLog>();
+  const memberLogs = new Map<string, MemberLog>();
   const orphans: LogRecord[] = [];
   const membersAt = new Map<string, Set<string>>();
   const give = (id: string, record: LogRecord): void => {
     const { file } = record.place;
-    const share = shares.get(`${id} ${file}`) ?? { file, id, records: [] };
+    const share = memberLogs.get(`${id} ${file}`) ?? { file, id, records: [] };
     share.records.push(record);
     if (share.records.length > 1) return;
-    shares.set(`${id} ${file}`, share);
+    memberLogs.set(`${id} ${file}`, share);
     for (const place of [file, ...placesOf(record)])
       membersAt.set(place, (membersAt.get(place) ?? new Set()).add(id));
   };
@@ -44,7 +44,7 @@ export function splitByMember(
     return [...byOrigin.values()].map((own) => ({ own, isEtcds: etcds > 0 }));
   });
   for (const { own } of streams) {
-    const owners = ownersIn(own);
+    const owners = inferWriters(own);
     for (const [at, record] of own.entries()) {
       const owner = owners[at];
       if (owner != null) give(owner, record);
@@ -52,7 +52,7 @@ export function splitByMember(
     }
   }
   // Lines that name no host come last: they belong to the file's only member.
-  const unowned = streams.filter(({ own }) => ownersIn(own).length === 0);
+  const unowned = streams.filter(({ own }) => inferWriters(own).length === 0);
   for (const { own, isEtcds } of unowned.toSorted(
     (one, other) => rankOf(one.own) - rankOf(other.own),
   )) {
@@ -65,9 +65,9 @@ export function splitByMember(
     if (id === null || (known?.size ?? 1) > 1) orphans.push(...own);
     else for (const record of own) give(id, record);
   }
-  for (const { records } of shares.values())
+  for (const { records } of memberLogs.values())
     records.sort((one, other) => one.place.line - other.place.line);
-  return { shares: [...shares.values()], orphans };
+  return { shares: [...memberLogs.values()], orphans };
 }
 
 /** A truncated log may begin in the middle of an id; that is not another member. */
@@ -79,17 +79,17 @@ function withoutTornId(records: readonly LogRecord[]): readonly LogRecord[] {
   return isTorn ? others : records;
 }
 
-/** Where else the same member may write: the rotated file beside it, or the same pod's next log. */
+/** Returns keys that link a log to its rotated files and to other logs of the same pod. */
 function placesOf({ origin, place }: LogRecord): readonly string[] {
   const name = origin ?? inferNameFromPath(place.file);
   return name === null ? [] : [`at ${name}`];
 }
 
-/** If members write in turn, they change a few times, at starts. In a mixture they change all the time. */
+/** More changes of writer than this indicate interleaved rather than concatenated logs. */
 const changesMax = 3;
 
-/** The writer of each line, if known; none at all if no line names its writer. */
-function ownersIn(records: readonly LogRecord[]): readonly (string | null)[] {
+/** Returns the writer of each line, if known; none at all if no line names its writer. */
+function inferWriters(records: readonly LogRecord[]): readonly (string | null)[] {
   const named = records.flatMap(({ owner }) => owner ?? []);
   const ids = new Set(named);
   if (ids.size === 0) return [];
@@ -99,7 +99,7 @@ function ownersIn(records: readonly LogRecord[]): readonly (string | null)[] {
   const owners: (string | null)[] = [];
   let current: string | null = null;
   for (const { owner, stage } of records) {
-    // A process that starts has not yet said for which member: the next name is its own.
+    // Start-up lines belong to the next member that is named.
     if (owner !== null || stage !== null) current = owner;
     owners.push(current);
   }
@@ -116,26 +116,26 @@ const nameIn = (records: readonly LogRecord[]): string | null => {
   return ownName(records) ?? first?.origin ?? inferNameFromPath(file) ?? file;
 };
 
-/** `name = mn-0`, `published {Name:mn-0 …`. */
+/** Finds the member's name in lines such as `name = mn-0` or `published {Name:mn-0 …`. */
 function ownName(records: readonly LogRecord[]): string | null {
   for (const { event } of records) if (event?.kind === "name") return event.name;
   return null;
 }
 
-/** The name of each id. Two members never share one; if they would, each gets the next best. */
+/** Assigns each id a unique name. On a conflict, each member gets its next best candidate. */
 export function assignMemberNames(
-  shares: readonly MemberLog[],
+  memberLogs: readonly MemberLog[],
   given: readonly MemberAlias[],
 ): ReadonlyMap<string, string> {
-  const ids = [...new Set(shares.map(({ id }) => id))];
-  const listed = shares.flatMap(({ records }) =>
+  const ids = [...new Set(memberLogs.map(({ id }) => id))];
+  const listed = memberLogs.flatMap(({ records }) =>
     records.flatMap(({ event }) => (event?.kind === "memberMap" ? event.names : [])),
   );
   const names = withoutUrls([...listed, ...given]);
   const draftsOf = (id: string): readonly LogRecord[] =>
-    shares.flatMap((share) => (share.id === id ? share.records : []));
+    memberLogs.flatMap((share) => (share.id === id ? share.records : []));
   const othersThan = (id: string): readonly MemberLog[] =>
-    shares.filter((share) => share.id !== id);
+    memberLogs.filter((share) => share.id !== id);
   for (const guess of [ownName, originName, fileName]) {
     const guessed = ids
       .filter((id) => !names.has(id))
@@ -145,7 +145,7 @@ export function assignMemberNames(
       if (name !== null && taken.filter((one) => one === name).length === 1) names.set(id, name);
   }
   // Its id is the file's name, as nothing in the log names it.
-  const [unnamed, ...more] = shares.filter(({ id, file }) => id === file && !names.has(id));
+  const [unnamed, ...more] = memberLogs.filter(({ id, file }) => id === file && !names.has(id));
   if (unnamed !== undefined && more.length === 0) names.set(unnamed.id, "this member");
   return names;
 }
@@ -159,7 +159,7 @@ function withoutUrls(all: readonly MemberAlias[]): Map<string, string> {
   return new Map(named.flatMap(([id, name]) => (name === undefined ? [] : [[id, name] as const])));
 }
 
-/** The host or container that most lines of the member name, if no line names another. */
+/** Returns the host or container that most lines of the member name, if no line names another. */
 function originName(records: readonly LogRecord[]): string | null {
   const named = records.flatMap(({ origin }) => origin ?? []);
   const [first = null] = named;
@@ -177,7 +177,7 @@ function fileName(records: readonly LogRecord[], others: readonly MemberLog[]): 
   return others.some((other) => inferNameFromPath(other.file) === name) ? null : name;
 }
 
-/** `--member mn-0=4bc7141c11bf71da`. */
+/** Parses a `--member` value such as `mn-0=4bc7141c11bf71da`. */
 export function parseMemberAlias(text: string): Result<MemberAlias> {
   const found = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text);
   const [, name, id] = found ?? [];

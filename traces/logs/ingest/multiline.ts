@@ -1,4 +1,4 @@
-/** Lines that a terminal, a mail program or a JSON formatter broke: joins them, or reads their pieces. */
+/** Rejoins lines that a terminal, a mail program or a JSON formatter has wrapped. */
 
 import {
   findCapnslogPrefixEnd,
@@ -13,25 +13,25 @@ type Give = (text: string, number: number, messages: readonly ExtractedMessage[]
 interface Piece {
   readonly text: string;
   readonly number: number;
-  /** Where they have been looked for. */
+  /** The cached result of parsing this piece. */
   readonly messages?: readonly ExtractedMessage[];
 }
 
-/** One of etcd's objects printed field by field, or a line in a narrow window. */
+/** The maximum number of physical lines to join. */
 const piecesMax = 64;
 const lengthMax = 1 << 16;
 
 export interface MultilineJoiner {
   readonly take: (line: string, number: number) => void;
   readonly end: () => void;
-  /** How many lines were put together. */
+  /** Returns the number of joined lines. */
   readonly joined: () => number;
 }
 
 export function createMultilineJoiner(give: Give): MultilineJoiner {
   let pieces: Piece[] = [];
   let length = 0;
-  /** null: the pieces are text, which the next line may complete. */
+  /** Null if the pieces are plain text rather than JSON. */
   let braces: BraceScanState | null = null;
   let joined = 0;
   const hold = (piece: Piece): void => {
@@ -40,7 +40,7 @@ export function createMultilineJoiner(give: Give): MultilineJoiner {
   };
   const settle = (isWhole: boolean): void => {
     const [first] = pieces;
-    const whole = isWhole && first !== undefined ? together(pieces) : null;
+    const whole = isWhole && first !== undefined ? joinPieces(pieces) : null;
     const held = pieces;
     pieces = [];
     length = 0;
@@ -69,7 +69,7 @@ export function createMultilineJoiner(give: Give): MultilineJoiner {
       const isOwn =
         findCapnslogPrefixEnd(line) !== null || extractMessages(line).some(isClassifiedMessage);
       const isClosed = !endsInValue(pieces.map(({ text }) => text).join("") + line, 2 * halfMax);
-      const isMore = !isOwn && isClosed && together([...pieces, { text: line, number }]) !== null;
+      const isMore = !isOwn && isClosed && joinPieces([...pieces, { text: line, number }]) !== null;
       if (isMore) hold({ text: line, number });
       settle(isMore);
       return isMore ? undefined : begin(line, number);
@@ -82,7 +82,7 @@ export function createMultilineJoiner(give: Give): MultilineJoiner {
 }
 
 /** A mail program breaks lines at a space and drops it; a terminal breaks them anywhere. */
-function together(pieces: readonly Piece[]): {
+function joinPieces(pieces: readonly Piece[]): {
   readonly text: string;
   readonly messages: readonly ExtractedMessage[];
 } | null {
@@ -100,7 +100,7 @@ const unquoted = (line: string): string => line.replace(/^(?:[>|] ?)+/, "");
 /** An object with only a time and names before it. */
 const beginsAnew = /^[^"{}]{0,300}\{\s*"/;
 
-/** Where the open braces stand at the end of the line; null: no object is open. */
+/** Returns the brace state at the end of a line, or null if no object is open. */
 function openObject(line: string): BraceScanState | null {
   if (line.endsWith("}") || !line.includes("{")) return null;
   const opening = /\{\s*(?:"(?!")|$)/g;
@@ -121,7 +121,7 @@ const isHalf = (line: string, messages: readonly ExtractedMessage[]): boolean =>
     /(?:\braft(?:\.node)?:|\b[0-9a-f]{12,16})$/.test(line) ||
     findCapnslogPrefixEnd(line) !== null);
 
-/** Within the quotes of `key="value"`. */
+/** Tests whether a line ends inside the quotes of `key="value"`. */
 const endsInValue = (line: string, most = halfMax): boolean =>
   line.length < most && line.includes('="') && line.split(/(?<!\\)"/).length % 2 === 0;
 

@@ -1,4 +1,4 @@
-/** Who wrote a line, and when: from the text around its message, and from the file's path. */
+/** Extracts a line's writer and timestamp from its prefix, its wrappers and its file path. */
 
 import type { Timestamp } from "../history/history.ts";
 import type { MessageWrappers } from "./extract-message.ts";
@@ -6,11 +6,11 @@ import type { StructuredLogFields } from "../record.ts";
 import { parseTimestampField, extractTimestamps } from "../history/timestamps.ts";
 
 export interface LineOrigin {
-  /** The innermost timestamp: an outer one says when the line arrived somewhere. */
+  /** The innermost timestamp. Outer ones record when a shipper received the line. */
   readonly timestamp: Timestamp | null;
   /** The outer timestamp, if there are two. */
   readonly outer: Timestamp | null;
-  /** Of etcd itself, not of podman or docker. */
+  /** The pid of etcd itself, not of a container runtime. */
   readonly pid: number | null;
   /** The pod, container or host, if one is named. */
   readonly name: string | null;
@@ -51,7 +51,7 @@ const runners =
   /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
 function pidBefore(text: string): number | null {
-  // The nearest one to the message, as people paste two lines into one.
+  // Use the match nearest to the message, because pasted lines are sometimes joined.
   const found = [...text.matchAll(/(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g)].at(-1);
   const digits = found?.[2] ?? found?.[3];
   return digits === undefined || runners.test(found?.[1] ?? "") ? null : Number(digits);
@@ -63,7 +63,7 @@ function pidAmong(fields: StructuredLogFields): number | null {
   return /^\d{1,9}$/.test(pid) && !runners.test(runner) ? Number(pid) : null;
 }
 
-/** The caller in raft's lines; 3.5 names only the bridge to its logger. */
+/** Infers the version range from a line's caller field. */
 function familyOf(text: string): string | null {
   const caller = /(?:^|")(raft|etcdserver|v3@v3\.6[.\d]*)\/([a-z_]+)\.go:/.exec(text);
   if (caller === null) return null;
@@ -72,7 +72,7 @@ function familyOf(text: string): string | null {
   return "3.6";
 }
 
-/** What a shipper's object says about a line's origin, the nearest to the member first. */
+/** The keys under which shippers record the origin, most specific first. */
 const nameKeys: readonly RegExp[] = [
   /\bpod(?:[._-]?name)?$/i,
   /\bcontainer(?:[._-]?name)?$/i,
@@ -88,7 +88,7 @@ function nameAmong(fields: StructuredLogFields): string | null {
         search(each as StructuredLogFields, whole, depth + 1);
       } else if (typeof each === "string") {
         const rank = nameKeys.findIndex((pattern) => pattern.test(whole));
-        // A peer's address is no name of the writer.
+        // An address identifies a peer, not the writer.
         const name = rank === -1 || /:\d+$/.test(each) ? null : inferNameFromPath(each);
         if (name !== null && !names.has(rank)) names.set(rank, name);
       }
@@ -114,7 +114,7 @@ function nameBefore(text: string): string | null {
   return numbered ?? ofEtcd[0] ?? names[0] ?? null;
 }
 
-/** People write sentences before a line, too; a prefix has no four plain words in a row. */
+/** Distinguishes a user's prose from a log prefix by four consecutive plain words. */
 const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 
 const textMax = 1000;
@@ -130,7 +130,7 @@ const common = new RegExp(
   "i",
 );
 
-/** The last part of a pod, host or path that is not a common word; null: none. */
+/** Returns the last distinctive component of a pod name, host or path, or null. */
 export function inferNameFromPath(place: string): string | null {
   const [file = "", ...folders] = place.split("/").toReversed();
   const parts = [

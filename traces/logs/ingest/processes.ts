@@ -15,39 +15,39 @@ export interface MergedMemberLog {
   readonly raft: readonly RaftLine[];
   readonly server: readonly ServerLine[];
   readonly processes: readonly ProcessLifetime[];
-  /** Remarks for the report: copies left out, lines reordered. */
+  /** Warnings about dropped duplicates and reordered lines. */
   readonly warnings: readonly string[];
 }
 
-export function mergeMemberLogs(shares: readonly MemberLog[]): MergedMemberLog {
+export function mergeMemberLogs(memberLogs: readonly MemberLog[]): MergedMemberLog {
   const warnings: string[] = [];
-  const kept = withoutCopies(shares, warnings);
-  const ofOneClock = kept.map((share) => ({ ...share, records: [...onOneClock(share.records)] }));
-  const sorted = ofOneClock.map((share) => inOrder(share, warnings)).toSorted(byStart);
-  return { ...numbered(sorted.flatMap((share) => share.records)), warnings };
+  const kept = withoutCopies(memberLogs, warnings);
+  const ofOneClock = kept.map((memberLog) => ({ ...memberLog, records: [...onOneClock(memberLog.records)] }));
+  const sorted = ofOneClock.map((memberLog) => inOrder(memberLog, warnings)).toSorted(byStart);
+  return { ...numberProcesses(sorted.flatMap((memberLog) => memberLog.records)), warnings };
 }
 
 /** `mn-0.log` and `mn-0.journal` may be the same log twice; the one with finer timestamps is kept. */
-function withoutCopies(shares: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
-  const finestFirst = shares.toSorted(
+function withoutCopies(memberLogs: readonly MemberLog[], warnings: string[]): readonly MemberLog[] {
+  const finestFirst = memberLogs.toSorted(
     (one, other) =>
       resolutionOf(one) - resolutionOf(other) || other.records.length - one.records.length,
   );
   const kept: MemberLog[] = [];
-  for (const share of finestFirst) {
-    const original = kept.find((one) => holds(one, share));
-    if (original === undefined) kept.push(share);
-    else warnings.push(`${share.file}: repeats the lines of ${original.file}; left out`);
+  for (const memberLog of finestFirst) {
+    const original = kept.find((one) => containsAllLines(one, memberLog));
+    if (original === undefined) kept.push(memberLog);
+    else warnings.push(`${memberLog.file}: repeats the lines of ${original.file}; left out`);
   }
-  return shares.filter((share) => kept.includes(share));
+  return memberLogs.filter((memberLog) => kept.includes(memberLog));
 }
 
 const resolutionOf = ({ records }: MemberLog): number =>
   records.find(({ parsed, timestamp }) => parsed !== null && timestamp !== null)?.timestamp
     ?.resolutionMs ?? Infinity;
 
-/** Does the first list contain every raft line of the second, in order? */
-function holds(first: MemberLog, second: MemberLog): boolean {
+/** Tests whether the first log contains every Raft line of the second, in order. */
+function containsAllLines(first: MemberLog, second: MemberLog): boolean {
   const wanted = second.records.filter(({ parsed }) => parsed !== null);
   // A few lines may really occur twice, but not with the same timestamps.
   const needsSameTime = wanted.length < copyMin;
@@ -67,16 +67,16 @@ const copyMin = 4;
  * The file's order is the member's, unless terms decrease in it and never do once its lines are sorted by
  * fine timestamps: then the lines were pasted in another order.
  */
-function inOrder(share: MemberLog, warnings: string[]): MemberLog {
-  const { file, records } = share;
+function inOrder(memberLog: MemberLog, warnings: string[]): MemberLog {
+  const { file, records } = memberLog;
   const isReverse = isNewestFirst(records);
-  if (!isReverse && (termsGoBack(records) === 0 || !hasFineStamps(records))) return share;
+  if (!isReverse && (termsGoBack(records) === 0 || !hasFineStamps(records))) return memberLog;
   const sorted = isReverse
     ? records.toReversed()
     : records.toSorted((one, other) => (one.timestamp?.ms ?? 0) - (other.timestamp?.ms ?? 0));
-  if (!isReverse && termsGoBack(sorted) >= termsGoBack(records)) return share;
+  if (!isReverse && termsGoBack(sorted) >= termsGoBack(records)) return memberLog;
   warnings.push(`${file}: its lines are not in the order of their stamps; they were put in order`);
-  return { ...share, records: sorted };
+  return { ...memberLog, records: sorted };
 }
 
 const termOf = ({ parsed }: LogRecord): number | null =>
@@ -84,7 +84,7 @@ const termOf = ({ parsed }: LogRecord): number | null =>
     ? parsed.fields.term
     : null;
 
-/** How often the term decreases; it never should, as a member keeps its term over a restart. */
+/** Counts how often the term decreases, which it never does in a correctly ordered log. */
 function termsGoBack(records: readonly LogRecord[]): number {
   let last = 0;
   let times = 0;
@@ -97,7 +97,7 @@ function termsGoBack(records: readonly LogRecord[]): number {
   return times;
 }
 
-/** Log stores show the newest line first: no timestamp is later than the one before it. */
+/** Tests for reverse chronological order, which log stores often use. */
 export function isNewestFirst(records: readonly LogRecord[]): boolean {
   const [first, last] = [records[0]?.timestamp, records.at(-1)?.timestamp];
   if (first == null || last == null || last.ms + last.resolutionMs >= first.ms) return false;
@@ -120,8 +120,8 @@ const hasFineStamps = (records: readonly LogRecord[]): boolean =>
   );
 
 /** Files of one member are ordered by their first timestamps, if those can be compared. */
-function byStart(...shares: readonly [MemberLog, MemberLog]): number {
-  const [first, second] = shares.map(
+function byStart(...memberLogs: readonly [MemberLog, MemberLog]): number {
+  const [first, second] = memberLogs.map(
     ({ records }) => records.find(({ timestamp }) => timestamp !== null)?.timestamp ?? null,
   );
   return first == null || second == null || first.basis !== second.basis ? 0 : first.ms - second.ms;
@@ -135,11 +135,11 @@ interface Building {
   end: ProcessLifetime["end"];
 }
 
-function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
+function numberProcesses(records: readonly LogRecord[]): Omit<MergedMemberLog, "warnings"> {
   const processes: Building[] = [];
   const raft: RaftLine[] = [];
   const server: ServerLine[] = [];
-  const beginnings = beginningsIn(records);
+  const beginnings = findProcessStarts(records);
   for (const [
     order,
     { place, timestamp, text, parsed, event, pid, inferred = false },
@@ -187,10 +187,10 @@ function numbered(records: readonly LogRecord[]): Omit<MergedMemberLog, "warning
 }
 
 /**
- * The first line of each start. A start has stages; if one comes again, or an earlier one, the next process
- * has begun.
+ * Returns the first line of each start. A start has stages; if one comes again, or an earlier one,
+ * the next process has begun.
  */
-function beginningsIn(records: readonly LogRecord[]): ReadonlySet<number> {
+function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
   const found = new Set<number>();
   const first = records.findIndex((record) => !isBeforeStages(record));
   let reached = Infinity;
@@ -209,7 +209,7 @@ function beginningsIn(records: readonly LogRecord[]): ReadonlySet<number> {
   return found;
 }
 
-/** A start logs its settings, and what holds it up, before the stage that an excerpt may begin with. */
+/** Tests for a line that can precede the first recognized start-up stage. */
 const isBeforeStages = ({ event, stage }: LogRecord): boolean =>
   stage === null &&
   event !== null &&

@@ -16,11 +16,11 @@ export type { ReadOptions };
 export type LogSource = string | { readonly name: string; readonly text: string } | SourceFile;
 
 export interface ReadFilesOptions extends ReadOptions {
-  /** Told after each piece of a file: the bytes read so far, and of all files. */
+  /** Called after each chunk with the bytes read so far and the total size. */
   readonly onRead?: (bytes: number, all: number) => void;
 }
 
-/** Paths of files and folders, "-" for standard input; or a text or stream with a name. */
+/** Reads a history from files, folders, named texts or streams. The path "-" is standard input. */
 export async function readHistory(
   sources: readonly LogSource[],
   options: ReadFilesOptions = {},
@@ -55,16 +55,15 @@ export async function readHistory(
 }
 
 /**
- * The path itself, or the files of a folder at any depth, by name.
- * Kubernetes' folders have links to logs, which are followed, each log once. Links to folders are not: they
- * may form circles.
+ * Lists the files under a path, sorted by name. Symlinks to files, as Kubernetes uses, are followed
+ * and deduplicated. Symlinks to folders are skipped, because they can form cycles.
  */
 export function listFilesRecursively(path: string): readonly string[] {
   if (!statSync(path).isDirectory()) return [path];
   const found = new Map<string, string>();
   for (const entry of readdirSync(path, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile() && !entry.isSymbolicLink()) continue;
-    // Node 20 has the second name before 20.12.
+    // `parentPath` was added in Node 20.12.
     const file = join(entry.parentPath ?? entry.path, entry.name);
     const real = entry.isFile() ? resolve(file) : linkedFile(file);
     if (real !== null && !found.has(real)) found.set(real, file);
@@ -72,7 +71,7 @@ export function listFilesRecursively(path: string): readonly string[] {
   return [...found.values()].toSorted();
 }
 
-/** null: it leads to a folder, or nowhere. */
+/** Resolves a symlink, or returns null unless it points to a file. */
 function linkedFile(link: string): string | null {
   try {
     return statSync(link).isFile() ? realpathSync(link) : null;

@@ -41,8 +41,8 @@ export interface ReadOptions {
   readonly onStart?: (snapshot: () => History) => void;
 }
 
-/** Each takes some hundred bytes, so this fits into a small machine's memory. */
-const keptMaxDefault = 200_000;
+/** A record takes a few hundred bytes, so this limit suits a small machine. */
+const defaultMaxRecords = 200_000;
 
 /**
  * Files without a line of etcd are skipped. If no file has one, the error says why, and names the program
@@ -55,7 +55,7 @@ export async function readLogs(
   const parsers: LogFileParser[] = [];
   const listLogs = (): ParsedLogFile[] => parsers.map((parser) => parser.snapshot());
   const odd = new Map<string, string>();
-  const room: RecordBudget = { left: options.maxRecords ?? keptMaxDefault };
+  const room: RecordBudget = { left: options.maxRecords ?? defaultMaxRecords };
   options.onStart?.(() => assembleHistory(listLogs(), odd, options));
   const found = {
     open: (name: string) => {
@@ -89,18 +89,18 @@ function assembleHistory(
   odd: ReadonlyMap<string, string>,
   options: ReadOptions,
 ): History {
-  const { own, leftOut } = ofOneLibrary(
+  const { own, leftOut } = selectLibrary(
     logs.filter(({ report, etcds }) => report.raft + report.server > 0 || etcds > 0),
   );
   const product = detectProduct(own);
-  const read = historyOf(ofOneGroup(normalizeHashicorpLogs(own)), product, odd, options);
+  const read = historyOf(selectRaftGroup(normalizeHashicorpLogs(own)), product, odd, options);
   return leftOut === null
     ? read
     : { ...read, ofOtherClusters: [...(read.ofOtherClusters ?? []), leftOut] };
 }
 
-/** A journal or a bundle may hold etcd beside Consul or Vault. The one with more lines of raft is told. */
-function ofOneLibrary(logs: readonly ParsedLogFile[]): {
+/** If etcd and hashicorp/raft logs are mixed, keeps the kind with more Raft lines. */
+function selectLibrary(logs: readonly ParsedLogFile[]): {
   own: readonly ParsedLogFile[];
   leftOut: string | null;
 } {
@@ -122,7 +122,7 @@ function ofOneLibrary(logs: readonly ParsedLogFile[]): {
  * Some databases run many raft groups in one process, with the same member ids. A history is about one
  * group: the one with the most lines.
  */
-function ofOneGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
+function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   const counts = new Map<string, number>();
   for (const { group } of logs.flatMap(({ records }) => records))
     if (group !== null) counts.set(group, (counts.get(group) ?? 0) + 1);
@@ -139,7 +139,7 @@ function ofOneGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
   }));
 }
 
-/** Why these are not logs of etcd, and what to give instead. */
+/** Builds the error message for input that has no supported logs. */
 function refusalOf(logs: readonly ParsedLogFile[], odd: ReadonlyMap<string, string>): string {
   const [broken] = odd;
   const [first] = logs;
@@ -180,8 +180,8 @@ function historyOf(
 ): History {
   const { shares: all, orphans } = splitByMember(logs);
   const ids = largestOf(all);
-  const shares = all.filter(({ id }) => ids.has(id));
-  const names = assignMemberNames(shares, [...listedIn(orphans), ...(options.members ?? [])]);
+  const memberLogs = all.filter(({ id }) => ids.has(id));
+  const names = assignMemberNames(memberLogs, [...listedIn(orphans), ...(options.members ?? [])]);
   const warnings = new Map<string, string[]>();
   const left = all.find(({ id }) => !ids.has(id));
   if (left !== undefined)
@@ -189,7 +189,7 @@ function historyOf(
       `more than ${maxMembers} members; told are those with the most lines`,
     ]);
   const members = [...ids].map((id) => {
-    const own = shares.filter((share) => share.id === id);
+    const own = memberLogs.filter((share) => share.id === id);
     const { raft, server, processes, warnings: about } = mergeMemberLogs(own);
     for (const message of about) {
       const file = own[0]?.file ?? "";
@@ -197,7 +197,7 @@ function historyOf(
     }
     return { ...identityOf(id, own, names, options, orphans), processes, raft, server };
   });
-  // Of etcd's peers, some lines have only the host.
+  // Some etcd lines identify a peer only by its host.
   const isMember = product === null ? isMemberId : () => true;
   const [cluster = [], ...others] = clustersOf(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
@@ -224,10 +224,10 @@ function historyOf(
 /** No cluster has nearly as many. Members are compared with each other, so more would take too long. */
 const maxMembers = 200;
 
-/** The ids of the members with the most lines, in the order of their first lines. */
-function largestOf(shares: readonly MemberLog[]): ReadonlySet<string> {
+/** Returns the ids of the members with the most lines, in the order of their first lines. */
+function largestOf(memberLogs: readonly MemberLog[]): ReadonlySet<string> {
   const counts = new Map<string, number>();
-  for (const { id, records } of shares) counts.set(id, (counts.get(id) ?? 0) + records.length);
+  for (const { id, records } of memberLogs) counts.set(id, (counts.get(id) ?? 0) + records.length);
   const ids = [...counts.keys()];
   if (ids.length <= maxMembers) return new Set(ids);
   const largest = new Set(
@@ -245,14 +245,14 @@ type Identity = Pick<MemberHistory, "name" | "id" | "version" | "versionFrom" | 
 
 function identityOf(
   id: string,
-  shares: readonly MemberLog[],
+  memberLogs: readonly MemberLog[],
   names: ReadonlyMap<string, string>,
   { version: given }: ReadOptions,
   orphans: readonly LogRecord[],
 ): Identity {
-  const records = shares.flatMap((share) => share.records);
+  const records = memberLogs.flatMap((share) => share.records);
   const own = detectVersion(records);
-  const files = new Set(shares.map(({ file }) => file));
+  const files = new Set(memberLogs.map(({ file }) => file));
   const ofFile = orphans.filter(({ place }) => files.has(place.file));
   const above = detectVersion(ofFile);
   const { version, from } = own.from !== "line" && above.from === "line" ? above : own;
@@ -287,7 +287,7 @@ function clustersOf(
   }
   const linesOf = (all: readonly MemberHistory[]): number =>
     all.reduce((sum, { raft }) => sum + raft.length, 0);
-  // Two pairs may well be of one cluster, unless each has its leader.
+  // Two groups are separate clusters only if each has its own leader.
   const hasLeader = ({ raft }: MemberHistory): boolean =>
     raft.some(({ parsed }) => /^(?:elected|changed)Leader/.test(parsed.kind));
   const parts = clusters.filter(
@@ -303,7 +303,7 @@ function clustersOf(
 
 type IsMember = (peer: string) => boolean;
 
-/** The ids in a member's lines, its own included. */
+/** Returns the ids in a member's lines, its own included. */
 function namedBy({ id, raft, server }: MemberHistory, isMember: IsMember): ReadonlySet<string> {
   const named = new Set([id]);
   for (const { parsed } of raft) {
@@ -318,7 +318,7 @@ function namedBy({ id, raft, server }: MemberHistory, isMember: IsMember): Reado
   return named;
 }
 
-/** Members that lines name but that have no lines. */
+/** Returns members that lines name but that have no lines. */
 function absentOf(
   members: readonly MemberHistory[],
   names: ReadonlyMap<string, string>,
@@ -335,8 +335,8 @@ function absentOf(
 }
 
 /**
- * The last configuration in a line; otherwise the members that are asked for votes; otherwise the quorum in
- * tallies.
+ * Infers the cluster size from the last configuration, the vote requests or the quorum, in that
+ * order.
  */
 function sizeOf(members: readonly MemberHistory[]): number | null {
   let configured = 0;
@@ -381,10 +381,7 @@ function largestSize(members: readonly MemberHistory[]): number | null {
   return sizes.reduce((most, size) => Math.max(most, size), 0) || null;
 }
 
-/**
- * How many members took part in the last complete campaign, itself included. A log may begin or end within
- * a campaign; 0: none is complete.
- */
+/** Counts the voters in the last fully logged campaign, or returns 0 if there is none. */
 function votersAsked({ raft }: MemberHistory): number {
   let size = 0;
   let asked = new Set<string>();

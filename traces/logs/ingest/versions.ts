@@ -8,7 +8,7 @@ export interface DetectedVersion {
   readonly from: "line" | "wording" | null;
 }
 
-/** The last one in any line: a member may have been upgraded. */
+/** Detects the version. The last logged one wins, because the member may have been upgraded. */
 export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
   let parsed: string | null = null;
   for (const { event } of records) {
@@ -20,7 +20,7 @@ export function detectVersion(records: readonly LogRecord[]): DetectedVersion {
   return { version: family, from: family === null ? null : "wording" };
 }
 
-/** The versions whose words these are. */
+/** Infers a version range from the wording of the lines. */
 function familyOf(records: readonly LogRecord[]): string | null {
   if (records.some(({ parsed }) => parsed?.wordings.length === 0)) return "2.x-3.0";
   const form = records.find((record) => record.family !== null)?.family;
@@ -43,7 +43,7 @@ function familyOf(records: readonly LogRecord[]): string | null {
 const namesFalseLead = ({ parsed }: LogRecord): boolean =>
   parsed?.kind === "changedLeader" && parsed.fields.from === parsed.fields.node;
 
-/** From options in lines, and from campaigns: a member that asks for pre-votes has pre-vote on. */
+/** Detects settings from logged options. A pre-vote request implies that PreVote is on. */
 export function detectSettings(records: readonly LogRecord[]): LoggedSettings {
   let found: LoggedSettings = {
     heartbeatMs: null,
@@ -72,7 +72,10 @@ const electionMsMax = 50_000;
 const allowed = (ms: number | null | undefined): number | null =>
   ms != null && ms >= 1 && ms <= electionMsMax ? ms : null;
 
-/** The ticks that leases had left, as voters log them; none has more than the election timeout. */
+/**
+ * Returns the ticks that leases had left, as voters log them; none has more than the election
+ * timeout.
+ */
 export const listRemainingLeaseTicks = (
   members: readonly Pick<MemberHistory, "raft">[],
 ): readonly number[] =>
@@ -84,15 +87,15 @@ export const listRemainingLeaseTicks = (
     )
     .filter((ticks) => ticks <= electionMsMax);
 
-/** The version as one number, 3.10 as 310; null: unknown. */
+/** Converts a version to a number, such as 310 for 3.10. Returns null if it is unknown. */
 export function toComparableVersion(version: string | null): number | null {
   const found = /^v?(\d+)\.(\d+)/.exec(version ?? "");
   return found === null ? null : Number(found[1]) * 100 + Number(found[2]);
 }
 
 /**
- * The variant with the rules of a version and these settings; unknown settings are the version's defaults.
- * A range such as "3.4-3.6" counts as its first version. null: no variant has them.
+ * Returns the variant for a version and its settings, or null. Unknown settings take their
+ * defaults, and a range such as "3.4-3.6" counts as its first version.
  */
 export function variantNameForVersion(
   version: string | null,
