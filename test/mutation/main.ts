@@ -76,7 +76,11 @@ const saveProgress = () => writeFileSync(progressPath, JSON.stringify(progress))
 async function findKills(bundleUrl: string, index: number, label: string): Promise<boolean> {
   const request = { bundleUrl, from: index, to: index + 1 };
   const baseline = await runner.run({ ...request, active: [] }, maxTestCpuSeconds);
-  if (baseline.outcome !== "passed") return false;
+  if (baseline.outcome !== "passed") {
+    // The failure may have left global state behind.
+    await runner.stop();
+    return false;
+  }
   const halve = (group: readonly number[]) => chunk(group, Math.ceil(group.length / 2) || 1);
   const groups = halve(listSurvivors().filter((mutant) => baseline.reached.has(mutant)));
   for (const active of groups) {

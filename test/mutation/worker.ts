@@ -2,7 +2,7 @@
 
 import childProcess from "node:child_process";
 import { syncBuiltinESMExports } from "node:module";
-import { parentPort, workerData } from "node:worker_threads";
+import workerThreads, { parentPort, workerData } from "node:worker_threads";
 
 export interface RunRequest {
   readonly bundleUrl: string;
@@ -65,6 +65,10 @@ for (const name of ["spawn", "spawnSync", "execFile", "execFileSync", "fork"] as
     throw new Error("Mutants do not reach child processes.");
   }) as never;
 }
+// So would a thread, and comparing its results with mutated ones would produce false kills.
+workerThreads.Worker = function () {
+  throw new Error("Mutants do not reach threads.");
+} as never;
 syncBuiltinESMExports();
 
 parentPort!.on("message", (request: RunRequest) => {
