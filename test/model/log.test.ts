@@ -35,7 +35,7 @@ const logOf = ({ base, terms }: Plain): Log => ({
 const termsAfter = (log: Log, after: Index): readonly Term[] =>
   logs.expandEntryTerms(logs.entriesAfter(log, after), after);
 
-test("a log of runs says of each index what a plain list says", () => {
+test("a run-length encoded log has the same terms as a list", () => {
   const property = fc.property(plains, fc.nat({ max: 14 }), (plain, at) => {
     const log = logOf(plain);
     const expected = at < plain.base ? 0 : (plain.terms[at - plain.base] ?? 0);
@@ -48,7 +48,7 @@ test("a log of runs says of each index what a plain list says", () => {
   fc.assert(property);
 });
 
-test("cutting and appending do what they do to a plain list, in a run for each term", () => {
+test("truncating and appending agree with a list", () => {
   const [keeps, mores] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
   const property = fc.property(plains, keeps, mores, (plain, kept, more) => {
     const log = logOf(plain);
@@ -64,7 +64,7 @@ test("cutting and appending do what they do to a plain list, in a run for each t
   fc.assert(property);
 });
 
-test("the first entry that differs is the first whose term is another", () => {
+test("finds the first entry with a different term", () => {
   const property = fc.property(plains, plains, (own, offered) => {
     const log = logOf(own);
     const after = asIndex(own.base);
@@ -86,7 +86,7 @@ test("one entry is the first of its run", () => {
   assert.equal(nextIndex(logs.lastIndexOfEntries([], asIndex(4))), 5);
 });
 
-test("a log that ends so is as up to date by its last term, then by its length", () => {
+test("compares logs by last term, then by length", () => {
   const log = logOf({ base: 2, terms: [1, 1, 1, 3] });
   for (const [endTerm, endIndex, isAsUpToDate] of [
     [3, 5, true],

@@ -1,4 +1,4 @@
-/** Members come and go: what the order of an operator's steps buys. */
+/** The effect of the order of membership changes. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -21,13 +21,13 @@ async function leaderWhile(
   return results.map(({ verdict }) => verdict);
 }
 
-test("to replace a dead member: who adds first loses the leader until the new member is up", async () => {
+test("adding before removing a dead member loses the quorum until the new one starts", async () => {
   assert.deepEqual(await leaderWhile(["remove", "add"]), ["holds", "holds"]);
   assert.deepEqual(await leaderWhile(["learner", "promote", "remove"]), ["holds", "holds"]);
   assert.deepEqual(await leaderWhile(["add", "remove"]), ["violated", "holds"]);
 });
 
-test("a single server that adds a voter leads nobody until that is up; with a learner it goes on", async () => {
+test("a single server loses its quorum by adding a voter, but not a learner", async () => {
   assert.deepEqual(await leaderWhile(["add", "remove"], alone), ["violated", "holds"]);
   assert.deepEqual(await leaderWhile(["learner", "promote", "remove"], alone), ["holds", "holds"]);
 });

@@ -1,4 +1,4 @@
-/** Each planted bug is caught by the property it names, and by nothing else than the bug. */
+/** Each mutant violates its property, and its base variant does not. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -102,7 +102,7 @@ for (const mutant of mutants) {
   );
 }
 
-test("every planted bug has a mutant, and every property of Raft's safety catches one", () => {
+test("every mutation has a mutant, and every property of Raft's safety catches one", () => {
   assert.deepEqual(
     mutants.map(({ rules }) => rules.bug),
     [...mutationNames],
@@ -118,7 +118,7 @@ const asked = isSlowSuite
   : variants.filter(({ name }) => ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name));
 
 for (const variant of asked) {
-  test(`${variant.name} keeps every safety property, none idle`, async () => {
+  test(`${variant.name} satisfies every invariant, none vacuously`, async () => {
     const idle = new Set(safetyProperties.map(({ name }) => name));
     for (const scenario of scenarioNames) {
       const system = createCluster(

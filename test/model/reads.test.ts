@@ -1,4 +1,4 @@
-/** Reads: which releases may answer with old data, how shortly, and which are proved not to. */
+/** Stale reads in each release. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -27,12 +27,12 @@ function verdictOf({ results: [result], traces }: CheckResult): string {
   return `${result?.verdict ?? ""} ${result?.depth ?? ""}`.trim();
 }
 
-test("a leader that does not ask a quorum answers with old data (etcd#741)", async () => {
+test("a leader that skips the quorum check serves a stale read (etcd#741)", async () => {
   const alone = withRules({ readOnly: "leaseBased", checkQuorum: false });
   assert.equal(verdictOf(await asked(alone, { reads: 1, readRetries: 0 })), "violated 6");
 });
 
-test("a new leader of 3.1.1 answers with old data (etcd#7331), one of 3.1.2 does not", async () => {
+test("a new leader serves a stale read in 3.1.1 but not in 3.1.2 (etcd#7331)", async () => {
   const one = { reads: 1, readRetries: 0 };
   assert.equal(verdictOf(await asked("etcd-3.1.1", one)), "violated 8");
   assert.equal(verdictOf(await asked("etcd-3.1.2", one)), "holds");
@@ -51,7 +51,7 @@ slowTest(
   },
 );
 
-slowTest("a comparison says which way to read is safe in which network", async () => {
+slowTest("compares the read modes across networks", async () => {
   const lines: string[] = [];
   const options = { property: "LinearizableReads", format: "md", quiet: true } as const;
   const exit = await compareReads(["etcd-3.1.1"], options, (text) => lines.push(text));

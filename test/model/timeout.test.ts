@@ -64,7 +64,7 @@ const withoutTimeout = (node: NodeState): NodeState => ({
   timeoutOpen: false,
 });
 
-test("a timeout that is left open leads where its draw leads", () => {
+test("a lazy timeout behaves like its eager draw", () => {
   const property = fc.property(happenings, fc.constantFrom(...variants), (happened, rules) => {
     const disk = {
       term: asTerm(1),

@@ -78,7 +78,10 @@ export function buildLoggedRun(
       received: received && { ...received, from: nameOf(received.from) },
       events: substituteNames(events, nameOf),
       fields: Object.fromEntries(
-        stateDeltas.map(([memberId, fields]) => [nameOf(memberId), substituteNames(fields, nameOf)]),
+        stateDeltas.map(([memberId, fields]) => [
+          nameOf(memberId),
+          substituteNames(fields, nameOf),
+        ]),
       ),
       lines: group.map(({ line: { text, place, timestamp } }) => ({
         text,

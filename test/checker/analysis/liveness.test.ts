@@ -32,7 +32,7 @@ import { isSlowSuite } from "../../support/suite.ts";
 
 const edgeLabels = { time, faults: fault };
 
-test("a cycle in which time passes, outside the good states, refutes that they come", () => {
+test("reports a cycle outside the good states on which time passes", () => {
   const graph = graphOf(4, [
     [0, 1, fault],
     [0, 3, 0],
@@ -48,7 +48,7 @@ test("a cycle in which time passes, outside the good states, refutes that they c
   assert.deepEqual(found, { kind: "violated", lasso });
 });
 
-test("steps without time may be repeated, but not for ever", () => {
+test("ignores a cycle on which no time passes", () => {
   const graph = graphOf(3, [
     [0, 1, 0],
     [1, 0, campaign],
@@ -59,7 +59,7 @@ test("steps without time may be repeated, but not for ever", () => {
   assert.deepEqual(found, { kind: "holds" });
 });
 
-test("faults make no cycle, as they do not go on for ever", () => {
+test("ignores a cycle that needs a fault", () => {
   const graph = graphOf(2, [
     [0, 0, time | fault],
     [0, 1, time],
@@ -68,7 +68,7 @@ test("faults make no cycle, as they do not go on for ever", () => {
   assert.deepEqual(found, { kind: "holds" });
 });
 
-test("a deadlock, a halt until something fails and steps in no time are all stuck", () => {
+test("reports deadlocks and Zeno executions as stuck", () => {
   const graph = graphOf(6, [
     [0, 1, time],
     [0, 2, time],
@@ -83,7 +83,7 @@ test("a deadlock, a halt until something fails and steps in no time are all stuc
   assert.deepEqual(found, { kind: "stuck", ...stuck });
 });
 
-test("a good state stays possible unless only a fault leads there", () => {
+test("does not count a goal as reachable through a fault", () => {
   const graph = graphOf(3, [
     [0, 1, 0],
     [0, 2, 0],
@@ -145,7 +145,7 @@ const questions = exploredGraphs(8, [time, fault]).chain((graph) =>
   fc.tuple(fc.constant(graph), flags(graph.states), fc.nat(graph.states)),
 );
 
-test("good states come always, or not, as brute force finds", () => {
+test("AG AF agrees with brute force", () => {
   const kinds = { holds: 0, violated: 0, stuck: 0 };
   fc.assert(
     fc.property(questions, ([graph, good]) => {
@@ -169,7 +169,7 @@ test("good states come always, or not, as brute force finds", () => {
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("what refutes that good states come, in a partial graph, refutes it in the whole", () => {
+test("a violation in a partial graph is one in the full graph", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
       const found = checkAlwaysEventually(cutTo(graph, states), good, edgeLabels);
@@ -183,7 +183,7 @@ test("what refutes that good states come, in a partial graph, refutes it in the 
   );
 });
 
-test("good states stay possible, or not, as brute force finds, also in a partial graph", () => {
+test("AG EF agrees with brute force, including on partial graphs", () => {
   fc.assert(
     fc.property(questions, ([graph, good, states]) => {
       const edges = edgesOf(graph).filter(([, , bits]) => (bits & fault) === 0);
@@ -208,7 +208,7 @@ test("good states stay possible, or not, as brute force finds, also in a partial
   );
 });
 
-test("very many states in a row or in a ring are judged without a deep stack", () => {
+test("handles long chains and rings without recursion", () => {
   const states = isSlowSuite ? 1_000_000 : 200_000;
   const good = new Uint8Array(states);
   const row = checkAlwaysEventually(
@@ -287,7 +287,7 @@ test("stable states are those that brute force finds, and more in a partial grap
   );
 });
 
-test("one campaign at the end of a million states unsettles them all", () => {
+test("propagates instability through a million states", () => {
   const states = 1_000_000;
   const graph = chain(states, (at) => (at === states - 2 ? campaign : time));
   const stable = findStableStates(graph, new Uint8Array(states).fill(1), unrest);

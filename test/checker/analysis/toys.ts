@@ -1,4 +1,4 @@
-/** Toy graphs for tests of the analyses, and plain answers to hold them against. */
+/** Small graphs and brute-force reference results for the analyses. */
 
 import assert from "node:assert/strict";
 

@@ -34,7 +34,7 @@ import { weightsForEdgeLabels, findWorstCase } from "../../../checker/analysis/w
 import type { WorstCasePath, WorstCaseOptions } from "../../../checker/analysis/worst-case.ts";
 import { isSlowSuite } from "../../support/suite.ts";
 
-test("two cycles and what joins them are numbered from the last to the first", () => {
+test("numbers components in reverse topological order", () => {
   const graph = graphOf(5, [
     [0, 1, 0],
     [1, 0, 0],
@@ -48,7 +48,7 @@ test("two cycles and what joins them are numbered from the last to the first", (
   assert.deepEqual([...componentOf], [2, 2, 1, 0, 0]);
 });
 
-test("edges and states that are left out join nothing", () => {
+test("ignores excluded edges and states", () => {
   const ring = graphOf(3, [
     [0, 1, 0],
     [1, 2, fault],
@@ -151,7 +151,7 @@ test("every edge has its source, also where states without edges come between", 
   );
 });
 
-test("a walk counts its edges, and the next one begins afresh", () => {
+test("reports path lengths and resets between searches", () => {
   const walker = new BfsPathFinder(chain(10, () => 0));
   const lengths: number[] = [];
   const toFive: EdgeVisitor = (_edge, _source, target, length) => {
@@ -166,7 +166,7 @@ test("a walk counts its edges, and the next one begins afresh", () => {
   );
 });
 
-test("a frontier state may be arrived at, and ends the walk otherwise", () => {
+test("allows a frontier state only at the end of a path", () => {
   const cut = cutTo(
     graphOf(3, [
       [0, 1, 0],
@@ -206,7 +206,7 @@ const diamond = graphOf(5, [
   [3, 4, campaign],
 ]);
 
-test("the worst of two ways is the one that counts more", () => {
+test("chooses the heavier of two paths", () => {
   const found = findWorstCase(diamond, counting(campaign));
   const path = { states: [0, 1, 4], edges: [0, 2] };
   assert.deepEqual(found, { kind: "bounded", worst: 2, path });
@@ -219,7 +219,7 @@ test("weights may be given per edge", () => {
   assert.deepEqual(found, { kind: "bounded", worst: 9, path });
 });
 
-test("a cycle is found behind a hundred edges that count and close none", () => {
+test("finds a cycle after a hundred weighted acyclic edges", () => {
   const way = Array.from({ length: 100 }, (_none, at) => [at, at + 1, campaign] as const);
   const found = findWorstCase(
     graphOf(102, [...way, [100, 101, campaign], [101, 100, 0]]),
@@ -230,7 +230,7 @@ test("a cycle is found behind a hundred edges that count and close none", () => 
   assert.equal(found.lasso.cycle.edges.length, 2);
 });
 
-test("a cycle that counts nothing is harmless", () => {
+test("ignores a cycle of weight zero", () => {
   const graph = graphOf(3, [
     [0, 1, campaign],
     [1, 0, time],
@@ -248,7 +248,7 @@ test("a cycle that counts nothing is harmless", () => {
   assert.deepEqual(found, { kind: "bounded", worst: 1, path });
 });
 
-test("an endless count is shown by a short lasso, with the edges that are meant", () => {
+test("returns a short lasso for an unbounded weight", () => {
   const graph = graphOf(5, [
     [0, 1, 0],
     [1, 2, 0],
@@ -418,7 +418,7 @@ test("worst cases are those of all walks, and their witnesses attain them", () =
   assert.ok(Math.min(...Object.values(kinds)) > 50, JSON.stringify(kinds));
 });
 
-test("in a partial graph a worst case is one found so far, and a lasso stays one", () => {
+test("a partial graph gives a lower bound or a real lasso", () => {
   fc.assert(
     fc.property(questions, ([graph, options, states]) => {
       const localState = cutTo(graph, states);

@@ -38,7 +38,7 @@ function annotation(line: string): Annotation {
   return { level, properties: new Map(pairs), message: data(message) };
 }
 
-test("annotations say what is not as asked, and no text of theirs ends or begins a command", () => {
+test("annotates unexpected verdicts and escapes workflow commands", () => {
   const reason = "50 % of it, a\r\n::error::made up";
   const report: CheckReport = {
     format: "quorate-report",

@@ -1,4 +1,4 @@
-/** quorate as a library: each function once, on plain data, with what it refuses. */
+/** The public API and its errors. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ const prompt = {
   delay: "sync",
 } as const;
 
-test("check gives results, what shows them, and what was explored", async () => {
+test("check returns results, traces and search statistics", async () => {
   const asked = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
   const { results, traces, explorations } = await quorate.check(prompt, { properties: asked });
   assert.deepEqual(
@@ -37,7 +37,7 @@ test("check gives results, what shows them, and what was explored", async () => 
   );
 });
 
-test("a search is cut by its limits and by its signal, and tells its progress", async () => {
+test("check obeys its limits and its signal, and reports progress", async () => {
   const asking = { variant: "etcd-3.1.4", scenario: "rejoin" };
   const few = await quorate.check(asking, { maxStates: 5000 });
   assert.deepEqual(new Set(few.results.map(({ verdict }) => verdict)), new Set(["unknown"]));
@@ -66,13 +66,13 @@ async function found(): Promise<quorate.Trace> {
   return trace;
 }
 
-test("a trace replays to the state that it was sought for", async () => {
+test("replays a trace to the violating state", async () => {
   const replayed = quorate.replay(quorate.parseTrace(JSON.stringify(await found())));
   assert.ok(replayed.ok);
   assert.equal(replayed.states.at(-1)?.members[0]?.role, "leader");
 });
 
-test("an edited trace is refused at its step, in words", async () => {
+test("rejects an edited trace and names the step", async () => {
   const trace = await found();
   const last = trace.steps.length - 1;
   const steps = trace.steps.map((step, at) => (at === last ? { ...step, log: ["nothing"] } : step));
@@ -93,7 +93,7 @@ test("a trace is exported in each format that the library lists for texts", asyn
   await assert.rejects(quorate.exportTrace(trace, "doc"), /unknown format "doc"\. Known: md/);
 });
 
-test("the odds are those of the command line, and ask no more than a question", () => {
+test("odds agrees with the command line", () => {
   const odds = quorate.odds({ variant: "etcd-3.1.4", atLeastSeconds: [13] });
   assert.equal((((odds.meanTicks ?? 0) * odds.tickMs) / 1000).toFixed(2), "3.72");
   assert.equal(odds.atLeast?.[0]?.ticks, 44);
@@ -122,7 +122,7 @@ test("a history is validated", async () => {
   assert.deepEqual([validation.variant, validation.verdict], ["etcd-3.1.4", "explained"]);
 });
 
-test("what is known is listed, and what is not is refused with what is", async () => {
+test("lists the known names and suggests them for an unknown one", async () => {
   const names = (list: readonly quorate.CatalogEntry[]): readonly string[] =>
     list.map(({ name }) => name);
   assert.ok(names(quorate.variants).includes("etcd-3.4+prevote"));

@@ -13,7 +13,7 @@ import { slowTest } from "../../support/suite.ts";
 
 const run = createSilentContext(resolveLimits({ maxStates: 500_000 }));
 
-/** They take many seconds each. */
+/** These bugs take several seconds each. */
 const long = [
   "etcd-20418-read-retry",
   "redpanda-30815-lagging-follower",
@@ -27,7 +27,7 @@ const long = [
 
 for (const exhibit of knownBugs) {
   const declareTest = long.includes(exhibit.name) ? slowTest : test;
-  declareTest(`${exhibit.title}: the bug shows, and the fix is one`, async () => {
+  declareTest(`${exhibit.title}: reproduces the bug and verifies the fix`, async () => {
     const found = [];
     for (const variant of buildBuggyAndFixedVariants(exhibit)) {
       const { result, trace } = await checkKnownBug(exhibit, variant, run);
@@ -38,7 +38,7 @@ for (const exhibit of knownBugs) {
   });
 }
 
-test("half a vote loses a committed entry, but elects no two leaders in one term", async () => {
+test("a torn vote loses a committed entry but preserves ElectionSafety", async () => {
   const exhibit = knownBugs.find(({ name }) => name === "hashicorp-661-torn-vote");
   assert.ok(exhibit !== undefined && typeof exhibit.start === "object");
   const start = { ...exhibit.start, budgets: { restarts: 1 }, targets: ["sn-2"] };
@@ -66,7 +66,7 @@ slowTest("etcd 3.6 has only the bugs that no Raft has a fix for", async () => {
   );
 });
 
-test("rules of one's own are told where they fail; what has no fix is no fault of theirs", async () => {
+test("reports a custom variant's bugs, excluding those without a fix", async () => {
   const told = async (exhibit: string, variant: string) => {
     const lines: string[] = [];
     const options = { variant, format: "text", quiet: true } as const;

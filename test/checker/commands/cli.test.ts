@@ -1,4 +1,4 @@
-/** The command line as its users meet it: exit codes, one clear error, whole documents. */
+/** Exit codes, errors and output documents of the command line. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -116,7 +116,7 @@ test("help begins with the main commands, lists every command in a group, and sa
   );
 });
 
-test("a report is one valid document, and the same one again but for its run", async () => {
+test("a report is valid and deterministic apart from its timings", async () => {
   const args = [
     "check",
     "etcd-3.4",
@@ -191,53 +191,50 @@ test("a violation exits 1, its trace replays and exports, and an edited trace is
   );
 });
 
-slowTest(
-  "progress is judged with its worst case, and lassos are written as traces",
-  async (context) => {
-    const out = folder(context);
-    const properties = [
-      "--property",
-      "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
-    ];
-    const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
-    const verdictsOf = async (variant: string): Promise<unknown> => {
-      const report = parseDocument(
-        "quorate-report",
-        (await quorate(...base, variant, ...properties)).out,
-      );
-      assert.ok(report.ok, report.ok ? "" : report.error);
-      return report.value.results.map(({ property, verdict, worst }) => [
-        property,
-        verdict,
-        worst ?? null,
-      ]);
-    };
-    assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
-      ["EventuallyStableLeader", "violated", null],
-      ["StableLeaderReachable", "holds", null],
-      ["StepDowns", "violated", "unbounded"],
-      ["NoDisruption", "violated", "unbounded"],
-      ["TimeToStableLeader:10", "violated", "unbounded"],
-    ]);
-    assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
-      ["EventuallyStableLeader", "holds", null],
-      ["StableLeaderReachable", "holds", null],
-      ["StepDowns", "holds", 1],
-      ["NoDisruption", "violated", 1],
-      ["TimeToStableLeader:10", "holds", 10],
-    ]);
-    const lassos = readdirSync(out).filter(
-      (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
+slowTest("reports worst cases and saves lassos as traces", async (context) => {
+  const out = folder(context);
+  const properties = [
+    "--property",
+    "EventuallyStableLeader,StableLeaderReachable,StepDowns,NoDisruption,TimeToStableLeader:10",
+  ];
+  const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
+  const verdictsOf = async (variant: string): Promise<unknown> => {
+    const report = parseDocument(
+      "quorate-report",
+      (await quorate(...base, variant, ...properties)).out,
     );
-    for (const name of lassos) {
-      const replayed = await quorate("replay", join(out, name));
-      assert.equal(replayed.code, 0, replayed.out);
-      assert.match(replayed.out, /twice/);
-    }
-  },
-);
+    assert.ok(report.ok, report.ok ? "" : report.error);
+    return report.value.results.map(({ property, verdict, worst }) => [
+      property,
+      verdict,
+      worst ?? null,
+    ]);
+  };
+  assert.deepEqual(await verdictsOf("etcd-3.1.4"), [
+    ["EventuallyStableLeader", "violated", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "violated", "unbounded"],
+    ["NoDisruption", "violated", "unbounded"],
+    ["TimeToStableLeader:10", "violated", "unbounded"],
+  ]);
+  assert.deepEqual(await verdictsOf("etcd-3.4+prevote"), [
+    ["EventuallyStableLeader", "holds", null],
+    ["StableLeaderReachable", "holds", null],
+    ["StepDowns", "holds", 1],
+    ["NoDisruption", "violated", 1],
+    ["TimeToStableLeader:10", "holds", 10],
+  ]);
+  const lassos = readdirSync(out).filter(
+    (name) => name.startsWith("etcd-3.1.4.") && name.endsWith(".json"),
+  );
+  for (const name of lassos) {
+    const replayed = await quorate("replay", join(out, name));
+    assert.equal(replayed.code, 0, replayed.out);
+    assert.match(replayed.out, /twice/);
+  }
+});
 
-test("a search that is stopped says cut, exits 3, and never claims that anything holds", async () => {
+test("an incomplete search reports unknown and exits with 3", async () => {
   const args = [
     "check",
     "etcd-3.4",
@@ -271,7 +268,7 @@ const checkState = () => ((asked += 1) === 500 ? (process.stderr.write("begun"),
 export const property = { name: "Telling", description: "Nothing is wrong.", checkState };
 `;
 
-test("Ctrl-C ends a search with what is known", async (context) => {
+test("Ctrl-C prints a partial report", async (context) => {
   const path = join(folder(context), "telling.mjs");
   writeFileSync(path, telling);
   const asked = [
@@ -309,7 +306,7 @@ test("a variant's file is checked, and explored like any other", async (context)
   assert.match(refused.err, /mine\.json: .*prevote/);
 });
 
-test("compare does not search a looser network after the search of a stricter one was cut", async () => {
+test("compare skips a permissive network after a stricter one was incomplete", async () => {
   const limits = ["--max-states", "500", "--jobs", "1"];
   const { code, out } = await quorate(
     "compare",

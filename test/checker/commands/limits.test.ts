@@ -1,4 +1,4 @@
-/** A search that stops early says why, what is left, and never that it has seen every state. */
+/** Search limits and the reporting of incomplete searches. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -42,7 +42,7 @@ test("a search whose levels hold one state each stops at exactly as many as aske
   }
 });
 
-test("a search that needs no more than the states asked for is not cut", async () => {
+test("a search that fits its state limit exactly is complete", async () => {
   const explored = await exploring(wide, {
     limits: { ...noLimits, maxStates: states + 1 },
   });
@@ -74,7 +74,7 @@ test("a search stops when it is interrupted, with what it has", async () => {
   }
 });
 
-test("progress is told while the search goes on, and leaves the process its turns", async () => {
+test("reports progress and yields to the event loop", async () => {
   const told: SearchProgress[] = [];
   let turns = 0;
   const timer = setInterval(() => {
@@ -100,7 +100,7 @@ test("the frontier is every state found whose successors were not computed", asy
   assert.equal(graph.states, explored.states - explored.frontier);
 });
 
-test("the searches of one question share its time, and each has some", async () => {
+test("the searches of one check share its time limit", async () => {
   const nowMs = clockOf(10);
   const startMs = nowMs();
   const run = { ...createSilentContext({ ...noLimits, maxSeconds: 2 }), nowMs };
@@ -116,7 +116,7 @@ test("the searches of one question share its time, and each has some", async () 
     assert.ok(stopReason === "time" && states > 1, `${stopReason} after ${states} states`);
 });
 
-slowTest("a search that fills the heap is cut, and the process goes on", () => {
+slowTest("stops cleanly when the heap is full", () => {
   const asked = ["check", "etcd-3.4", "--delay", "1", "--no-abstraction", "--no-por", "--quiet"];
   const { status, stdout } = spawnSync(
     process.execPath,

@@ -1,4 +1,4 @@
-/** Broken links, links that come and go, stalls, and members with rules of their own. */
+/** Cut links, flapping links, pauses and per-member rules. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -58,23 +58,17 @@ test("a follower that a lease locks out never follows, and deposes nobody", asyn
   });
 });
 
-slowTest(
-  "the paper's Raft deposes for ever over one broken link, and not with pre-vote and leases",
-  async () => {
-    const change = { broken: ["mn-0--sn-2"] };
-    assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
-    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
-  },
-);
+slowTest("one cut link livelocks basic Raft, but not Raft with PreVote and leases", async () => {
+  const change = { broken: ["mn-0--sn-2"] };
+  assert.deepEqual(await judged("raft-basic", change, ["StepDowns"]), { StepDowns: "unbounded" });
+  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+});
 
-slowTest(
-  "a link that comes and goes deposes the leader each time without pre-vote, and never with it",
-  async () => {
-    const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
-    assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
-    assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
-  },
-);
+slowTest("a flapping link deposes the leader only without PreVote", async () => {
+  const change = { flappingLinks: ["mn-0--sn-2"], unlimitedFaults: true } as const;
+  assert.deepEqual(await judged("etcd-3.4", change, ["StepDowns"]), { StepDowns: "unbounded" });
+  assert.deepEqual(await judged("etcd-3.4+prevote", change, ["StepDowns"]), { StepDowns: 0 });
+});
 
 test("a link broken one way is not the same as broken the other way", async () => {
   const ask = ["Elections"];
@@ -84,7 +78,7 @@ test("a link broken one way is not the same as broken the other way", async () =
   assert.deepEqual(hears, { Elections: 0 });
 });
 
-test("a leader that stands still loses its place once another had time to stand for election", async () => {
+test("a leader is replaced if its pause outlasts an election timeout", async () => {
   const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
     electionTick: 5,
     pauseTicks,
@@ -159,7 +153,7 @@ async function linksRows(...args: readonly string[]): Promise<readonly LinksRow[
   return rows;
 }
 
-test("every pattern of links broken one way or both has its answer, as the real library gives it", async () => {
+test("every pattern of cut links has the same outcome as in the real library", async () => {
   const rows = await linksRows("etcd-3.4", "etcd-3.4+prevote", "--one-way");
   assert.equal(rows.length, 2 * 36);
   const exact = rows.find(
@@ -173,7 +167,7 @@ test("every pattern of links broken one way or both has its answer, as the real 
   assert.ok(settling.every(({ worst }) => typeof worst === "number"));
 });
 
-test("where a search saw only a part, that a cluster settles is argued", async () => {
+test("marks stabilization as argued when the search was incomplete", async () => {
   const broken = ["--members", "5", "--broken", "1--2,1--3,1--4,2--3,3--4"];
   const read = parseDocument(
     "quorate-links",
@@ -186,7 +180,7 @@ test("where a search saw only a part, that a cluster settles is argued", async (
   );
 });
 
-test("rules for which nothing is argued are refused, and the error asks check the same question", async () => {
+test("rejects unsupported rules and suggests the equivalent check", async () => {
   const folder = mkdtempSync(join(tmpdir(), "quorate-links-"));
   const own = join(folder, "once.json");
   const variant = { format: "quorate-variant", version: 2, name: "once", extends: "etcd-3.4" };

@@ -1,4 +1,4 @@
-/** The READMEs are true: figures are what the checker finds, and what they name exists. */
+/** Checks the stored figures and the links of the READMEs. */
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { slowTest } from "../../support/suite.ts";
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 
 for (const figure of figures) {
-  slowTest(`the figure ${figure.name} is what the checker finds now`, async () => {
+  slowTest(`recomputes the figure ${figure.name}`, async () => {
     const { rows, ...head } = readStoredFigure(figure.name);
     const found = await computeFigure(figure);
     assert.deepEqual({ ...found, rows: answersIn(found.rows) }, { ...head, rows: answersIn(rows) });

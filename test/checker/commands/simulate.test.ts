@@ -1,4 +1,4 @@
-/** Random walks: the same ones from the same seed, planted bugs found, violations short and real. */
+/** Random simulation: determinism, bug finding and shrinking. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -21,7 +21,7 @@ import { actionsOf } from "../searches/exploring.ts";
 import { parseDocument } from "../../../traces/schema/read.ts";
 import { serializeDocument } from "../../../traces/schema/write.ts";
 
-test("a seed's numbers are evenly spread, and other seeds' are others", () => {
+test("random numbers are uniform and depend on the seed", () => {
   const { below } = createSeededRandom(7);
   // Each of ten is drawn 1000 times, give or take 5 sigma.
   const places = Array.from({ length: 10_000 }, () => below(10));
@@ -49,7 +49,7 @@ const anything = {
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
 
-test("a walk is the same again, takes every kind of action, and each is enabled", () => {
+test("a walk is deterministic and takes every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...anything };
   const machine = createStateMachine(createCluster(resolveSetup("etcd-3.4", options)));
   const walks = Array.from({ length: 16 }, (_, seed) => actionsOf(machine, seed, 120));
@@ -163,7 +163,7 @@ test("a violation is shrunk to real steps of which none can be left out, and it 
   }
 });
 
-test("walks that find nothing exit 0, the same bytes again, and never hold", async () => {
+test("a clean simulation exits with 0, is deterministic and never reports holds", async () => {
   const options = { walks: 3, steps: 60, property: ["ElectionSafety", "NoPanic"] };
   const [first, second] = [
     await simulated("etcd-3.4", options),
@@ -191,7 +191,7 @@ test("walks that find nothing exit 0, the same bytes again, and never hold", asy
   assert.match(text, /No violation in 3 walks \(seed 1, 180 steps\)/);
 });
 
-test("what a walk cannot judge is refused with what it can", async () => {
+test("rejects unsupported properties and lists the supported ones", async () => {
   const refusal = async (property: string, why: RegExp): Promise<void> =>
     assert.rejects(simulated("etcd-3.4", { property: [property] }), why);
   await refusal("Luck", /no safety property "Luck".*Known: safety, ElectionSafety/);

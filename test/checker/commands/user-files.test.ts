@@ -1,4 +1,4 @@
-/** Rules, scenarios and properties of a user's own: read with clear errors, judged without reductions. */
+/** User-defined variants, scenarios and properties. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -60,7 +60,7 @@ async function finds(property: UserProperty, searchConfig: SearchConfig): Promis
   return explored.violations[0] !== null;
 }
 
-test("a property of one's own is judged where a reduction would have hidden what breaks it", async () => {
+test("finds a user property's violation that a reduction would hide", async () => {
   const { searchConfig } = resolveSetup(prompt.variant, { searchConfig: { delay: prompt.delay } });
   const full = withoutReductions(searchConfig);
   assert.equal(
@@ -80,7 +80,7 @@ test("a property of one's own is judged where a reduction would have hidden what
   for (const result of results) assert.deepEqual(overrideConfig(result), { ...full });
 });
 
-test("a reduction that is asked for together with a property of one's own is refused", async () => {
+test("rejects an explicit reduction with a user property", async () => {
   const reductions = [{ termNormalization: true }, { por: true }, { symmetry: true }] as const;
   for (const reduction of reductions) {
     const asking = { ...prompt, delay: "sync", ...reduction } as const;
@@ -91,7 +91,7 @@ test("a reduction that is asked for together with a property of one's own is ref
   }
 });
 
-test("built-in properties keep their reductions beside one of one's own", async () => {
+test("built-in properties keep their reductions beside a user property", async () => {
   const asked = { properties: ["ElectionSafety", termsBelow153] };
   const { results, explorations } = await check(prompt, asked);
   const labels = results.map(({ property, reductions }) => [
@@ -121,7 +121,7 @@ test("a verdict that a bound on campaigns limits says so", async () => {
   );
 });
 
-test("a trace of one's own property replays, and is judged again where the property is given", async () => {
+test("replays a user property's trace and checks it if the property is given", async () => {
   const { traces } = await check(prompt, { properties: [termsBelow153] });
   const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
   assert.equal(trace.propertyFrom, "TermsBelow153");
@@ -138,7 +138,7 @@ test("a trace of one's own property replays, and is judged again where the prope
   });
 });
 
-test("what goes wrong in a property is an error of the property, with the step", async () => {
+test("attributes an exception to the user's property", async () => {
   const candidate = (members: readonly MemberView[]): boolean =>
     members.some(({ role }) => role === "preCandidate");
   const noMember = undefined as unknown as MemberView;
@@ -270,7 +270,7 @@ const asRejoin: ScenarioFile = {
   ],
 };
 
-test("a scenario that begins member by member as rejoin does has rejoin's states and answers", async () => {
+test("a custom copy of rejoin has the same states and results", async () => {
   const asked = { properties: ["safety", "TimeToStableLeader", "StepDowns"] };
   const named = await check(prompt, asked);
   const { results, explorations, traces } = await check({ ...prompt, scenario: asRejoin }, asked);
@@ -283,7 +283,7 @@ test("a scenario that begins member by member as rejoin does has rejoin's states
   assert.equal(replay(parseTrace(JSON.stringify(trace))).ok, true);
 });
 
-test("a scenario that cannot be is refused with the member and what is wrong with it", async () => {
+test("rejects an impossible scenario and names the member", async () => {
   const [first, second, third] = asRejoin.cluster ?? [];
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   const withThird = (change: object): object => ({
@@ -328,7 +328,7 @@ test("a scenario that cannot be is refused with the member and what is wrong wit
   );
 });
 
-test("a variant of one's own has a name of its own and extends a known one", async () => {
+test("a custom variant needs a new name and a known base", async () => {
   const variant = {
     format: "quorate-variant",
     version: 2,

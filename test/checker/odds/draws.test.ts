@@ -130,7 +130,7 @@ for (const [variant, electionTick, rounds, orders] of [
   ["etcd-3.1.4+prevote", 2, 9, [0, 4]],
   ...(isSlowSuite ? longHazards : []),
 ] as const) {
-  test(`${variant}: hazards at electionTick ${electionTick} lead where all draws lead`, () => {
+  test(`${variant}: lazy and eager timeouts agree at electionTick ${electionTick}`, () => {
     const cluster = clusterAt(variant, electionTick, { termNormalization: false });
     for (const at of isSlowSuite ? orders : orders.slice(0, 1)) {
       const order = permutations([0, 1, 2])[at] ?? [];

@@ -58,7 +58,7 @@ test("the probabilities of every variant add up to 1, and every cluster becomes 
   }
 });
 
-test("the first of a new cluster to time out leads it: the least of three draws", () => {
+test("a new cluster's election time is the minimum of three timeouts", () => {
   const electionTick = 4;
   const odds = asked("etcd-3.4", "bootstrap", electionTick);
   const { distribution, expectedCampaigns, expectedStepDowns } = odds;
@@ -81,7 +81,7 @@ test("a cluster that is stable from the start takes no time", () => {
   assert.deepEqual([odds.meanTicks, odds.p99Ticks, odds.expectedCampaigns], [0, 0, 0]);
 });
 
-test("a cluster that has lost its quorum never becomes stable, which is not a cut", () => {
+test("a cluster without a quorum never stabilizes, and nothing is truncated", () => {
   const question = resolveSetup("etcd-3.4+prevote", {
     electionTick: 3,
     budgets: {},
@@ -102,7 +102,7 @@ test("a cluster that has lost its quorum never becomes stable, which is not a cu
   assert.deepEqual([neverStableProbability, truncatedProbability, distribution], [1, 0, []]);
 });
 
-test("states beyond the limit are cut off, and then nothing is said of the mean", () => {
+test("reports no mean when the state limit truncates the chain", () => {
   const odds = asked("etcd-3.4", "rejoin", 2, { maxStates: 2 });
   assert.ok(odds.truncatedProbability > 0.5);
   assert.equal(odds.neverStableProbability, 0);
@@ -137,7 +137,7 @@ test("the text answers first and fits on a screen", () => {
   for (const line of lines) assert.ok(line.length <= 100, line);
 });
 
-test("what is cut off is said, and exits with 3", () => {
+test("reports truncation and exits with 3", () => {
   const { text, exit } = printed({ maxStates: 5 });
   assert.equal(exit, 3);
   assert.match(text, /has probability at most /);
@@ -189,23 +189,20 @@ test("quantiles and tails are those of the distribution, or null where they are 
   assert.equal(secondsToTicks(1.5, 300), 5);
 });
 
-slowTest(
-  "a long election timeout is scaled up from a shorter one, within the error that is told",
-  () => {
-    const told = asked("etcd-3.4+prevote", "rejoin", 30);
-    const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
-    assert.match(
-      told.approximations?.[0] ?? "",
-      /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
-    );
-    assert.deepEqual(exact.approximations, []);
-    for (const name of ["meanTicks", "p99Ticks"] as const) {
-      const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
-      assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
-    }
-    assert.ok(Math.abs(total(told) - 1) < 1e-9);
-  },
-);
+slowTest("scales to a long timeout within the reported error", () => {
+  const told = asked("etcd-3.4+prevote", "rejoin", 30);
+  const exact = asked("etcd-3.4+prevote", "rejoin", 30, { maxStates: 1_000_000 });
+  assert.match(
+    told.approximations?.[0] ?? "",
+    /^Scaled up from an election timeout of 12 ticks: .* 2\.7 % and 3 ticks\./,
+  );
+  assert.deepEqual(exact.approximations, []);
+  for (const name of ["meanTicks", "p99Ticks"] as const) {
+    const [off, from] = [told[name] ?? 0, exact[name] ?? 0];
+    assert.ok(Math.abs(off - from) <= 3 + 0.027 * from, `${name}: ${off} for ${from}`);
+  }
+  assert.ok(Math.abs(total(told) - 1) < 1e-9);
+});
 
 const to = (state: number, probability: number, hasEvent: boolean, gain = 0): MarkovTransition => ({
   to: state,
@@ -267,7 +264,7 @@ function gamble(start: number, most: number, isRuinGoal: boolean): MarkovChain {
   };
 }
 
-test("the gambler is ruined as often, and plays as long, as theory says", () => {
+test("matches the closed form of the gambler's ruin", () => {
   for (const [start, most] of [
     [1, 2],
     [3, 7],
@@ -280,7 +277,7 @@ test("the gambler is ruined as often, and plays as long, as theory says", () => 
   }
 });
 
-test("a gambler who waits at ruin for ever never ends, with the probability of ruin", () => {
+test("an absorbing non-goal state counts as never stable", () => {
   const found = computeLastElectionDistribution(gamble(3, 7, false));
   isNear(found.neverStableProbability, 1 - 3 / 7);
   isNear(
@@ -323,7 +320,7 @@ test("a start from which nothing is left to happen takes no round", () => {
   assert.deepEqual(computeLastElectionDistribution(chain), expected);
 });
 
-test("what leads into states that were not followed is cut off, and not called endless", () => {
+test("unexplored states count as truncated, not as never stable", () => {
   const chain: MarkovChain = {
     initial: 0,
     transitions: [[to(1, 0.75, true), to(2, 0.25, true)], [], []],

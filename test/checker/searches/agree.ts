@@ -1,4 +1,4 @@
-/** The same question by several searches, and with each reduction on and off: where do they disagree? */
+/** Compares different searches of one model, with each reduction on and off. */
 
 import assert from "node:assert/strict";
 

@@ -1,4 +1,4 @@
-/** Steps that come first commute with every other step, at once and for as long as they wait. */
+/** Commutativity and preconditions of ample steps. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -83,7 +83,7 @@ function disagreement(cluster: Cluster, steps: readonly Step[], ample: Step): st
   return null;
 }
 
-test("what comes first in a search commutes with every other step", async (context) => {
+test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
   await forRandomSetups(context, runs, async (question, random) => {
     const cluster = createCluster(question);
@@ -222,13 +222,13 @@ const cases: readonly Case[] = [
   { says: "a request that a lease ignores", message: answer("MsgVote", 1), is: false },
 ];
 
-test("a delivery comes first only under the conditions that the argument needs", () => {
+test("a delivery is ample only under the argument's preconditions", () => {
   for (const { says, node = leader, message, step = without(node), where = {}, is } of cases) {
     assert.equal(isAmpleDelivery(node, message, step, { ...everywhere, ...where }), is, says);
   }
 });
 
-test("an answer comes first only where no cut can take it away, and no owed tick can pass before it", () => {
+test("a response is not ample if a partition or tick advance can precede it", () => {
   const message = answer("MsgHeartbeatResp", 0);
   const isFirst = (partitions: number, owedTicks: number): boolean => {
     const searchConfig = { delay: 0 } as const;

@@ -1,6 +1,6 @@
 /**
- * A delivery that may come first (partial-order.ts) commutes with every other step: done before it or
- * after it, it leads to one state. Held against random states, in which anything may fail.
+ * Checks on random states, with faults, that an ample delivery (partial-order.ts) commutes with
+ * every other step.
  */
 
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** A bound of the search never makes a proof of what it hides. */
+/** A search that hits a bound never reports holds. */
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -1,4 +1,4 @@
-/** How many kinds of states a graph has that progress tells apart: an exact reduction leaves as many. */
+/** Counts the equivalence classes of states under progress, which an exact reduction preserves. */
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { isDisruptiveServer } from "../../../checker/properties/invariants.ts";

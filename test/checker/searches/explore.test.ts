@@ -98,7 +98,7 @@ test("a full cache of model results does not stop the search", () => {
   assert.deepEqual([search.count, search.transitions], [9003, 18_003]);
 });
 
-test("a token passes on by a message to the next slot", async () => {
+test("passes a token by message to the next process", async () => {
   for (const [processCount, most] of [
     [2, 0],
     [3, 2],
@@ -124,7 +124,7 @@ function fibonacci(at: number): number {
 }
 const lucas = (at: number): number => fibonacci(at - 1) + fibonacci(at + 1);
 
-test("n philosophers eat in a Lucas number of ways, or the forks refuse", async () => {
+test("n dining philosophers have a Lucas number of states", async () => {
   for (const processCount of [3, 4, 5, 8, 13]) {
     const explored = await exploring(philosophers(processCount), { keepsGraph: true });
     const transitions = 2 * processCount * fibonacci(processCount - 1);
@@ -155,7 +155,7 @@ test("a canonical form makes a graph without end finite", async () => {
   }
 });
 
-test("without its canonical form such a graph is cut where asked", async () => {
+test("without canonicalization the same graph stops at the state limit", async () => {
   const unreduced = { ...rounds(3), canonical: null };
   const explored = await exploring(unreduced, {
     limits: { ...noLimits, maxStates: 1000 },
@@ -227,7 +227,7 @@ test("the search stops once every property is broken, unless it is to go on", as
   assert.equal(wentOn.states, 401 ** 2);
 });
 
-test("a bound that the system does not list is an error of ours", async () => {
+test("throws on an undeclared bound", async () => {
   await assert.rejects(
     () => exploring({ ...philosophers(3), bounds: [] }),
     /does not list its bound/,
@@ -276,7 +276,7 @@ test("a table that grows loses none of its states: all of them are found again l
   }
 });
 
-test("a violation is heard of once, while the search for others goes on", async () => {
+test("reports each violation once and continues with the other properties", async () => {
   const above = (most: number): Property<number, number> => ({
     name: `AtMost:${most}`,
     description: "",

@@ -1,4 +1,4 @@
-/** Explorations as tests ask for them: no clock, no limits, nothing to show, unless they say so. */
+/** Runs the explorer with test defaults: no clock, limits or progress output. */
 
 import type { ExploreOptions, SearchResult } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";

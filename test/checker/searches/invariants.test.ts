@@ -70,7 +70,7 @@ const onStep = (
 
 const leads = { role: "leader" } as const;
 
-test("ElectionSafety is broken by two leaders of one term, and by nothing less", () => {
+test("ElectionSafety is violated by two leaders of one term, and by nothing less", () => {
   const property = invariants.electionSafety;
   assert.equal(
     onState(property, { ...leads, term: 3 }, {}, { ...leads, term: 3 }),
@@ -80,7 +80,7 @@ test("ElectionSafety is broken by two leaders of one term, and by nothing less",
   assert.equal(onState(property, { ...leads, term: 3 }, { role: "candidate", term: 3 }), null);
 });
 
-test("LeaderAppendOnly is broken by a leader whose log shrinks or changes in its term", () => {
+test("LeaderAppendOnly is violated by a leader whose log shrinks or changes in its term", () => {
   const property = invariants.leaderAppendOnly;
   const before = { ...leads, term: 3, log: logOf([1, 1, 3]) };
   assert.equal(
@@ -96,7 +96,7 @@ test("LeaderAppendOnly is broken by a leader whose log shrinks or changes in its
   assert.equal(onStep(property, before, { term: 4, log: logOf([1]) }), null);
 });
 
-test("LogMatching is broken by logs that differ below an entry that they share", () => {
+test("LogMatching is violated by logs that differ below an entry that they share", () => {
   const property = invariants.logMatching;
   assert.equal(
     onState(property, { log: logOf([1, 1, 3]) }, { log: logOf([1, 2, 3]) }),
@@ -113,7 +113,7 @@ test("LogMatching does not guess what lies below a base", () => {
   assert.notEqual(onState(property, { log: logOf([1, 2, 3]) }, { log: logOf([3], 2, 1) }), null);
 });
 
-test("LeaderCompleteness is broken by a leader without what was committed before", () => {
+test("LeaderCompleteness is violated by a leader without what was committed before", () => {
   const property = invariants.leaderCompleteness;
   const behind = { term: 2, commit: 2, log: logOf([1, 2, 2]) };
   assert.equal(
@@ -139,7 +139,7 @@ test("LeaderCompleteness is broken by a leader without what was committed before
   assert.equal(onState(property, { ...leads, term: 3, log: logOf([], 2, 2) }, behind), null);
 });
 
-test("StateMachineSafety is broken by different entries that two members may apply", () => {
+test("StateMachineSafety is violated by different entries that two members may apply", () => {
   const property = invariants.stateMachineSafety;
   const [one, other] = [{ log: logOf([1, 1]) }, { log: logOf([1, 2]) }];
   assert.equal(
@@ -149,7 +149,7 @@ test("StateMachineSafety is broken by different entries that two members may app
   assert.equal(onState(property, { ...one, commit: 2 }, { ...other, commit: 1 }), null);
 });
 
-test("VoteOncePerTerm is broken by a vote that changes or is forgotten within a term", () => {
+test("VoteOncePerTerm is violated by a vote that changes or is forgotten within a term", () => {
   const property = invariants.voteOncePerTerm;
   assert.equal(
     onStep(property, { term: 2, vote: 3 }, { term: 2, vote: 2 }),
@@ -177,7 +177,7 @@ test("TermMonotonic and CommitMonotonic are broken by what falls", () => {
   assert.equal(onStep(invariants.commitMonotonic, { commit: 3 }, { commit: 4 }), null);
 });
 
-test("CommittedEntriesSurvive is broken where a committed entry goes or changes", () => {
+test("CommittedEntriesSurvive is violated where a committed entry goes or changes", () => {
   const property = invariants.committedEntriesSurvive;
   const before = { commit: 2, log: logOf([1, 1, 1]) };
   assert.equal(
@@ -193,7 +193,7 @@ test("CommittedEntriesSurvive is broken where a committed entry goes or changes"
   assert.equal(onStep(property, before, { commit: 2, log: logOf([1, 1]) }), null);
 });
 
-test("NoPanic is broken by a panic of the library", () => {
+test("NoPanic is violated by a panic of the library", () => {
   const panicked = { up: false, panic: "tocommit(3) is out of range" };
   assert.equal(
     onState(invariants.noPanic, {}, panicked),

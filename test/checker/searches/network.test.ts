@@ -1,4 +1,4 @@
-/** One question has one answer, whichever command it is asked with. */
+/** Consistency of the network model across commands. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -28,7 +28,7 @@ test("check, compare and odds name the same network and timing first, and agree"
   assert.match(compared.out, /recovery, worst \(s\) +3\.0\nEventuallyStableLeader +holds\n/);
 });
 
-test("no two networks have the same words", () => {
+test("each network has a distinct description", () => {
   const delays = (["sync", "async", 0, 1, 2] as const).map((delay) => ({ delay }));
   const texts = delays.flatMap((delay) =>
     [{}, { order: "any" }, { loss: 1 }, { dup: 1 }, { skew: 2 }, { skew: "async" }].map((more) =>

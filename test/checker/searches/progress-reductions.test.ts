@@ -1,4 +1,4 @@
-/** A search keeps only what its question reads: no answer and no class of states is lost by that. */
+/** The abstractions preserve results and equivalence classes of states. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -90,7 +90,7 @@ function tellingSettled({
     settling !== null && settling.leaderOf(localStates.map(settling.localView)) !== null;
 }
 
-test("a cluster that is told to be settled is stable, and most stable ones are told", async () => {
+test("detects only stable clusters as stable, and a sufficient share of them", async () => {
   for (const [variant, electionTick, searchConfig] of cases) {
     if (searchConfig.maxCampaigns !== undefined) continue;
     const isSettled = tellingSettled(asked(variant, electionTick, searchConfig));
@@ -115,39 +115,36 @@ test("a cluster that is told to be settled is stable, and most stable ones are t
   }
 });
 
-slowTest(
-  "after a cluster is told to be settled nobody campaigns, on slow networks either",
-  async () => {
-    for (const [variant, electionTick, searchConfig] of [
-      ["etcd-3.4", 5, { delay: 1 }],
-      ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
+slowTest("no campaign follows a detected stable state, even on slow networks", async () => {
+  for (const [variant, electionTick, searchConfig] of [
+    ["etcd-3.4", 5, { delay: 1 }],
+    ["etcd-3.5", 5, { delay: "sync", loss: 2 }],
 
-      ["etcd-3.5", 5, { delay: 0, loss: 1 }],
-      ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
-    ] as const) {
-      const question = asked(variant, electionTick, searchConfig);
-      const limits = { ...noLimits, maxStates: 600_000 };
-      const { graph, states, stateAt } = await exploring(createCluster(question), {
-        keepsGraph: true,
-        limits,
-      });
-      assert.ok(graph !== null);
-      const restless = edgeLabelBits.campaign | edgeLabelBits.stepDown;
-      const flags = flagStatesWithEdge(graph, 0, (bits) => (bits & restless) !== 0);
-      flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
-      const isSettled = tellingSettled(question);
-      const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
-        isSettled(stateAt(at)),
-      );
-      assert.deepEqual(
-        settled.filter((at) => flags[at] === 1),
-        [],
-        variant,
-      );
-      assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
-    }
-  },
-);
+    ["etcd-3.5", 5, { delay: 0, loss: 1 }],
+    ["etcd-3.6", 6, { delay: 1, loss: 1, order: "any" }],
+  ] as const) {
+    const question = asked(variant, electionTick, searchConfig);
+    const limits = { ...noLimits, maxStates: 600_000 };
+    const { graph, states, stateAt } = await exploring(createCluster(question), {
+      keepsGraph: true,
+      limits,
+    });
+    assert.ok(graph !== null);
+    const restless = edgeLabelBits.campaign | edgeLabelBits.stepDown;
+    const flags = flagStatesWithEdge(graph, 0, (bits) => (bits & restless) !== 0);
+    flagBackwardReachable(graph, findSccsCached(graph, 0), 0, flags);
+    const isSettled = tellingSettled(question);
+    const settled = Array.from({ length: states }, (_, at) => at).filter((at) =>
+      isSettled(stateAt(at)),
+    );
+    assert.deepEqual(
+      settled.filter((at) => flags[at] === 1),
+      [],
+      variant,
+    );
+    assert.ok(settled.length > 100, `${variant}: ${settled.length} of ${states}`);
+  }
+});
 
 /** What safety reads of members, but for names and numbers: how they compare with each other. */
 function viewOf(members: readonly Member[]): string {
@@ -177,7 +174,7 @@ function isLeaderless(members: readonly Member[]): boolean {
 }
 
 slowTest(
-  "until the latest term has a leader, a search that keeps what safety reads shows all there is",
+  "the safety abstraction preserves all observations until the latest term has a leader",
   async () => {
     for (const [variant, bounds] of [
       ["etcd-3.4", { maxCampaigns: 1 }],
@@ -211,30 +208,27 @@ async function violatedWith(
   return safetyProperties.flatMap(({ name }, at) => (violations[at] === null ? [] : [name]));
 }
 
-slowTest(
-  "what a planted bug violates is violated as well where only what safety reads is kept",
-  async () => {
-    for (const [loss, least] of [
-      [0, 5],
-      [1, 6],
-    ] as const) {
-      let violated = 0;
-      for (const bug of mutationNames) {
-        const whole = await violatedWith(bug, "etcd-3.4", { loss });
-        const reduced = await violatedWith(bug, "etcd-3.4", {
-          loss,
-          abstraction: "safety",
-          symmetry: true,
-        });
-        assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
-        violated += Math.min(1, whole.length);
-      }
-      assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
+slowTest("the safety abstraction preserves each mutant's violations", async () => {
+  for (const [loss, least] of [
+    [0, 5],
+    [1, 6],
+  ] as const) {
+    let violated = 0;
+    for (const bug of mutationNames) {
+      const whole = await violatedWith(bug, "etcd-3.4", { loss });
+      const reduced = await violatedWith(bug, "etcd-3.4", {
+        loss,
+        abstraction: "safety",
+        symmetry: true,
+      });
+      assert.deepEqual(reduced, whole, `${bug}, loss ${loss}`);
+      violated += Math.min(1, whole.length);
     }
-  },
-);
+    assert.ok(violated >= least, `only ${violated} bugs violate anything with ${loss} losses`);
+  }
+});
 
-test("a member that is dead from the start to the end is not numbered, and no answer is lost", async () => {
+test("ignoring a permanently crashed member changes no result", async () => {
   const dead = {
     name: "sn-2",
     condition: "down",
@@ -267,38 +261,35 @@ test("a member that is dead from the start to the end is not numbered, and no an
   assert.deepEqual(answers[1], answers[0]);
 });
 
-slowTest(
-  "what never ends on the strictest network is found, replays, and never ends on a looser one",
-  async () => {
-    const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
-      (name) => findProgressProperty(name) ?? [],
-    );
-    const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
-    const traces: Trace[] = [];
-    const run = createSilentContext({ ...noLimits, maxStates: 36_000 });
-    const setup = resolveSetup("etcd-3.4", { searchConfig });
-    const keep = (trace: Trace): string => String(traces.push(trace));
-    const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);
-    assert.deepEqual(
-      results.map(({ verdict }) => verdict),
-      progress.map(() => "violated"),
-    );
-    const loose = createStateMachine(createCluster(setup));
-    for (const trace of traces) {
-      assert.ok(verifyTrace(trace, null).ok);
-      const states = [loose.initial];
-      for (const { action } of trace.steps) {
-        const next = loose
-          .successors(states.at(-1) ?? loose.initial)
-          .find((one) => isJsonEqual(one.action, action));
-        states.push(
-          (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
-        );
-      }
-      const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
-        (state) => state && loose.canonicalKey(state),
+slowTest("a lasso on the strictest network replays on a more permissive one", async () => {
+  const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"].flatMap(
+    (name) => findProgressProperty(name) ?? [],
+  );
+  const searchConfig = { delay: 1, order: "any", loss: 1 } as const;
+  const traces: Trace[] = [];
+  const run = createSilentContext({ ...noLimits, maxStates: 36_000 });
+  const setup = resolveSetup("etcd-3.4", { searchConfig });
+  const keep = (trace: Trace): string => String(traces.push(trace));
+  const { results } = await evaluateProperties(setup, { properties: [], progress }, run, keep);
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    progress.map(() => "violated"),
+  );
+  const loose = createStateMachine(createCluster(setup));
+  for (const trace of traces) {
+    assert.ok(verifyTrace(trace, null).ok);
+    const states = [loose.initial];
+    for (const { action } of trace.steps) {
+      const next = loose
+        .successors(states.at(-1) ?? loose.initial)
+        .find((one) => isJsonEqual(one.action, action));
+      states.push(
+        (next ?? assert.fail(`a looser network refuses ${JSON.stringify(action)}`)).after,
       );
-      assert.equal(cycle[0], cycle[1]);
     }
-  },
-);
+    const cycle = [states[trace.loop ?? 0], states.at(-1)].map(
+      (state) => state && loose.canonicalKey(state),
+    );
+    assert.equal(cycle[0], cycle[1]);
+  }
+});

@@ -182,7 +182,7 @@ test("a canonical form that drops a field which a step reads is caught", async (
   assert.ok(differences(found, expected).length > 0, "the missing lead makes no difference");
 });
 
-test("a planted bug that gives old entries other indexes is found as soon with canonical labels", async () => {
+test("a mutation that gives old entries other indexes is found as soon with canonical labels", async () => {
   const question = resolveSetup("mutant:truncates-committed-entries", {
     scenario: "figure-8",
     budgets: { ...noFaults, transfers: 1 },

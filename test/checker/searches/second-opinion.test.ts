@@ -1,7 +1,6 @@
 /**
- * A second opinion: each property of safety is told again by its words in the paper, sharing nothing
- * with the checker's, and both judge the same random walks. And what no property or count shows of the
- * cluster around the members.
+ * Compares each invariant with an independent implementation of the paper's definition on random
+ * walks, and tests cluster behaviour that no property observes.
  */
 
 import assert from "node:assert/strict";
@@ -143,7 +142,7 @@ function isDisturbance({ localStates }: State, sender: number): boolean {
   return sender > 0 && !isElectable && inContact.length >= majority;
 }
 
-test("each property, told twice, is broken by the same states and steps", (context) => {
+test("both implementations of each invariant agree", (context) => {
   const judge = (system: Cluster, before: State, after: State): void => {
     for (const property of safetyProperties) {
       const isBroken = checkStepViolation(system, property, before, after) !== null;
@@ -197,7 +196,7 @@ const faults = {
   scenario: "leader-crash",
 } as const;
 
-test("what was under way to a member that crashes is lost", () => {
+test("a crash drops the messages in flight to the member", () => {
   const system = createCluster(resolveSetup("etcd-3.4", { ...faults, searchConfig: {} }));
   const crashed = after(system, "propose", "crash").localStates.find(({ up }) => !up);
   assert.deepEqual(crashed?.inbox, []);

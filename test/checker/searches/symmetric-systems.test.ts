@@ -108,7 +108,7 @@ const naming = [0, 1, 2].map((place) =>
 const depthsOf = async (system: SymmetricSystem, properties: readonly ToyProperty[]) =>
   (await exploring(system, { properties })).violations.map((violation) => violation?.depth ?? null);
 
-test("a property that names nobody is broken at the same depth; one that names a slot is caught", async (context) => {
+test("a property that names nobody is violated at the same depth; one that names a slot is caught", async (context) => {
   let caught = 0;
   await forTables(context, plantedRuns, async (given) => {
     const [full, reduced] = [symmetricSystem(given, false), symmetricSystem(given, true)];

@@ -64,7 +64,7 @@ function offered(
   return [...led.sort(), `refused ${refused.length}`];
 }
 
-test("renaming members commutes with every step of every variant, mutant, scenario and regime", async (context) => {
+test("renaming members commutes with every step of every variant, mutant, scenario and network", async (context) => {
   let compared = 0;
   await forRandomSetups(context, times(10), async (question, random) => {
     const cluster = symmetricOf(question);

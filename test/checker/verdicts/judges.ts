@@ -1,4 +1,4 @@
-/** Two ways to the same answer, which must agree; each judge says how many answers it compared. */
+/** Differential oracles. Each computes results in two ways and returns how many it compared. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";

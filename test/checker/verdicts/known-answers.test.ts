@@ -1,4 +1,4 @@
-/** Answers that were wrong once, each to a small question; and traces that claim more than they show. */
+/** Regression tests for wrong verdicts and for traces with unsupported claims. */
 
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -84,7 +84,7 @@ test("a voter and a learner are not exchanged", async () => {
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "violated" });
 });
 
-test("members are not exchanged if a loose link ends at only one of them", async () => {
+test("members are not exchanged if a flapping link ends at only one of them", async () => {
   const cluster = [member("mn-0", { role: "leader" }), member("mn-1"), member("sn-2")];
   const budgets = { partitions: 1, heals: 1 };
   const own = scenario({
@@ -98,7 +98,7 @@ test("members are not exchanged if a loose link ends at only one of them", async
   assert.deepEqual(await answers(asked, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
 
-test("where terms so far apart count as one that no steps lead to a violation, it is found with real ones", async () => {
+test("falls back to concrete terms when a normalized path is spurious", async () => {
   const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
   const own = scenario({
     extends: "leader-crash",
@@ -111,14 +111,14 @@ test("where terms so far apart count as one that no steps lead to a violation, i
   assert.deepEqual(await answers(asked, "ElectionRounds:1"), { "ElectionRounds:1": "violated" });
 });
 
-test("members that stand still in turn, for ever, leave no bound on the ticks", async () => {
+test("unlimited pauses make the recovery time unbounded", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
   const own = scenario({ electionTick: 2, targets, pauseTicks: 1, unlimitedFaults: true });
   const asked = { variant: "etcd-3.5", scenario: own, skew: 2 };
   assert.deepEqual(await answers(asked, "TimeToStableLeader"), { TimeToStableLeader: "unbounded" });
 });
 
-test("ticks under a leader that would stay do not count, in a trace as in its search", async () => {
+test("neither search nor replay counts ticks under a stable leader", async () => {
   const others = [member("mn-0"), member("mn-1", { condition: "down" })];
   const own = scenario({ cluster: [...others, leader], electionTick: 3 });
   const asked = { variant: "mutant:minority-quorum", scenario: own, loss: 1 };
@@ -140,7 +140,7 @@ test("where only a network that has no losses left is reduced, a trace shows mem
   assert.deepEqual(await answers(asked, "ElectionRounds"), { ElectionRounds: "unbounded" });
 });
 
-test("in a cluster of one's own that operators may change, the logs say who is a member", () => {
+test("a custom scenario with changes derives its membership from the logs", () => {
   const cluster = [member("mn-0"), member("mn-1"), leader];
   const setup = resolveSetup("etcd-3.4", {
     scenario: scenario({ extends: "replace-member", cluster }),
@@ -162,7 +162,7 @@ test("odds draw each member's timeout from its own range", () => {
   assert.ok(differenceOf(ticks, distribution) < chanceError(60, 1e6));
 });
 
-test("a member that cannot reach the leader may campaign in vain for ever: the leader is stable", () => {
+test("a member that cannot reach the leader may campaign in vain forever: the leader is stable", () => {
   const own = scenario({ extends: "leader-crash", electionTick: 3, broken: ["mn-0--sn-2"] });
   assert.deepEqual(
     odds({ variant: "etcd-3.4", scenario: own, crashes: 0, restarts: 0 }).distribution,
@@ -218,7 +218,7 @@ function forged(property: string, reason: string): Trace {
   return recordTrace({ ...setup, kind: "lasso", property, reason }, machine, path, loop);
 }
 
-test("a lasso whose cycle holds only heartbeats shows nothing without end", () => {
+test("rejects a lasso whose cycle has only heartbeats", () => {
   for (const property of [
     "StepDowns",
     "ElectionRounds",

@@ -61,7 +61,7 @@ const stamped = (lines: readonly (readonly [seconds: number, text: string])[]): 
     )
     .join("");
 
-test("the incident's own lines give its nine campaigns, three elections and three depositions", async () => {
+test("the incident's own lines give its nine campaigns, three elections and three step-downs", async () => {
   const { code, text } = await asked([incident]);
   const explanation = JSON.parse(text) as Explanation;
   assert.equal(code, 0);

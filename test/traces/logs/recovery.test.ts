@@ -17,7 +17,7 @@ async function explainSample(name: string, only?: readonly string[]) {
   return explain({ ...read.value, members }, { ask: null }).answer;
 }
 
-test("peers.json lists all five servers of a grown cluster, or is withheld, for every subset of logs", async () => {
+test("peers.json lists all five servers of a grown cluster, or is withheld, forevery subset of logs", async () => {
   // server-1 was down while the cluster grew from three servers, and it started last.
   const servers = [1, 2, 3, 4, 5].map((n) => `server-${n}`);
   for (let mask = 1; mask < 32; mask += 1) {

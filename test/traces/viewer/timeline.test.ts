@@ -129,7 +129,7 @@ test("searches log lines case-insensitively", async () => {
   }
 });
 
-test("the colours of neighbouring terms differ for every kind of colour vision", () => {
+test("the colours of neighbouring terms differ forevery kind of colour vision", () => {
   const after = (index: number): string => termColours[index % termColours.length] ?? "#000000";
   for (const ground of ["#ffffff", "#14171c"]) {
     for (const [i, colour] of termColours.entries()) {

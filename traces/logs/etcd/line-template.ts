@@ -24,7 +24,9 @@ const kind = <Printed, Read>(
 function oneOf<Value extends string | boolean>(
   words: readonly (readonly [Value, string])[],
 ): FieldKind<Value, Value> {
-  const escaped = words.map(([, word]) => escapeRegExp(word)).toSorted((a, b) => b.length - a.length);
+  const escaped = words
+    .map(([, word]) => escapeRegExp(word))
+    .toSorted((a, b) => b.length - a.length);
   return kind(
     escaped.join("|"),
     (value) => words.find(([known]) => known === value)?.[1] ?? "",

@@ -278,7 +278,9 @@ export function parseHashicorpLine(text: string, fields: Fields | null): Hashico
   if (found === null) return null;
   // Any server may listen on all addresses of its host.
   const own = /\bNode at (?!\[::\]|0\.0\.0\.0)(\S+) \[/.exec(words)?.[1];
-  const told = isObject ? extractValues((key) => asText(fields[key])) : extractValues(parsePairs(words));
+  const told = isObject
+    ? extractValues((key) => asText(fields[key]))
+    : extractValues(parsePairs(words));
   const message = isObject && told.error !== undefined ? `${words}: ${told.error}` : words;
   const values = { ...told, ...found.values, message, ...(own === undefined ? {} : { own }) };
   // A truncated list would look like a smaller cluster.

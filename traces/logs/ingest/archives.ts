@@ -33,7 +33,12 @@ export function createArchiveExtractor(name: string, found: ArchiveVisitor): Byt
 
 const headLength = 512;
 
-function createFormatDetector(name: string, found: ArchiveVisitor, budget: Budget, depth: number): ByteSink {
+function createFormatDetector(
+  name: string,
+  found: ArchiveVisitor,
+  budget: Budget,
+  depth: number,
+): ByteSink {
   let head = new Uint8Array(0);
   let inner: ByteSink | null = null;
   const begin = (): boolean => {

@@ -22,7 +22,10 @@ export interface MergedMemberLog {
 export function mergeMemberLogs(memberLogs: readonly MemberLog[]): MergedMemberLog {
   const warnings: string[] = [];
   const kept = withoutCopies(memberLogs, warnings);
-  const ofOneClock = kept.map((memberLog) => ({ ...memberLog, records: [...onOneClock(memberLog.records)] }));
+  const ofOneClock = kept.map((memberLog) => ({
+    ...memberLog,
+    records: [...onOneClock(memberLog.records)],
+  }));
   const sorted = ofOneClock.map((memberLog) => inOrder(memberLog, warnings)).toSorted(byStart);
   return { ...numberProcesses(sorted.flatMap((memberLog) => memberLog.records)), warnings };
 }
